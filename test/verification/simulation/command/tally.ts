@@ -1,4 +1,5 @@
 import type { Verdict } from '../../../../src/testing/engine/runner.js';
+import { EXCUSES } from '../replicas/operator/invariants.js';
 import { SCENARIOS, type ScenarioName } from './scenarios.js';
 
 /** The results of a range of seeds. It is plain data, since worker processes send it. */
@@ -119,6 +120,8 @@ const RARE: ReadonlySet<string> = new Set([
   'a vote is given again after a restart',
   'the voter of a lost machine is back, and still votes, after another one has its seat',
 ]);
+/** Counted, but not required: an excuse that no world needs is good news. */
+const OPTIONAL: ReadonlySet<string> = new Set(Object.values(EXCUSES));
 /** From this many worlds on, every condition that is not rare must have been met. `--ci` always runs this many. */
 export const MANY_WORLDS = 1_500;
 /** From this many on, the rare ones too. */
@@ -128,6 +131,6 @@ const ALL_COVERED_WORLDS = 10_000;
 export function neverHappened({ worlds, happened }: Pick<Tally, 'worlds' | 'happened'>): readonly string[] {
   if (worlds < MANY_WORLDS) return [];
   return Object.keys(happened).filter(
-    (name) => happened[name] === 0 && (worlds >= ALL_COVERED_WORLDS || !RARE.has(name)),
+    (name) => happened[name] === 0 && !OPTIONAL.has(name) && (worlds >= ALL_COVERED_WORLDS || !RARE.has(name)),
   );
 }

@@ -18,10 +18,13 @@ export const EXCUSES = {
   restored: 'excused loss: the restore runbook used a backup that lacked the write',
   restoredAlone: 'excused loss: a node that was restored alone began before it had reached a leader',
   refounded: 'excused loss: all founders were started empty without join, and reached no leader',
-  superseded: 'excused loss: the old cluster was left running, and acknowledged the write beside the new one',
+  superseded:
+    'excused loss: an old and a new cluster both ran, and the one that had acknowledged the write was given up',
   noCopy: 'excused loss: no intact directory and no backup was left',
   rolledBack: 'excused loss: a replica started on a log whose last write was corrupt or whose newest segment was gone',
   wrongClock: "excused expiry: a leader's clock was wrong during the life of the key",
+  wrongRecoveryClock: 'excused expiry: the clock of a recovering machine was ahead, past the deadline of the key',
+  held: 'excused outage: a recovered replica had met another cluster, and waited for a decision',
   majorityLost: 'excused outage: a majority of directories was lost, so healing needed a recovery',
 } as const;
 

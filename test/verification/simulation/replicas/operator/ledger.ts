@@ -21,6 +21,10 @@ export interface Cluster {
   /** Why it may not, despite the excuse. */
   objection?: string;
   hasBegun: boolean;
+  /** Whether messages of another cluster can have reached it. */
+  hasHadRival?: boolean;
+  /** Whether its recovered replica has stored that it will not lead (rule 43). */
+  isHeld?: boolean;
 }
 
 /** A leader cannot tell for about this long that a member is gone or cannot write. */
@@ -37,6 +41,10 @@ export class Ledger {
   readonly #verdicts: Verdicts;
   readonly #clusters = new Map<number, Cluster>();
   readonly #writes: Write[] = [];
+  /** The keys that were due by the date of a recovery that kept them. */
+  readonly #overdue = new Set<string>();
+  /** Why the last current cluster that had each write was replaced. */
+  readonly #leftBehind = new Map<Write, Excuse>();
   /** The last time at which each directory was in service and not known to have failed, by storage id. */
   readonly #usableAtMs = new Map<number, number>();
 
@@ -55,7 +63,6 @@ export class Ledger {
   acknowledged(clusterId: number, write: Write): void {
     this.#writes.push(write);
     this.cluster(clusterId).writes.push(write);
-    if (clusterId !== this.current?.id) this.#verdicts.excuse('superseded');
   }
 
   /** Call before a linearizable read. The returned function checks its result. */
@@ -75,14 +82,21 @@ export class Ledger {
     const ageMs = Math.round(this.#verdicts.nowMs - calledAtMs);
     if (ageMs >= ttlMs - EXPIRY_TOLERANCE_MS) this.#verdicts.note('a key expires');
     else if (this.wrongLeaderAtMs >= calledAtMs) this.#verdicts.excuse('wrongClock');
+    else if (this.#overdue.has(key)) this.#verdicts.excuse('wrongRecoveryClock');
     else this.#verdicts.violate('no key expires early', `${reader} lacks ${key} after ${ageMs} of its ${ttlMs} ms`);
   }
 
   // ---------------------------------------------------------------- clusters
 
-  /** A recovery has made a cluster from a directory or a backup with these keys. */
-  recovered(clusterId: number, excuse: Excuse, keys: ReadonlySet<string>): void {
+  /**
+   * A recovery has made a cluster from a directory or a backup with these keys.
+   * @param aheadMs how far the date that it has stored is ahead of true time.
+   */
+  recovered(clusterId: number, excuse: Excuse, keys: ReadonlySet<string>, aheadMs = 0): void {
     const writes = this.#writes.filter(({ key }) => keys.has(key));
+    for (const { key, calledAtMs, ttlMs = Infinity } of writes) {
+      if (calledAtMs + ttlMs <= this.#verdicts.nowMs + aheadMs + EXPIRY_TOLERANCE_MS) this.#overdue.add(key);
+    }
     Object.assign(this.cluster(clusterId), { excuse, writes, objection: undefined });
   }
 
@@ -96,10 +110,18 @@ export class Ledger {
       this.#verdicts.violate('no cluster is replaced by accident', `${leader} leads a new cluster, but ${objection}`);
   }
 
-  switchTo(cluster: Cluster): void {
-    const isLost = (write: Write): boolean => write.ttlMs === undefined && !cluster.writes.includes(write);
-    if (this.current?.writes.some(isLost)) this.#verdicts.excuse(cluster.excuse);
+  /** @param excuse for the writes that only the current cluster has. */
+  switchTo(cluster: Cluster, excuse = cluster.excuse): void {
+    for (const write of this.current?.writes ?? []) this.#leftBehind.set(write, excuse);
     this.current = cluster;
+  }
+
+  /** Counts the excuses for the writes that the final cluster does not owe. */
+  close(): void {
+    for (const write of this.#writes) {
+      if (write.ttlMs !== undefined || this.current.writes.includes(write)) continue;
+      this.#verdicts.excuse(this.#leftBehind.get(write) ?? 'superseded');
+    }
   }
 
   /** The latest recovery that has elected a leader, if it is later than this cluster (rule 43). */

@@ -219,13 +219,17 @@ export class Operator {
       outcome = await this.#runTool(server, recovery, maxSteps);
       world.note(`${tool} ${outcome}`);
       // A run that was interrupted or has failed may have taken effect.
-      const clusterId = (await volume.inspect())?.clusterId ?? 0;
+      const { clusterId = 0, configuration } = (await volume.inspect()) ?? {};
       if (clusterId === 0 || (clusterId === before?.clusterId && outcome !== 'succeeds')) continue;
       const keys = backup === undefined ? before.keys : keysIn(backup);
       const lost = [...(before?.keys ?? [])].find((key) => !keys.has(key));
       if (lost !== undefined)
         world.violate('no acknowledged write is lost', `${tool} overwrites ${lost} on ${server.id}`);
-      world.ledger.recovered(clusterId, backup === undefined ? 'forced' : restoredAs, keys);
+      const aheadMs = configuration.roster.recoveredAtMs - world.clock.wallMs();
+      world.ledger.recovered(clusterId, backup === undefined ? 'forced' : restoredAs, keys, aheadMs);
+      world.ledger.committed(configuration);
+      // A frozen network still holds messages of the old cluster.
+      world.ledger.cluster(clusterId).hasHadRival = world.network.inFlight > 0;
       volume.clusterId = clusterId;
       volume.isRefused = false;
       // Whatever the tool has accepted must start.

@@ -29,11 +29,17 @@ export class Repair {
   /** Waits until every replica with a working disk serves. Resolves with false if no cluster is left. */
   async run(playback: Playback<OperatorFault>): Promise<boolean> {
     const world = this.#world;
+    // Two clusters that a partition has kept apart decide by themselves which one continues.
+    const isRival = (server: Server): boolean =>
+      server.program !== undefined && world.isForeign(server) && world.ledger.cluster(server.volume.clusterId).hasBegun;
+    await playback.wait(RECOVER_AFTER_MS, () => !world.servers.some(isRival));
     const endMs = world.nowMs + MAX_REPAIR_MS;
     let quorumAtMs = world.nowMs;
     while (world.nowMs < endMs) {
-      if (world.hasQuorumWithout()) quorumAtMs = world.nowMs;
+      if (world.hasQuorumWithout() && !world.ledger.current?.isHeld) quorumAtMs = world.nowMs;
       if (world.nowMs - quorumAtMs >= RECOVER_AFTER_MS) {
+        this.#saveMemories();
+        await playback.wait(ROUND_MS);
         if (!(await this.#recover())) return false;
         quorumAtMs = world.nowMs;
       }
@@ -42,7 +48,9 @@ export class Repair {
       if (this.#expected.length > 0 && this.#expected.every((server) => this.#serves(server))) return true;
     }
     const stuck = this.#expected.filter((server) => !this.#serves(server)).map(describeServer);
-    world.violate('the cluster commits after healing', `not serving after ${MAX_REPAIR_MS} ms: ${stuck.join('; ')}`);
+    const damaged = world.servers.find(({ isLeader, volume }) => isLeader && volume.isDamaged);
+    if (damaged !== undefined) stuck.unshift(`${damaged.id} leads on a damaged directory`);
+    world.violate('the cluster commits after healing', `after ${MAX_REPAIR_MS} ms: ${stuck.join('; ')}`);
     return false;
   }
 
@@ -80,11 +88,19 @@ export class Repair {
     });
   }
 
+  /** A replica that has lost its directory may have the last copy in memory. */
+  #saveMemories(): void {
+    const world = this.#world;
+    for (const server of world.servers.filter(({ volume }) => volume.isRefused)) {
+      world.request(server, () => world.clients.backUpStale(server, server.process.clock));
+    }
+  }
+
   /** The runbook for a lost majority: force the newest survivor, or else restore the newest backup. */
   async #recover(): Promise<boolean> {
     const world = this.#world;
     const { operator, ledger, clients } = world;
-    world.excuse('majorityLost');
+    world.excuse(ledger.current.isHeld ? 'held' : 'majorityLost');
     const servers = world.servers.filter(({ isInService }) => isInService);
     for (const server of servers) server.disable();
     const recovery = { backup: undefined, manner: 'once', random: this.#random } as const;

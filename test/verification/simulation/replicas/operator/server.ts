@@ -105,6 +105,7 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
     const onError = (error: GraftError): void => {
       if (!process.isAlive()) return;
       isRefusal ||= REFUSALS.includes(error.code);
+      this.volume.isRefused ||= isLogMissing(error);
       this.reportError(process, error);
       this.#listener.onError(this, error);
     };
@@ -161,6 +162,7 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
       if (wasRolledBack) this.#listener.onRollback(this);
       this.hasOutlivedDirectory ||= hasOpened && volume.clusterId !== 0 && log.storageId !== volume.storageId;
       hasOpened = true;
+      if (log.storageId !== volume.storageId) volume.isRefused = false;
       volume.storageId = log.storageId;
       volume.clusterId = 0;
       if (log.voters !== undefined) this.#onRecord({ kind: 'voters', ...log.voters });
@@ -182,6 +184,11 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
       this.#listener.onConfiguration(this, record.voters, 'appended');
     }
   }
+}
+
+/** Whether a replica has lost its log, and keeps running only because its memory may be the last copy. */
+export function isLogMissing({ message }: GraftError): boolean {
+  return message.includes('recovery.md#a-directory-vanishes');
 }
 
 /** Wraps a clock as the library wraps that of a Linux machine, which hides steps of the wall clock from leases. */

@@ -1,6 +1,6 @@
 import { clusterIdOf } from '../../../../../src/core/membership/roster.js';
 import type { LogPosition } from '../../../../../src/core/replication/log.js';
-import type { LogStorage } from '../../../../../src/replica/index.js';
+import type { LogStorage, SeatList } from '../../../../../src/replica/index.js';
 import { logFailure, type SegmentFileSystem } from '../../../../../src/storage/files/file-system.js';
 import type { LogOwner } from '../../../../../src/storage/segments/log-storage.js';
 import { SegmentedLog } from '../../../../../src/storage/segments/segmented-log.js';
@@ -12,11 +12,14 @@ import { type PlanRandom, seededRng } from '../../../../../src/testing/random.js
 /** What a directory holds. */
 export interface Content {
   readonly clusterId: number;
+  readonly configuration: SeatList | undefined;
   readonly last: LogPosition;
   /** The keys of the workload in its snapshot and entries. */
   readonly keys: ReadonlySet<string>;
 }
 
+/** The size that a disk reports while nothing else fills it. */
+const DISK_BYTES = 2 ** 30;
 const AT_ONCE: Passage = async (_step, apply) => apply();
 
 /** The directory of a replica, on a disk that can fill up, fail for good, and lose or corrupt files. */
@@ -50,6 +53,7 @@ export class Volume {
     const place = {
       fs: this.#mount(passage),
       directory: '/',
+      hasMarker: true,
       owner: this.#owner,
       segmentBytes: SIMULATED_SEGMENT_BYTES,
     };
@@ -129,7 +133,13 @@ export class Volume {
     const isObsolete = all.some(({ index, term }) => index === base.index && term !== base.term);
     const entries = isObsolete ? [] : all.filter(({ index }) => index > base.index);
     const keys = keysIn(Buffer.concat([snapshot?.state ?? new Uint8Array(), ...entries.map(({ payload }) => payload)]));
-    return { clusterId: log.voters?.isInForce ? clusterIdOf(log.voters) : 0, last: entries.at(-1) ?? base, keys };
+    const configuration = log.voters?.isInForce ? log.voters : undefined;
+    return {
+      clusterId: configuration ? clusterIdOf(configuration) : 0,
+      configuration,
+      last: entries.at(-1) ?? base,
+      keys,
+    };
   }
 
   #mount(passage: Passage): SegmentFileSystem {
@@ -153,7 +163,9 @@ export class Volume {
         overwrite: (bytes, at) => growTo(at + bytes.length).then(() => file.overwrite(bytes, at)),
       };
     };
-    return { ...fs, open };
+    const freeBytes = async (): Promise<number> =>
+      Math.max(0, Math.min(this.capacityBytes, DISK_BYTES) - (await this.usedBytes()));
+    return { ...fs, open, freeBytes };
   }
 }
 

@@ -22,11 +22,11 @@ import {
 } from '../../../../../src/testing/replicas/world.js';
 import { Clients } from './clients.js';
 import { EXCUSES, type Excuse, OPERATOR_INVARIANTS, type OperatorInvariant, type Verdicts } from './invariants.js';
-import { hasQuorum, Ledger } from './ledger.js';
+import { type Cluster, hasQuorum, Ledger } from './ledger.js';
 import { isExpected, Operator } from './operator.js';
 import { describeOperatorFault, isAction, type OperatorFault, type OperatorPlan } from './plan.js';
 import { Repair } from './repair.js';
-import { Server, type ServerListener } from './server.js';
+import { isLogMissing, Server, type ServerListener } from './server.js';
 
 const SAMPLE_MS = 100;
 /** A replica that runs undisturbed beside a leader for this long has heard of it, and has had time to store that. */
@@ -44,8 +44,8 @@ export class OperatorWorld
   /** The machines that were replaced, by replica id. Network faults affect them together with their replacements. */
   readonly #predecessors = new Map<string, Server>();
   readonly #excuses = new Set<Excuse>();
-  /** The active faults that can keep a replica from hearing of a leader, or from storing that. */
-  readonly #disturbances = new Set<OperatorFault>();
+  /** The active faults that can keep a replica from hearing of a leader, or from storing that, with its id. */
+  readonly #disturbances = new Map<OperatorFault, string>();
   /** Since when each process has run undisturbed beside the leader of another cluster. */
   readonly #contacts = new Map<Server['process'], number>();
   #hasRolledBack = false;
@@ -74,6 +74,7 @@ export class OperatorWorld
       this.startAll();
       await repair.run(playback);
     }
+    if (this.breach === undefined) this.ledger.close();
     if (this.#excuses.size === 0) this.note('a run needs no excuse');
     this.end();
   }
@@ -91,9 +92,12 @@ export class OperatorWorld
   }
 
   /** Whether the current cluster can use the directory of a server. */
-  isUsable({ volume }: Server): boolean {
-    const isForeign = volume.clusterId !== 0 && volume.clusterId !== this.ledger.current?.id;
-    return volume.failure === undefined && !volume.isRefused && !isForeign;
+  isUsable(server: Server): boolean {
+    return server.volume.failure === undefined && !server.volume.isRefused && !this.isForeign(server);
+  }
+
+  isForeign({ volume }: Server): boolean {
+    return volume.clusterId !== 0 && volume.clusterId !== this.ledger.current?.id;
   }
 
   /** Whether each configuration that may be in force has a majority of usable directories, whatever the replicas say. */
@@ -158,15 +162,16 @@ export class OperatorWorld
 
   // ---------------------------------------------------------------- observations
 
-  onError({ id, volume }: Server, { code, message }: GraftError): void {
+  onError({ id, volume }: Server, error: GraftError): void {
+    const { code, message } = error;
     const { ledger } = this;
     let hasCause = NO_IMPOSSIBLE_ERROR.observe({ kind: 'error', by: id, code, text: '' }, this) === undefined;
-    if (code === 'LOG_CORRUPT' || code === 'ENTRIES_LOST') hasCause = volume.isDamaged;
+    if (code === 'LOG_CORRUPT' || code === 'ENTRIES_LOST' || isLogMissing(error)) hasCause = volume.isDamaged;
     if (code === 'CLUSTER_REPLACED') {
       const successor = ledger.successorOf(volume.clusterId);
       hasCause = successor !== undefined;
       // Of two clusters that have both begun, the later recovery wins, even if it began first.
-      if (hasCause && volume.clusterId === ledger.current.id) ledger.switchTo(successor);
+      if (hasCause && volume.clusterId === ledger.current.id) ledger.switchTo(successor, 'superseded');
     }
     if (!hasCause) this.violate('every error has a cause', `${id}: ${code} ${message}`);
   }
@@ -186,6 +191,19 @@ export class OperatorWorld
       if (this.#hasHadContact(server)) cluster.objection = `${server.id} founded it beside a leader`;
     }
     this.ledger[state](configuration, server.id);
+    const running = this.allServers.filter(({ process, volume }) => process !== undefined && volume.clusterId !== 0);
+    const rivals = running
+      .map(({ volume }) => this.ledger.cluster(volume.clusterId))
+      .filter((each) => each !== cluster);
+    if (rivals.length > 0) for (const each of [cluster, ...rivals]) each.hasHadRival = true;
+    if (configuration.roster?.isHeld) this.#onHeld(server, cluster, rivals);
+  }
+
+  #onHeld({ id }: Server, cluster: Cluster, rivals: readonly Cluster[]): void {
+    cluster.isHeld = true;
+    if (!cluster.hasHadRival) this.violate('every error has a cause', `${id} is held, and no other cluster has run`);
+    const working = rivals.find(({ hasBegun, isHeld }) => hasBegun && !isHeld);
+    if (cluster === this.ledger.current && working !== undefined) this.ledger.switchTo(working, 'superseded');
   }
 
   onRollback({ id }: Server): void {
@@ -195,6 +213,10 @@ export class OperatorWorld
 
   #checkLeaderClocks(): void {
     if (this.servers.some((each) => each.clockErrorMs !== 0 && each.isLeader)) this.ledger.wrongLeaderAtMs = this.nowMs;
+  }
+
+  #isDisturbed({ replicaId }: Server): boolean {
+    return [...this.#disturbances].some(([{ kind }, id]) => kind === 'freeze' || id === replicaId);
   }
 
   #hasHadContact({ process }: Server): boolean {
@@ -209,8 +231,9 @@ export class OperatorWorld
       if (server.isInService && volume.failure !== 'noticed') this.ledger.markUsable(volume.storageId);
       const cluster = this.ledger.cluster(volume.clusterId);
       if (cluster.hasBegun) continue;
-      const isRival = (other: Server): boolean => other.isLeader && other.replicaId !== replicaId;
-      const isUndisturbed = this.#disturbances.size === 0 && program !== undefined && volume.failure === undefined;
+      const isRival = (other: Server): boolean =>
+        other.isLeader && other.replicaId !== replicaId && !this.#isDisturbed(other);
+      const isUndisturbed = !this.#isDisturbed(server) && program !== undefined && volume.failure === undefined;
       if (!isUndisturbed || !servers.some(isRival)) this.#contacts.delete(process);
       else if (!this.#contacts.has(process)) this.#contacts.set(process, this.nowMs);
       const isRecovered = cluster.excuse !== undefined && cluster.excuse !== 'refounded';
@@ -259,7 +282,7 @@ export class OperatorWorld
   protected inject(fault: OperatorFault): EndOfFault {
     const end = isAction(fault) ? this.operator.perform(fault) : this.injectCommon(fault);
     if (!['isolate', 'freeze', 'pause', 'failWrites', 'hangWrites', 'fillDisk'].includes(fault.kind)) return end;
-    this.#disturbances.add(fault);
+    this.#disturbances.set(fault, this.find(fault.whom).id);
     this.#contacts.clear();
     return () => {
       this.#disturbances.delete(fault);
