@@ -82,6 +82,13 @@ describe('a world notices', () => {
     expect(await outcomeOf()).toEqual(['every error has a cause']);
   });
 
+  test('a process that opens its log in a busy loop', async () => {
+    vi.spyOn(ReplicatedMap, 'start').mockImplementationOnce(async ({ storage }) => {
+      for (;;) await storage.open({ createStorageId: () => 1 });
+    });
+    expect(await outcomeOf()).toEqual(['reopening backs off']);
+  });
+
   test('replicas that never catch up after a restore', async () => {
     vi.spyOn(SnapshotSender.prototype, 'begin').mockResolvedValue(undefined);
     expect(await outcomeOf(at(6_000, 'restoreRunbook'))).toEqual(['the cluster commits after healing']);

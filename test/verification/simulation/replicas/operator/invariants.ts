@@ -6,6 +6,7 @@ export const OPERATOR_INVARIANTS = {
   'a backup is complete': { kind: 'safety', source: 'rule 42' },
   'a stale backup needs no disk': { kind: 'liveness', source: 'rule 42' },
   'a change keeps a quorum that can write': { kind: 'liveness', source: 'rule 35' },
+  'reopening backs off': { kind: 'liveness', source: 'rule 18' },
   'every error has a cause': { kind: 'safety', source: 'rules 14 and 30' },
   'the cluster commits after healing': { kind: 'liveness', source: 'rules 18, 28, 38 and 43' },
 } as const;

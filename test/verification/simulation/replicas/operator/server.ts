@@ -9,15 +9,17 @@ import {
 } from '../../../../../src/replica/index.js';
 import { type Clock, steplessClock } from '../../../../../src/runtime/clock.js';
 import { timePassed } from '../../../../../src/runtime/timeouts.js';
+import { never } from '../../../../../src/testing/disk/write-faults.js';
 import { DiskMachine, type MachineDeps, type SimulatedProcess } from '../../../../../src/testing/engine/machine.js';
 import { derivedRng } from '../../../../../src/testing/random.js';
 import { REPLICA_CLUSTER_NAME, type ReplicaEvent } from '../../../../../src/testing/replicas/machine.js';
 import type { StringMap } from '../map-world.js';
+import type { Verdicts } from './invariants.js';
 import type { OperatorPlan } from './plan.js';
 import { Volume } from './volume.js';
 
 /** Observes the replicas of a world. */
-export interface ServerListener {
+export interface ServerListener extends Pick<Verdicts, 'violate'> {
   onError(server: Server, error: GraftError): void;
   onLeadership(server: Server, change: 'gained' | 'lost'): void;
   onConfiguration(server: Server, configuration: SeatList, state: 'appended' | 'committed'): void;
@@ -30,6 +32,7 @@ type Process = SimulatedProcess<StringMap>;
 const REQUEST_TIMEOUT_MS = 2_000;
 /** Heartbeats and repeated vote requests are most of the cost of a run, so both are rarer than by default. */
 const TIMINGS = { heartbeatIntervalMs: 150, requestIntervalMs: 100 } as const;
+const MAX_OPENS_PER_SECOND = 100;
 const RESTART_MS = 700;
 /** A replica that ends with one of these needs another directory. */
 const REFUSALS = ['LOG_CORRUPT', 'ENTRIES_LOST', 'CLUSTER_REPLACED'];
@@ -155,8 +158,15 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
       },
       () => process.clock.nowMs(),
     );
+    const openedAtMs: number[] = [];
     let hasOpened = false;
     const open: LogStorage['open'] = async (ports) => {
+      if (process.clock.nowMs() - (openedAtMs.at(-MAX_OPENS_PER_SECOND) ?? -Infinity) < 1_000) {
+        this.#listener.violate('reopening backs off', `${this.id} reopens its log in a busy loop`);
+        // On a disk without delays, such a loop would stop the simulated clock.
+        await never();
+      }
+      openedAtMs.push(process.clock.nowMs());
       const wasRolledBack = await volume.isRolledBack();
       const log = await storage.open(ports);
       if (wasRolledBack) this.#listener.onRollback(this);

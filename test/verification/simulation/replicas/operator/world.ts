@@ -32,6 +32,12 @@ const SAMPLE_MS = 100;
 /** A replica that runs undisturbed beside a leader for this long has heard of it, and has had time to store that. */
 const CONTACT_MS = 700;
 const MAX_THINK_TIME_MS = 700;
+/** A replica that has forgotten votes and entries can break any other invariant. */
+const UNAFFECTED_BY_ROLLBACK: readonly OperatorInvariant[] = [
+  'a stale backup needs no disk',
+  'a change keeps a quorum that can write',
+  'reopening backs off',
+];
 
 export class OperatorWorld
   extends Simulation<OperatorPlan, OperatorFault, ReplicaEvent, ReplicaView>
@@ -155,8 +161,7 @@ export class OperatorWorld
   }
 
   violate(name: OperatorInvariant, text: string): void {
-    const isUnrelated = name === 'a stale backup needs no disk' || name === 'a change keeps a quorum that can write';
-    if (this.#hasRolledBack && !isUnrelated) this.excuse('rolledBack');
+    if (this.#hasRolledBack && !UNAFFECTED_BY_ROLLBACK.includes(name)) this.excuse('rolledBack');
     else this.fail({ name, ...OPERATOR_INVARIANTS[name] }, text);
   }
 

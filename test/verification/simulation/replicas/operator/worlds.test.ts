@@ -21,6 +21,7 @@ test.each([
   [347, "the leader's corrupt snapshot blocks a refill"],
   [809, "the leader's corrupt segment blocks a refill"],
   [248, 'a replica with a failed disk refuses a stale backup'],
+  [1424, 'a replica on a full disk reopens its log in a busy loop'],
   [352, 'a voter leaves while another cannot write'],
 ])('seed %i does not find that %s', async (seed) => {
   const report = await runScenario(OPERATOR_SCENARIO, seed);
