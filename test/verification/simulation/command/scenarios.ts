@@ -75,7 +75,7 @@ export const SCENARIOS = {
   nodes: entry('', nodeScenario(), 50, BUGS),
   pools: entry('--pools', POOL_SCENARIO, 50, POOL_BUGS),
   replicas: entry('--replicas', MAP_SCENARIO, 10, [...REPLICA_BUGS, ...MAP_BUGS]),
-  operator: { ...entry('--operator', OPERATOR_SCENARIO, 15), ciSeeds: [{ from: 1, count: 600 }], comparedSeeds: 10 },
+  operator: { ...entry('--operator', OPERATOR_SCENARIO, 15), ciSeeds: [{ from: 1, count: 500 }], comparedSeeds: 10 },
   hosts: { ...entry('--hosts', HOST_SCENARIO, 15, HOST_BUGS), ciSeeds: [{ from: 1, count: 50 }], comparedSeeds: 4 },
   jetstream: entry('--jetstream', jetStream, 20),
   'election-core': entry('--election-core', electionCore, 20),

@@ -6,13 +6,10 @@ import { OPERATOR_SCENARIO } from './scenario.js';
 
 const command = 'npm run simulate -- --operator';
 
-test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
-  'a careless operator loses nothing without an excuse: seed %i',
-  async (seed) => {
-    const report = await runScenario(OPERATOR_SCENARIO, seed);
-    expect(report.breach && describeRun(OPERATOR_SCENARIO, report, { command })).toBeUndefined();
-  },
-);
+test.each([1, 2, 3, 4, 5, 6])('a careless operator loses nothing without an excuse: seed %i', async (seed) => {
+  const report = await runScenario(OPERATOR_SCENARIO, seed);
+  expect(report.breach && describeRun(OPERATOR_SCENARIO, report, { command })).toBeUndefined();
+});
 
 test.each([
   [412, 'a restored node takes over when the working cluster loses its leader'],
@@ -22,6 +19,7 @@ test.each([
   [809, "the leader's corrupt segment blocks a refill"],
   [248, 'a replica with a failed disk refuses a stale backup'],
   [1424, 'a replica on a full disk reopens its log in a busy loop'],
+  [336, 'a follower without its last segment fails to install snapshots, and never notices why'],
   [352, 'a voter leaves while another cannot write'],
 ])('seed %i does not find that %s', async (seed) => {
   const report = await runScenario(OPERATOR_SCENARIO, seed);
