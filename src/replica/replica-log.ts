@@ -71,6 +71,8 @@ export class ReplicaLog {
   /** Undefined while the log is closed after a failure. */
   #log: StoredLog | undefined;
   #isClosed = false;
+  /** True if no write has succeeded since the last one that failed. */
+  #isFailing = false;
   /** The last of the queued compaction tasks, which save a snapshot or remove old entries. Never rejects. */
   #lastTask: Promise<unknown> = Promise.resolve();
   /** The task that is working on the open log. Unlike `#lastTask`, it never waits for a reopening. Never rejects. */
@@ -266,6 +268,7 @@ export class ReplicaLog {
   }
 
   #onWritten(log: StoredLog, upTo: number): void {
+    this.#isFailing = false;
     if (this.#quarantine !== undefined) this.#isQuarantineDurable = log.voters?.roster?.isReplaced === true;
     const write = this.#numbers.toCore(upTo);
     if (write === undefined) return;
@@ -360,6 +363,9 @@ export class ReplicaLog {
     await this.#runningTask;
     await this.#abortWriters();
     await log.close().catch(() => undefined);
+    // A full disk can let the log open and then fail its first write. Without a pause, that would be a busy loop.
+    if (this.#isFailing && !this.#isClosed) await this.#backOff();
+    this.#isFailing = true;
     let reported: string | undefined;
     while (!this.#isClosed) {
       this.#mismatch = undefined;

@@ -135,7 +135,13 @@ export class SegmentedLog implements StoredLog {
       ports.checkReopened?.(found && outlineOf(found));
       const stored = found ?? newLog(options, ports.createStorageId());
       const written = new WrittenCheck(options.fs, options.nowMs());
-      const context = { entries: outlineOf(stored), skipped, checkDirectory: () => written.verify() };
+      const checkDirectory = (): Promise<void> =>
+        written.verify().catch(async (error: unknown) => {
+          // A follower that waits for a snapshot writes nothing else. The forced write repeats the check, and fails the log.
+          await log.#abandonSegment();
+          throw error;
+        });
+      const context = { entries: outlineOf(stored), skipped, checkDirectory };
       const own = { ...options, storageId: stored.storageId };
       const snapshots = await SnapshotFiles.open({ ...own, ...context }, directory);
       const log = new SegmentedLog(options, { directory, stored, snapshots, written }, ports);
