@@ -89,7 +89,7 @@ export class CloneDetector {
     this.#nextReportMs = nowMs + REPORT_INTERVAL_MS;
     return (
       `another live process, started as ${voter}, uses a copy of the directory of voter ${this.#settings.id}. Neither votes until one ` +
-      'has stopped: stop the copy and delete its directory. To move a voter, start it with an empty directory and --replace'
+      'has stopped: stop the copy and move its directory away. To move a voter, start it with an empty directory and --replace'
     );
   }
 
