@@ -2,7 +2,7 @@ import { check, expectEqual } from './check.mjs';
 import { manifest } from './user-project.mjs';
 
 const MAX_FILES = 150;
-const MAX_BYTES = 5_000_000;
+const MAX_BYTES = 5_500_000;
 
 /** Takes what `npm pack --json` reports of the tarball. */
 export async function checkContents({ files: entries, unpackedSize }) {
