@@ -20,6 +20,7 @@ interface Findings {
 
 /** How long a compaction waits for the state machine to apply its backlog. */
 const BACKLOG_TIMEOUT_MS = 60_000;
+const BACKLOG_POLL_MS = 1_000;
 const FOLLOWER_WAIT = { maxMs: 2_000, pollMs: 20 } as const;
 /** The interval between snapshots on a full disk, and its minimum as a multiple of the time that one takes. */
 const REMEASURE = { afterMs: 1_000, durations: 4 } as const;
@@ -82,7 +83,7 @@ export class DiskGuard {
   }
 
   async #makeRoom(volume: LogVolume): Promise<void> {
-    const { clock, group, queue, taker } = this.#deps;
+    const { clock, taker } = this.#deps;
     const { mustTrim, mustCompact } = await this.#measure(volume);
     if (this.#budget?.isOutdated && !mustCompact && this.#failedAtMs === undefined) taker.takeSoon();
     if (!mustTrim || clock.nowMs() < (this.#failedAtMs ?? Number.NEGATIVE_INFINITY) + BACKOFF_MS) return;
@@ -96,10 +97,18 @@ export class DiskGuard {
       await taker.settled();
       if (!(await this.#trimAndMeasure(volume)).mustCompact) return;
     }
-    const limits = { timeoutMs: BACKLOG_TIMEOUT_MS, signal: undefined };
-    await queue.until(group.replicator?.commitIndex ?? 0, limits).catch(() => undefined);
+    await this.#awaitBacklog(volume);
     await this.#takeSnapshot();
     await this.#trimAndMeasure(volume);
+  }
+
+  /** Gives up if the log fails meanwhile. It may have lost committed entries, and the pause keeps them from coming again. */
+  async #awaitBacklog(volume: LogVolume): Promise<void> {
+    const { group, log, queue } = this.#deps;
+    const index = group.replicator?.commitIndex ?? 0;
+    for (let ms = 0; ms < BACKLOG_TIMEOUT_MS && queue.applied < index && log.volume === volume; ms += BACKLOG_POLL_MS) {
+      await queue.until(index, { timeoutMs: BACKLOG_POLL_MS, signal: undefined }).catch(() => undefined);
+    }
   }
 
   async #trimAndMeasure(volume: LogVolume): Promise<Findings> {

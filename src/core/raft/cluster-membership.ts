@@ -120,7 +120,9 @@ export class ClusterMembership {
   /** Takes note of a log message of this cluster. */
   onLogMessage(message: ReplicaMessage, { nowMs }: Instant): void {
     const isFromLeader = message.kind === 'appendRequest' && message.term === this.#state.elector.term;
-    if (isFromLeader) this.#admission?.onServed(message.term, nowMs);
+    // A removed replica still receives the requests that are published for all followers, but they do not continue its log.
+    const isServed = isFromLeader && message.previous.index <= (this.#state.replicator?.position.index ?? Infinity);
+    if (isServed) this.#admission?.onServed(message.term, nowMs);
   }
 
   onRequest(request: ChangeRequest, at: Instant): void {

@@ -20,6 +20,8 @@ test.each([
   [248, 'a replica with a failed disk refuses a stale backup'],
   [1424, 'a replica on a full disk reopens its log in a busy loop'],
   [336, 'a follower without its last segment fails to install snapshots, and never notices why'],
+  [2741, 'a removed replica never learns of its removal under steady writes'],
+  [3260, 'a follower on a full disk waits for entries that it drops meanwhile'],
   [352, 'a voter leaves while another cannot write'],
 ])('seed %i does not find that %s', async (seed) => {
   const report = await runScenario(OPERATOR_SCENARIO, seed);
