@@ -105,7 +105,15 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
   // Gives the node the metrics of a replica. test/verification/replica-worlds/status.test.ts has their real values.
   const status = node.status.bind(node);
   const members = [{ id, role: 'voter', isLeader: false, isActive: true, lastHeardMs: 1, entriesBehind: 0 }];
-  const replica = { counts: true, lastIndex: 1, commitIndex: 1, appliedIndex: 1, role: 'voter', members };
+  const replica = {
+    counts: true,
+    lastIndex: 1,
+    commitIndex: 1,
+    appliedIndex: 1,
+    role: 'voter',
+    members,
+    diskUsage: 0.1,
+  };
   // And those of a host, which test/cli/commands/hosts.test.ts checks.
   const groups = {
     ...{ listed: 2, maxGroups: 10, local: 2, leading: 1, resting: 1, queued: 0, retiring: [], diskBytes: 4_096 },

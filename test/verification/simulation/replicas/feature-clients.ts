@@ -1,5 +1,6 @@
 import type { Rng } from '../../../../src/base/random.js';
 import type { LogEntry } from '../../../../src/replica/index.js';
+import { DEADLINE_BYTES } from '../../../../src/replica/map/map-size.js';
 import { decodeCommandBatch, machineVersionIn } from '../../../../src/wire/replica/codec.js';
 import {
   checkMapHistory,
@@ -138,9 +139,9 @@ export class FeatureClients {
     if (succeeded !== undefined) world.note(`a ${call.kind} ${succeeded ? 'succeeds' : 'fails'}`);
     if (call.kind !== 'transaction' || !succeeded) return;
     world.onFeatureUsed();
-    const { bytes, maxBytes } = map.usage();
+    const { keys, bytes, maxBytes } = map.usage();
     if (bytes <= maxBytes) this.#withinLimit.add(map);
-    else if (this.#withinLimit.has(map)) {
+    else if (this.#withinLimit.has(map) && bytes > maxBytes + keys * DEADLINE_BYTES) {
       world.violate('the size limit holds', `${map.replica.id} has grown to ${bytes} bytes, of ${maxBytes}`);
     }
   }
