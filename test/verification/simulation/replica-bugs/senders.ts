@@ -10,6 +10,11 @@ export class CountsCopiesOfCatchingUp extends EntrySender {
 
 /** Without rule 22 (one seat at a time): waits for the last change in its own log, and not for an entry of its own term. */
 export class ChangesTheVotersBeforeItsFirstCommit extends EntrySender {
+  /** The write probe of rule 35 is an entry of this term too, and would stand in for the rule. */
+  protected override canCommitPromotion(): boolean {
+    return true;
+  }
+
   protected override mayChangeConfiguration(): boolean {
     return !this.state.configuration.isChanging;
   }
