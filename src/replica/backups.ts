@@ -76,12 +76,13 @@ export class Backups {
   /** See `Replica.snapshot`. */
   async create(options: SnapshotOptions): Promise<SnapshotStream> {
     options.signal?.throwIfAborted();
+    // Waiting for a leader takes no slot. In an outage, scheduled backups would otherwise keep out the stale one.
+    if (options.stale !== true) await this.catchUp(options.signal);
     if (this.#running >= MAX_CONCURRENT) {
       throw new GraftError('BUSY', `${MAX_CONCURRENT} backups are being prepared on this replica: try again later`);
     }
     this.#running += 1;
     try {
-      if (options.stale !== true) await this.catchUp(options.signal);
       const captured = await this.#deps.queue.betweenEntries(() => captureSnapshot(this.#deps, this.#replicator));
       if (captured === undefined) throw this.#noState();
       return await this.#encode(captured, options).finally(() => captured.chunks.close());
