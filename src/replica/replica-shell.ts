@@ -222,7 +222,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     });
     this.backups = new Backups({ ...deps, cluster: membership.name, reads: this.reads });
     this.#snapshotReceiver = new SnapshotReceiver(deps);
-    this.#repair = new LogRepair(deps, this.snapshotTaker);
+    this.#repair = new LogRepair(deps, this.snapshotTaker, onFailure);
     this.#storedVerdict = content.quarantine;
     this.onFailure((error) => {
       this.#failure ??= error;

@@ -81,7 +81,8 @@ test('the backup of a large map reports progress, and ignores writes during the 
 test('a third concurrent backup, a wrong option and a closed replica are refused', async () => {
   const world = await SimulatedReplicas.start();
   const { replica } = world.replicas[0];
-  const results = await world.settled(Promise.allSettled([1, 2, 3].map(() => replica.snapshot())));
+  await world.settled(replica.snapshot());
+  const results = await world.settled(Promise.allSettled([1, 2, 3].map(() => replica.snapshot({ stale: true }))));
   expect(results.map((each) => (each.status === 'rejected' ? each.reason.code : 'done'))).toEqual([
     'done',
     'done',

@@ -23,6 +23,7 @@ test.each([
   [2741, 'a removed replica never learns of its removal under steady writes'],
   [3260, 'a follower on a full disk waits for entries that it drops meanwhile'],
   [5677, 'backups that wait for a leader keep out a stale one'],
+  [8564, 'a leader that has lost entries before it applied them keeps leading'],
   [352, 'a voter leaves while another cannot write'],
 ])('seed %i does not find that %s', async (seed) => {
   const report = await runScenario(OPERATOR_SCENARIO, seed);
