@@ -229,7 +229,7 @@ export class Operator {
       world.ledger.recovered(clusterId, backup === undefined ? 'forced' : restoredAs, keys, aheadMs);
       world.ledger.committed(configuration);
       // A frozen network still holds messages of the old cluster.
-      world.ledger.cluster(clusterId).hasHadRival = world.network.inFlight > 0;
+      world.ledger.cluster(clusterId).hasHadRival ||= world.network.inFlight > 0;
       volume.clusterId = clusterId;
       volume.isRefused = false;
       // Whatever the tool has accepted must start.

@@ -44,6 +44,9 @@ export class Repair {
         quorumAtMs = world.nowMs;
       }
       if (world.servers.some((server) => server.isLeader && this.#world.isUsable(server))) this.#repairReplicas();
+      // An idle leader learns of its failed disk only from a write.
+      const unaware = world.servers.find(({ isLeader, volume }) => isLeader && volume.failure !== undefined);
+      if (unaware !== undefined) world.request(unaware, () => world.clients.write(unaware));
       await playback.wait(ROUND_MS);
       if (this.#expected.length > 0 && this.#expected.every((server) => this.#serves(server))) return true;
     }

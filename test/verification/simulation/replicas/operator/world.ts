@@ -184,6 +184,8 @@ export class OperatorWorld
   onLeadership(server: Server, change: 'gained' | 'lost'): void {
     if (server.clockErrorMs !== 0) this.ledger.wrongLeaderAtMs = this.nowMs;
     if (change === 'lost') return;
+    // A later fault may have removed the corrupt file for which an earlier start was refused.
+    server.volume.isRefused = false;
     this.note(`${server.id} leads cluster ${server.volume.clusterId}`);
     this.ledger.elected(server.volume.clusterId, server.id);
   }
