@@ -1,6 +1,7 @@
-// The runbooks of docs/operations/recovery.md for a lost majority and for a restore, on real processes, after each way to
+// The runbooks of docs/operations/recovery.md for the replicas of a cluster, on real processes, after each way to
 // found a cluster. The commands come from the page, and from what those commands print.
-import { rename } from 'node:fs/promises';
+import { execSync } from 'node:child_process';
+import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { graftHere } from '../cli/graft-here.js';
@@ -82,6 +83,7 @@ class Site {
   /** Runs a marked block of the page for the node `id`, and returns the output of its last command. */
   async run(mark: string, id = 'a', exitCode = 0): Promise<string> {
     const values = { a: id, './a': join(this.#folder, id), 'flags.snapshot': join(this.#folder, 'flags.snapshot') };
+    values['rescue.snapshot'] = values['flags.snapshot'];
     const endpoints = [...this.#running.keys()].map((each) => this.#urlOf(each)).join();
     const env = { ...this.#env, ...(this.#founding !== 'NATS' && { GRAFT_ENDPOINTS: endpoints }) };
     let output = '';
@@ -110,6 +112,26 @@ class Site {
     for (const id of ids) expect(await (await this.#request(id)).text(), id).toBe(colour);
   }
 
+  /** All disks are full while this file exists. */
+  get fullMarker(): string {
+    return join(this.#folder, 'full');
+  }
+
+  /** Runs a marked block of `curl` commands on the node `a`. */
+  curl(mark: string): void {
+    const { code } = blocks.find((block) => block.mark === `runs: ${mark}`);
+    execSync(`set -e\n${code.replaceAll(':7500', `:${this.#ports[0]}`)}`);
+  }
+
+  /** Returns the status of one attempt to write a key on the node `a`. */
+  async tryPut(key: string): Promise<number> {
+    return (await fetch(`http://127.0.0.1:${this.#ports[0]}/kv/${key}`, { method: 'PUT', body: 'x' })).status;
+  }
+
+  async untilAnyLogs(pattern: RegExp): Promise<void> {
+    await vi.waitUntil(() => [...this.#running.values()].some(({ stderr }) => pattern.test(stderr)), EVENTUALLY);
+  }
+
   async expectHeld(id: string): Promise<void> {
     await this.#running.get(id)?.logs(/CLUSTER_MISMATCH: this recovered replica is held/);
   }
@@ -136,7 +158,14 @@ class Site {
       ...['--serve', `${this.#ports[IDS.indexOf(id)]}`, '--allow-admin', '--election-timeout-min', '750ms'],
       ...(this.#founding === '--peers' && id !== LEARNER ? ['--peers', peers] : []),
     ];
-    const process = await GraftProcess.start([...args, ...kept], { cwd: this.#folder, env: this.#env });
+    const process = await GraftProcess.start([...args, ...kept], {
+      cwd: this.#folder,
+      env: {
+        ...this.#env,
+        FULL_MARKER: this.fullMarker,
+        NODE_OPTIONS: `--import ${new URL('./full-disk.mjs', import.meta.url)}`,
+      },
+    });
     onTestFailed(() => console.error(`--- ${args.join(' ')}\n${process.stderr}`));
     this.#running.set(id, process);
   }
@@ -228,5 +257,48 @@ test.each(['http', 'grpc'])(
     await site.moveAway(['a']);
     await site.startAsPrinted(' graft kv --id a --dir DIR --address URL_OF_a --join URL_OF_b');
     await site.expectColour(['a'], 'green');
+  },
+);
+
+test.each(['NATS', '--peers', '--join'] as const)(
+  'founded with %s: full disks, vanished directories, and a held node whose state is kept',
+  LIMIT,
+  async (founding) => {
+    const site = await Site.found(founding, VOTERS);
+    for (const key of ['jobs/1', 'jobs/2']) await expect.poll(() => site.tryPut(key), EVENTUALLY).toBe(200);
+    await writeFile(site.fullMarker, '');
+    let count = 0;
+    await expect.poll(() => site.tryPut(`more/${count++}`), EVENTUALLY).toBe(507);
+    await site.run('rescue');
+    site.curl('shrink');
+    await rm(site.fullMarker);
+    await site.put('a', 'green');
+    await site.expectColour(VOTERS, 'green');
+
+    await site.moveAway(VOTERS);
+    // A replica notices at its next write, but not within 20 ms of the previous one.
+    const writing = setInterval(() => site.tryPut('lost').catch(() => undefined), 200);
+    await site.untilAnyLogs(/a-directory-vanishes/).finally(() => clearInterval(writing));
+    await site.run('rescue');
+    await site.stop(VOTERS);
+    const restored = await site.run('restore', 'a');
+    await site.startAsUsual(['a']);
+    await site.startAsPrinted(restored);
+    await site.expectColour(VOTERS, 'green');
+    await site.expectHealthy();
+
+    await site.put('a', 'red');
+    await site.stop(['c']);
+    await site.moveAway(['c']);
+    await site.run('restore', 'c');
+    await site.startAsUsual(['c']);
+    await site.expectHeld('c');
+    await site.expectColour(['a', 'b'], 'red');
+    await site.stop(VOTERS);
+    const forced = await site.run('force', 'c');
+    await site.startAsUsual(['c']);
+    await site.moveAway(['a', 'b']);
+    await site.startAsPrinted(forced);
+    await site.expectColour(VOTERS, 'green');
   },
 );
