@@ -47,6 +47,8 @@ export class Ledger {
   readonly #leftBehind = new Map<Write, Excuse>();
   /** The last time at which each directory was in service and not known to have failed, by storage id. */
   readonly #usableAtMs = new Map<number, number>();
+  /** For each member id, its directories in the order in which they were first listed. */
+  readonly #directories = new Map<string, Set<number>>();
 
   constructor(verdicts: Verdicts) {
     this.#verdicts = verdicts;
@@ -139,7 +141,15 @@ export class Ledger {
     this.#usableAtMs.set(storageId, this.#verdicts.nowMs);
   }
 
+  /** Whether a new directory was listed under this id afterwards. An earlier one that comes back does not count. */
+  hasSuccessor(id: string, storageId: number): boolean {
+    return [...(this.#directories.get(id) ?? [])].slice(0, -1).includes(storageId);
+  }
+
   committed(configuration: SeatList): void {
+    for (const { id, storageId } of configuration.roster?.members ?? []) {
+      if (storageId !== 0) this.#directories.set(id, (this.#directories.get(id) ?? new Set()).add(storageId));
+    }
     const cluster = this.cluster(clusterIdOf(configuration));
     if (configuration.version < (cluster.configurations[0]?.version ?? 0)) return;
     const later = cluster.configurations.filter(({ version }) => version > configuration.version);

@@ -178,6 +178,8 @@ export class OperatorWorld
       // Of two clusters that have both begun, the later recovery wins, even if it began first.
       if (hasCause && volume.clusterId === ledger.current.id) ledger.switchTo(successor, 'superseded');
     }
+    // An old machine whose directory was still empty is a new directory to the cluster, and may replace its replacement.
+    if (code === 'VOTER_REPLACED' && ledger.hasSuccessor(id, volume.storageId)) volume.isRefused = true;
     if (!hasCause) this.violate('every error has a cause', `${id}: ${code} ${message}`);
   }
 
