@@ -10,7 +10,7 @@ import { COMMON_COVERAGE, MAP_SCENARIO } from '../simulation/replicas/scenario.j
 test('a map is linearizable in every world, and works again when all faults are over', {
   timeout: 600_000,
 }, async () => {
-  const seeds = rounds({ quick: 5, all: 100 });
+  const seeds = rounds({ quick: 7, all: 100 });
   const sum = new Map<string, number>();
   for (let seed = 1; seed <= seeds; seed++) {
     const counters = COMMON_COVERAGE.map((condition) => new CoverageCounter(condition));
