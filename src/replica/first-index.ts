@@ -1,5 +1,5 @@
 // The versions of a map are the indexes of its commands. If every map counted from 1, a client that kept its cache while the
-// cluster was set up anew would resume at the same version of a different map, and an old `If-Match` would fit a new value.
+// cluster was re-created would resume at the same version of a different map, and an old `If-Match` would fit a new value.
 // So a new map begins at a random index (docs/internals/replication.md, rule 50, change history).
 
 /**

@@ -148,7 +148,7 @@ export class ChangeHistory<Value> {
     // No map has a change at version 0 or 1, so both stand for the empty map.
     const isBeforeFirst = this.#first >= MIN_RANDOM_INDEX && after > 1 && after < this.#first - 1;
     if (!isBeforeFirst && after <= this.#version) return this.cursor(options);
-    const text = `version ${after} is unknown to this map, which is at ${this.#version}: it may have been set up anew`;
+    const text = `version ${after} is unknown to this map, which is at ${this.#version}: it may have been re-created`;
     throw new GraftError('VERSION_TOO_OLD', `${text}. ${LIST_AGAIN}`);
   }
 
