@@ -9,7 +9,7 @@ import { load, takeOrders } from '../replica/orders.mjs';
 import { median } from '../statistics.mjs';
 
 const { system, place, library, natsUrl, directory, payloadBytes, timings } = JSON.parse(process.argv[2]);
-const { Replica, ReplicaHost } = await import(pathToFileURL(join(library, 'replica/index.js')).href);
+const { Replica, ReplicaHost } = await import(pathToFileURL(join(library, 'host/index.js')).href);
 const { NatsLink, NatsRpcDriver } = await import(pathToFileURL(join(library, 'transport/nats/index.js')).href);
 
 const CREATIONS_AT_ONCE = 256;

@@ -5,7 +5,7 @@ import { median } from '../statistics.mjs';
 import { load, takeOrders } from './orders.mjs';
 
 const { place, library, natsUrl, directory, payloadBytes, keepsLog } = JSON.parse(process.argv[2]);
-const { Replica } = await import(pathToFileURL(join(library, 'replica/index.js')).href);
+const { Replica } = await import(pathToFileURL(join(library, 'host/index.js')).href);
 const { NatsRpcDriver } = await import(pathToFileURL(join(library, 'transport/nats/index.js')).href);
 
 const voters = ['a', 'b', 'c'];

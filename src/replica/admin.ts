@@ -5,16 +5,17 @@ import { invalidOption } from '../base/options.js';
 import type { JsonObject } from '../transport/json.js';
 import type { AdminReply } from '../transport/rpc-driver.js';
 import type { Backups, SnapshotOptions } from './backups.js';
-import type { HostFront } from './hosting.js';
 import type { ReplicaMembers } from './members.js';
 
 /** The parts of a replica that requests from outside can use. */
 export interface Administered {
   readonly settings: { readonly id: NodeId };
-  readonly backups: Backups;
   readonly members: ReplicaMembers;
-  /** Given if the replica is the catalogue of a host. */
-  readonly host?: Pick<HostFront, 'backups'> | undefined;
+  /** @param group unchecked, and undefined if the request names none. */
+  snapshot(
+    group: unknown,
+    options: SnapshotOptions,
+  ): Promise<{ readonly stream: SnapshotStream; readonly isFilling?: boolean }>;
 }
 
 /** Performs an administrative request (transport/control/admin.ts). `args` is unchecked JSON. */
@@ -48,10 +49,7 @@ export async function administer(
       await members.remove(...ids.map((each) => parseNodeId(each)));
       return {};
     case 'snapshot': {
-      const [group, stale] = [args['group'], args['stale'] === true];
-      // The status of a host does not show this for a group.
-      const filling = stale && typeof group === 'string' && { isFilling: replica.host?.backups()?.isFilling(group) };
-      const stream = await snapshot(replica, group, { stale, signal });
+      const { stream, ...filling } = await replica.snapshot(args['group'], { stale: args['stale'] === true, signal });
       const { bytes, index, term, unappliedEntries } = stream;
       return { result: { bytes, index, term, unappliedEntries, ...filling }, stream };
     }
@@ -60,18 +58,21 @@ export async function administer(
   }
 }
 
-/** A host never serves its catalogue, which would pass for a backup of its groups and has none of their data. */
-async function snapshot(replica: Administered, group: unknown, options: SnapshotOptions): Promise<SnapshotStream> {
-  const { settings, backups, host } = replica;
-  if (host === undefined && group === undefined) return await backups.create(options);
-  if (host === undefined) throw invalidOption('group', group, `leave it out, since ${settings.id} is a single replica`);
-  if (group === undefined) {
-    const text = `${settings.id} is a host of many groups: name one with --group or the option group`;
-    throw new GraftError('INVALID_OPTION', `${text}, or back up all of them with host.backup(directory)`);
-  }
-  const groups = host.backups();
-  if (groups === undefined) throw new GraftError('BUSY', `host ${settings.id} is starting: try again`);
-  return await groups.snapshot(parseText('group', group), options);
+/** Serves the requests to a single replica. */
+export function administeredReplica({
+  settings,
+  members,
+  backups,
+}: Omit<Administered, 'snapshot'> & { readonly backups: Backups }): Administered {
+  return {
+    settings,
+    members,
+    async snapshot(group, options) {
+      if (group !== undefined)
+        throw invalidOption('group', group, `leave it out, since ${settings.id} is a single replica`);
+      return { stream: await backups.create(options) };
+    },
+  };
 }
 
 function parseRole(role: unknown): 'voter' | 'learner' {

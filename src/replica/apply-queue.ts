@@ -3,7 +3,7 @@ import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import type { Clock } from '../runtime/clock.js';
 import { untilAborted } from '../runtime/timeouts.js';
-import { APPLY_TURN_MS, type HostLimits } from './host-limits.js';
+import { APPLY_TURN_MS, type ReplicaLimits } from './limits.js';
 import { READ_BYTES, type ReplicaLog } from './replica-log.js';
 import type { ReplicatedState } from './replicated-state.js';
 
@@ -11,8 +11,7 @@ export interface ApplyQueueDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'>;
   readonly group: RaftGroup;
   readonly log: ReplicaLog;
-  /** Given in a group of a host. */
-  readonly limits?: Pick<HostLimits, 'turns'> | undefined;
+  readonly limits: Pick<ReplicaLimits, 'turns'>;
   readonly state: Pick<ReplicatedState<unknown, unknown>, 'apply'>;
   /** Called after each entry and each restored snapshot, before the state changes again. Must not throw. */
   readonly onApplied?: (index: LogIndex) => void;
@@ -202,14 +201,10 @@ export class ApplyQueue {
 
   /** @returns undefined if all is applied, and otherwise the wait for the next turn. */
   #applyOrWait(read: readonly LogEntry[], upTo: LogIndex): Promise<void> | undefined {
-    const { clock, limits } = this.#deps;
-    if (limits === undefined) {
-      return this.#applyInTurn(read, upTo) ? undefined : new Promise((resolve) => clock.afterPendingInput(resolve));
-    }
-    return limits.turns.use((endsAtMs) => {
+    return this.#deps.limits.turns.use((endsAtMs) => {
       this.#turnEndsAtMs = endsAtMs;
       return this.#applyInTurn(read, upTo);
-    });
+    }, this.#turnEndsAtMs);
   }
 
   /**

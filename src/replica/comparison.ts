@@ -2,21 +2,20 @@ import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import { diagnose } from '../base/remedies.js';
 import type { ReplicaStatus } from '../base/states.js';
-import type { CoverPort } from '../core/election/cover-port.js';
 import type { Quarantine } from '../core/membership/seats.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { Checksum, Comparison } from '../core/replication/messages.js';
 import type { Clock, Timer } from '../runtime/clock.js';
 import type { ApplyQueue } from './apply-queue.js';
 import { type MachineVersionDeps, MachineVersions } from './machine-versions.js';
+import type { ReplicaConditions } from './policy.js';
 import type { ReplicaChannel } from './replica-channel.js';
 
 export interface ComparisonDeps extends MachineVersionDeps {
   readonly clock: Pick<Clock, 'setTimer'>;
   readonly channel: Pick<ReplicaChannel, 'send'>;
   readonly reporter: { report(error: GraftError): void };
-  /** Given in a group of a host. Thousands of those must not ask where no answer can decide anything (rule G8, idle groups). */
-  readonly covers?: Pick<CoverPort, 'isReachable'> | undefined;
+  readonly environment: ReplicaConditions;
   /** This replica differs from a majority, and must close. */
   readonly onFailure: (error: GraftError, verdict: Quarantine) => void;
 }
@@ -88,9 +87,10 @@ export class ReplicaComparison {
 
   /** Called after each entry, and after a snapshot has been restored. */
   applied(index: LogIndex): void {
-    const { state, covers } = this.#deps;
+    const { state, environment } = this.#deps;
     // The first entry of each leader changes no checksum. A host would compare thousands of them after a failover.
-    const isUnchanged = covers !== undefined && this.#isEnabled && state.commandIndex === this.#commandIndex;
+    const isUnchanged =
+      environment.policy.comparesLazily && this.#isEnabled && state.commandIndex === this.#commandIndex;
     if (isUnchanged && this.#verified === this.#applied) this.#verified = index;
     this.#applied = index;
     this.#commandIndex = state.commandIndex;
@@ -115,9 +115,9 @@ export class ReplicaComparison {
     return own !== undefined && relationOf({ ...common, ...own }, { ...common, ...majority, index }) === 'equal';
   }
 
-  /** In a group of a host, call it after each input: the leader or a member may be back. */
+  /** Call it after each input: the leader or a member may be back. */
   resume(): void {
-    this.#schedule();
+    if (this.#deps.environment.policy.comparesLazily) this.#schedule();
   }
 
   /** Call it outside a step of the loop, since it may append an entry. */
@@ -151,8 +151,8 @@ export class ReplicaComparison {
   }
 
   get #isDue(): boolean {
-    const { covers, group } = this.#deps;
-    if (covers !== undefined && group.elector.leader === undefined) return false;
+    const { environment, group } = this.#deps;
+    if (environment.policy.comparesLazily && group.elector.leader === undefined) return false;
     if (this.#isEnabled && this.#applied > this.#verified) return true;
     return this.#versions.couldRaise && this.#peers.every((peer) => this.#isReachable(peer));
   }
@@ -162,12 +162,17 @@ export class ReplicaComparison {
    * such as `owner === this.id`, so a program that uses nothing newer only gets a report.
    */
   get #closesOnDivergence(): boolean {
-    const { state, covers } = this.#deps;
-    return this.#isRequested || covers !== undefined || state.declaresVersion || state.checksums.hasStateChecksum;
+    const { state, environment } = this.#deps;
+    return (
+      this.#isRequested ||
+      environment.policy.closesOnDivergence ||
+      state.declaresVersion ||
+      state.checksums.hasStateChecksum
+    );
   }
 
   #isReachable(peer: NodeId): boolean {
-    return this.#deps.covers?.isReachable(peer) ?? true;
+    return this.#deps.environment.isReachable(peer);
   }
 
   #schedule(): void {

@@ -5,7 +5,8 @@ import type { Proposal, ReadRequest, RequestId } from '../core/replication/messa
 import type { Clock, Timer } from '../runtime/clock.js';
 import type { ApplyQueue } from './apply-queue.js';
 import { Callers } from './callers.js';
-import type { HostLimits } from './host-limits.js';
+import type { ReplicaLimits } from './limits.js';
+import type { ReplicaConditions } from './policy.js';
 import type { ReplicaChannel } from './replica-channel.js';
 
 /** What proposals and reads need from their replica. */
@@ -17,8 +18,8 @@ export interface RequestDeps {
   /** Identifies this process in request ids. */
   readonly origin: Incarnation;
   readonly timeoutMs: number;
-  /** Given in a group of a host. */
-  readonly limits?: Pick<HostLimits, 'pending' | 'unapplied'> | undefined;
+  readonly environment: ReplicaConditions;
+  readonly limits: Pick<ReplicaLimits, 'pending' | 'unapplied'>;
 }
 
 /** The result of one attempt to get a request to the leader. An error is the reason for rejecting the request. */

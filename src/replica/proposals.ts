@@ -71,7 +71,7 @@ export class Proposals<Result> {
 
   constructor(deps: ProposalDeps) {
     this.#deps = deps;
-    this.#allPending = deps.limits?.pending ?? { bytes: 0 };
+    this.#allPending = deps.limits.pending;
     this.#appender = new ProposalAppender(deps);
     this.#requests = new LeaderRequests(deps, {
       name: 'proposal',
@@ -240,6 +240,7 @@ export class Proposals<Result> {
   }
 
   #deliverOwn({ origin, serial, appliedIndex, batch }: OwnProposal<Result>, isRetry: boolean): Delivery {
+    if (this.#deps.environment.isWithheld) return 'noLeader';
     // Once a leader may have the proposal, it must stay the same: any copy may be the one that is applied, and callers
     // find their outcomes by position.
     if (!isRetry) batch.commands = batch.callers.dropAborted(batch.commands);
@@ -299,7 +300,7 @@ class ProposalAppender {
   constructor(deps: ProposalDeps) {
     this.#deps = deps;
     this.date = new LeaderDate(deps.clock, deps.state);
-    this.unapplied = new UnappliedBytes(deps.limits?.unapplied);
+    this.unapplied = new UnappliedBytes(deps.limits.unapplied);
   }
 
   /** Adds a proposal to the group. Call {@link flush} soon afterwards. */

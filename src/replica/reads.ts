@@ -28,7 +28,7 @@ export class Reads {
   #rounds: ReadIndex<ReadRequest> | undefined;
   #couldServe = false;
   #isClosed = false;
-  /** In a group of a host: the requests of followers that have arrived before this leader could serve. */
+  /** The requests of followers that have arrived before this leader could serve. */
   readonly #early: ReadRequest[] = [];
   /** The reads that will share the next request. One that is in flight is too old for them: its answer may miss a write. */
   #gathered: { readonly callers: Callers<LogIndex>; readonly turn: Timer } | undefined;
@@ -51,6 +51,7 @@ export class Reads {
 
   /** Whether a read needs no wait: this replica holds the lease, and has applied everything that is committed. */
   canReadAtOnce(): boolean {
+    if (this.#deps.environment.isWithheld) return false;
     const index = this.#byQuorum || this.#isClosed ? undefined : this.#leaseIndex();
     return index !== undefined && index <= this.#deps.queue.applied;
   }
@@ -96,8 +97,8 @@ export class Reads {
 
   /** The first call to a new group always comes this early, and would wait for its retry (rule G3, new groups). */
   #holdForFirstCommit(request: ReadRequest): void {
-    const { group, limits } = this.#deps;
-    if (limits === undefined || group.elector.heartbeats === undefined) return;
+    const { group, environment } = this.#deps;
+    if (!environment.policy.queuesEarlyReads || group.elector.heartbeats === undefined) return;
     if (this.#early.push(request) > MAX_EARLY_READS) this.#early.shift();
   }
 
@@ -127,6 +128,7 @@ export class Reads {
   }
 
   #deliver(request: ReadRequest): Delivery {
+    if (this.#deps.environment.isWithheld) return 'noLeader';
     return this.#serve(request) ? 'sent' : forwardToLeader(this.#deps, request);
   }
 

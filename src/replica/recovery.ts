@@ -1,6 +1,3 @@
-import { realpath } from 'node:fs/promises';
-import { join } from 'node:path';
-import { GraftError } from '../base/errors.js';
 import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
 import { checkOptions, type OptionTable, ofType, required } from '../base/options.js';
 import type { Rng } from '../base/random.js';
@@ -8,21 +5,16 @@ import type { Clock } from '../runtime/clock.js';
 import { CLOCK, RNG } from '../runtime/host.js';
 import { openFailure } from '../storage/files/denied-access.js';
 import { unlessMissing } from '../storage/files/file-system.js';
-import { nodeFileSystem } from '../storage/files/node-file-system.js';
 import { giveAwayDirectory } from '../storage/files/ownership.js';
-import { FileLock } from '../storage/lock/lock.js';
-import { inspectLog, LOCKED_NAME } from '../storage/segments/directory-log-storage.js';
-import type { LogOwner, LogStorage } from '../storage/segments/log-storage.js';
+import type { LogStorage } from '../storage/segments/log-storage.js';
 import { snapshotStreamsOf, writeSnapshot } from '../storage/segments/snapshot-streams.js';
-import { DirectoryHostStorage, readHostOwner } from '../storage/shared/directory-host-storage.js';
 import { type BackupSummary, inspectBackup, type OpenBackup, openBackup } from './backup-reader.js';
-import { recoverHost } from './host/host-recovery.js';
 import { idsIn, RecoveringLog, type Recovery } from './recovering-log.js';
 
 // Operations on a closed log that make it the only member of a new cluster (docs/internals/replication.md, rule 43,
 // recovery). What is written is decided in core/raft/recovery.ts.
 
-/** The options of {@link forceNewCluster}. */
+/** The options of `forceNewCluster`. */
 export interface ForceNewClusterOptions {
   /** The directory of a replica or a host that is not running. */
   readonly directory?: string | undefined;
@@ -64,7 +56,7 @@ export interface VerifiedSnapshot {
   readonly members: readonly NodeId[];
 }
 
-const FORCE_OPTIONS: OptionTable<ForceNewClusterOptions> = {
+export const FORCE_OPTIONS: OptionTable<ForceNewClusterOptions> = {
   directory: ofType('string', 'give a path'),
   storage: true,
   id: true,
@@ -128,46 +120,4 @@ export async function restoreBackup(
     (await log.appendRecovery({ last: place, isRestarted: true, lists: [list], isRenamed }));
   await writeSnapshot(snapshotStreamsOf(log.stored), place, (await backup.snapshot()).read());
   return recovery;
-}
-
-/**
- * Makes a surviving directory a new cluster whose only member is its replica. It keeps the whole log, since acknowledged
- * writes can lie beyond what is known to be committed. Start the replica as usual, and let the others join it with empty
- * directories. After a crash, call it again. In the directory of a `ReplicaHost`, it recovers the catalogue and all groups.
- * @throws GraftError `LOG_LOCKED` while the replica runs; `LOG_READ_FAILED` if the directory has no entries; `LOG_*`.
- */
-export async function forceNewCluster(options: ForceNewClusterOptions): Promise<Recovery> {
-  checkOptions(options, { call: 'forceNewCluster', prefix: '', names: FORCE_OPTIONS });
-  const { directory, storage } = options;
-  if (directory === undefined && storage === undefined) {
-    throw new GraftError('MISSING_LOG', "directory is undefined: give the path of a surviving replica's directory");
-  }
-  const host = directory === undefined || storage !== undefined ? undefined : await hostOf(directory);
-  const found = host ?? (directory === undefined ? undefined : await ownerOf(directory));
-  const cluster = parseClusterName(options.name ?? found?.cluster, 'name');
-  const owner = { cluster, id: parseNodeId(options.id ?? found?.id) };
-  if (directory !== undefined && host !== undefined) {
-    return await recoverHost(new DirectoryHostStorage({ directory, owner }), owner, options);
-  }
-  await using log = await RecoveringLog.open(options, owner);
-  return await log.force();
-}
-
-/** Returns undefined unless the directory is that of a host. {@link ownerOf} then says what else is wrong with it. */
-async function hostOf(directory: string): Promise<LogOwner | undefined> {
-  return await readHostOwner(directory).catch((error: unknown) => {
-    if (error instanceof GraftError && error.code === 'LOG_READ_FAILED') return undefined;
-    throw error;
-  });
-}
-
-/** Reads the owner under the lock, since the files of a running replica can look corrupt. Creates no log. */
-async function ownerOf(directory: string): Promise<LogOwner> {
-  try {
-    const path = await realpath(directory);
-    const lock = await FileLock.acquire(join(path, LOCKED_NAME));
-    return (await inspectLog(nodeFileSystem(process.platform), path).finally(() => lock.release())).owner;
-  } catch (error) {
-    throw await openFailure(`the log in ${directory} could not be opened`, directory, error);
-  }
 }

@@ -15,12 +15,12 @@ import { CLOSE_TIMEOUT_MS, closeSafely, Shell } from '../node/shell.js';
 import type { NodeStatus } from '../node/status.js';
 import { drawIncarnation, ownLocation } from '../runtime/host.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
-import { type Administered, administer } from './admin.js';
+import { administer, administeredReplica } from './admin.js';
 import { ApplyQueue } from './apply-queue.js';
 import { Backups } from './backups.js';
 import { ReplicaComparison } from './comparison.js';
 import { DiskSpace } from './disk-space.js';
-import { HostedDriver, type HostFront, type Hosting } from './hosting.js';
+import { type ReplicaEnvironment, standaloneEnvironment } from './environment.js';
 import { LogRepair } from './log-repair.js';
 import { MemberRequests } from './members.js';
 import type { ReplicaSettings } from './options.js';
@@ -61,9 +61,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly space: DiskSpace;
   readonly members: MemberRequests;
   readonly group: RaftGroup;
-  /** Set in a group of a host. */
-  readonly hosting: Hosting | undefined;
-  readonly #front: HostFront | undefined;
+  readonly environment: ReplicaEnvironment;
   readonly #peers: ReplicaPeers;
   readonly #drainTimeoutMs: number;
   readonly #log: ReplicaLog;
@@ -85,19 +83,16 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   #isLeaving = false;
   #isHandingOver = false;
 
-  /**
-   * See `Replica.start`.
-   * @param front given for the catalogue of a host.
-   */
+  /** See `Replica.start`. */
   static async start<Command, Result>(
     options: ReplicaSettings<Command, Result>,
-    front?: HostFront,
+    environment: ReplicaEnvironment = standaloneEnvironment(options.clock),
   ): Promise<ReplicaShell<Command, Result>> {
     const { storage, settings, membership, rng, clock, signal } = options;
     const voters = membership?.join ? undefined : options.voters;
     signal?.throwIfAborted();
     const log = new ReplicaLog({ storage, id: settings.id, voters, rng, timers: clock });
-    const shell = await log.open((content) => new ReplicaShell(options, log, content, front));
+    const shell = await log.open((content) => new ReplicaShell(options, log, content, environment));
     try {
       // A replica that joined before its snapshot is restored could be elected, and would apply nothing.
       await untilAborted(
@@ -112,7 +107,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       }
       shell.#peers.update();
       await shell.#channel.open();
-      await shell.join((op, args, aborted) => administer(shell.#administered, op, args, aborted));
+      await shell.join(async (op, args, aborted) =>
+        administer(environment.administered(administeredReplica(shell)), op, args, aborted),
+      );
     } catch (error) {
       await closeSafely(() => shell.#stopServing());
       await within(
@@ -137,16 +134,18 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     options: ReplicaSettings<Command, Result>,
     log: ReplicaLog,
     content: LogContent,
-    front: HostFront | undefined,
+    environment: ReplicaEnvironment,
   ) {
     const { settings, rpc, clock, rng, signal, timeoutMs } = options;
     checkFormat(options, content);
     const incarnation = drawIncarnation(rng);
-    const hosting = rpc instanceof HostedDriver ? rpc.hosting : undefined;
-    if (hosting === undefined && isReplacedIn(content.voters, { voter: settings.id, storageId: content.storageId })) {
+    if (
+      environment.policy.refusesReplacedLog &&
+      isReplacedIn(content.voters, { voter: settings.id, storageId: content.storageId })
+    ) {
       throw diagnose('VOTER_REPLACED', replacedDirectory(settings.id));
     }
-    const limits = hosting?.limits;
+    const { limits } = environment;
     const group = new RaftGroup({
       settings,
       rng,
@@ -154,8 +153,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       location: ownLocation(clock),
       log: content,
       membership: options.membership,
-      covers: hosting?.covers,
-      stoppedAtMs: hosting?.stoppedAtMs,
+      covers: environment.covers,
+      stoppedAtMs: environment.stoppedAtMs,
     });
     super(options, group.elector, {
       blocked: 'unblockReplica',
@@ -188,10 +187,22 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         this.proposals.entryApplied(index);
       },
     });
-    const deps = { clock, group, loop, log, channel, queue, state, reporter, origin: incarnation, timeoutMs, limits };
+    const deps = {
+      clock,
+      group,
+      loop,
+      log,
+      channel,
+      queue,
+      state,
+      reporter,
+      origin: incarnation,
+      timeoutMs,
+      limits,
+      environment,
+    };
     this.group = group;
-    this.hosting = hosting;
-    this.#front = front;
+    this.environment = environment;
     this.#peers = new ReplicaPeers({ ...deps, rpc, joinAddresses: options.joinAddresses });
     this.#drainTimeoutMs = options.drainTimeoutMs;
     this.members = new MemberRequests({ ...deps, rpc });
@@ -201,7 +212,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.queue = queue;
     this.reads = new Reads(deps, options.reads);
     this.#comparison = new ReplicaComparison(
-      { ...deps, onFailure: (error, verdict) => this.#quarantine(error, verdict), covers: hosting?.covers },
+      { ...deps, onFailure: (error, verdict) => this.#quarantine(error, verdict) },
       options.compareChecksums,
     );
     this.#snapshotSender = new SnapshotSender(deps, (error) => this.#repair.onUnreadable(error));
@@ -228,12 +239,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       this.#failure ??= error;
     });
     this.#restore(content);
-    hosting?.attach(this);
-  }
-
-  get #administered(): Administered {
-    const { settings, backups, members } = this;
-    return { settings, backups, members: this.#front?.members() ?? members, host: this.#front };
+    environment.attach(this);
   }
 
   get hasJoined(): boolean {
@@ -262,8 +268,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       ...this.space.status,
     };
     const { voters, size } = this.elector.electorate;
-    const groups = this.#front?.groups();
-    return { ...super.status(), voters, size, replica, ...(groups && { groups }) };
+    return { ...super.status(), voters, size, replica, ...this.environment.status() };
   }
 
   /** See `Replica.leave`. */
@@ -375,7 +380,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     const outcome = this.group.handle(input);
     // The effects may be for a member that has just been added.
     if (this.#phase !== 'stopped') this.#peers.update();
-    return this.hosting?.stepped() === false ? { ...outcome, nextDeadlineMs: Number.POSITIVE_INFINITY } : outcome;
+    return this.environment.stepped() ? outcome : { ...outcome, nextDeadlineMs: Number.POSITIVE_INFINITY };
   }
 
   // ---------------------------------------------------------------- effects
@@ -456,7 +461,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     super.afterStep();
     this.#channel.flush();
     this.reads.afterStep();
-    if (this.hosting !== undefined) this.#comparison.resume();
+    this.#comparison.resume();
   }
 
   #write(write: WriteNumber, records: readonly LogRecord[]): void {

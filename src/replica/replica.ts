@@ -12,7 +12,7 @@ import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
 import { SNAPSHOT_OPTIONS, type SnapshotOptions } from './backups.js';
 import type { DiskSpace } from './disk-space.js';
-import { HostedDriver } from './hosting.js';
+import { EnvironmentDriver } from './environment.js';
 import type { ReplicaMembers } from './members.js';
 import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
 import { ReplicaShell } from './replica-shell.js';
@@ -51,9 +51,10 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
   static async start<Command, Result, Machine extends BasicMachine<Command, Result>>(
     options: ReplicaOptions<Command, Result, Machine>,
   ): Promise<Replica<Command, Result, Machine>> {
-    if (options?.rpc instanceof HostedDriver) options.rpc.hosting.checkOptions(options);
+    const given = options?.rpc instanceof EnvironmentDriver ? options.rpc.environment : undefined;
+    given?.checkOptions(options);
     const settings = parseReplicaOptions(options);
-    return new Replica(settings, options.machine, await ReplicaShell.start(settings));
+    return new Replica(settings, options.machine, await ReplicaShell.start(settings, given));
   }
 
   /**
@@ -125,7 +126,7 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
     try {
       if (options !== undefined) checkWaiting('propose', options);
       this.#assertServing('propose');
-      this.#shell.hosting?.called();
+      this.#shell.environment.called();
       return this.#shell.proposals.propose(this.#encode(command), options?.signal);
     } catch (error) {
       return Promise.reject(error);
@@ -147,7 +148,7 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
     signal?.throwIfAborted();
     const { reads, queue } = this.#shell;
     if (reads.canReadAtOnce() && queue.restoring === undefined) return query(this.#machine);
-    this.#shell.hosting?.called();
+    this.#shell.environment.called();
     const { clock, timeoutMs } = this.#settings;
     const endsAtMs = clock.nowMs() + timeoutMs;
     let index: number | undefined = await reads.readIndex(signal);

@@ -49,7 +49,7 @@ export class SnapshotSender implements CatchingUp {
     const { clock, group, log, loop, limits } = this.#deps;
     const { term } = group.elector;
     this.#cancel(to);
-    const release = limits && (await limits.sending.acquire());
+    const release = limits.sending.tryAcquire() ?? (await limits.sending.acquire());
     const snapshot = await log.snapshots.open().catch((cause) => this.#report(cause));
     // In a later term, another transfer may have begun meanwhile.
     const isObsolete = this.#isClosed || term !== group.elector.term;

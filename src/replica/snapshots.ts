@@ -8,7 +8,7 @@ import type { StepLoop } from '../runtime/step-loop.js';
 import type { SnapshotReader } from '../storage/segments/log-storage.js';
 import { writeSnapshot } from '../storage/segments/snapshot-streams.js';
 import type { ApplyQueue } from './apply-queue.js';
-import type { HostLimits } from './host-limits.js';
+import type { ReplicaLimits } from './limits.js';
 import type { Capture } from './machine-snapshots.js';
 import type { ReplicaChannel } from './replica-channel.js';
 import { type ReplicaLog, toGraftError } from './replica-log.js';
@@ -27,8 +27,7 @@ export interface SnapshotDeps {
   readonly queue: ApplyQueue;
   readonly state: Pick<ReplicatedState<unknown, unknown>, 'capture' | 'isCaptureRepeatable' | 'restore'>;
   readonly reporter: { report(error: GraftError): void };
-  /** Given in a group of a host. */
-  readonly limits?: Pick<HostLimits, 'taking' | 'sending'> | undefined;
+  readonly limits: Pick<ReplicaLimits, 'taking' | 'sending'>;
 }
 
 /** The followers that are catching up from a snapshot. */
@@ -137,9 +136,10 @@ export class SnapshotTaker {
   /** Takes a snapshot, after the one in progress. Rejects when it could not be written. */
   async take(compaction: Compaction = USUAL): Promise<void> {
     while (this.#taking !== undefined) await this.#taking.catch(() => undefined);
-    const permit = this.#deps.limits?.taking.acquire();
-    const take = (): Promise<void> => this.#take(compaction);
-    this.#taking = (permit?.then((release) => take().finally(release)) ?? take()).finally(() => {
+    const { taking } = this.#deps.limits;
+    const take = (release: () => void): Promise<void> => this.#take(compaction).finally(release);
+    const permit = taking.tryAcquire();
+    this.#taking = (permit === undefined ? taking.acquire().then(take) : take(permit)).finally(() => {
       this.#taking = undefined;
     });
     await this.#taking;

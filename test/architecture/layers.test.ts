@@ -12,7 +12,7 @@ const CORES = [
   'core/tuning',
 ];
 const SHARED = [...CORES, 'wire', 'runtime', 'storage', 'transport'];
-const PRODUCTS = ['node', 'pool', 'replica', 'thread', 'client', 'metrics'];
+const PRODUCTS = ['node', 'pool', 'replica', 'host', 'thread', 'client', 'metrics'];
 
 /** Each layer, with the layers that it may import besides itself and base/. */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
@@ -31,6 +31,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   node: SHARED,
   pool: SHARED,
   replica: [...SHARED, 'node'],
+  host: [...SHARED, 'node', 'replica'],
   thread: [...CORES, 'runtime', 'transport', 'node'],
   client: [...CORES, 'runtime', 'transport'],
   metrics: ['core/pool', 'node', 'pool'],
@@ -95,6 +96,7 @@ describe('the check finds', () => {
     ['src/transport/a.ts', '../storage/a.js'],
     ['src/pool/a.ts', '../node/node.js'],
     ['src/node/a.ts', '../replica/replica.js'],
+    ['src/replica/a.ts', '../host/replica-host.js'],
     ['src/client/a.ts', '../cli/main.js'],
     ['src/node/a.ts', '../testing/index.js'],
     ['src/index.ts', './thread/index.js'],

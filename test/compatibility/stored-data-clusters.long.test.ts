@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { ClusterClient } from '../../src/client/index.js';
-import { Replica, ReplicaHost, ReplicatedMap } from '../../src/replica/index.js';
+import { Replica, ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { graftHere } from '../cli/graft-here.js';
 import { GraftProcess } from '../cli/graft-process.js';

@@ -5,7 +5,7 @@
 // The leader then has no stored write to send, and the values that a replica serves come from its own directory.
 import { describe, expect, test, vi } from 'vitest';
 import { ClusterClient, type NodeReport } from '../../src/client/index.js';
-import { ReplicatedMap } from '../../src/replica/index.js';
+import { ReplicatedMap } from '../../src/host/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { GraftProcess } from '../cli/graft-process.js';
 import { NatsServer } from '../support/nats-server.js';

@@ -63,7 +63,7 @@ describe('docs/reference/options.md', () => {
   });
 
   test('lists under "Hosts" the options of a replica that a host takes, and its own', async () => {
-    const source = await readFile(new URL('../../src/replica/host/options.ts', import.meta.url), 'utf8');
+    const source = await readFile(new URL('../../src/host/options.ts', import.meta.url), 'utf8');
     const [, omitted = '', body = ''] = /^export interface HostOptions([^{]*)\{(.*?)^\}/ms.exec(source) ?? [];
     const inherited = (await publicFieldsOf('ReplicationOptions')).filter((name) => !omitted.includes(`'${name}'`));
     const fields = [...inherited, ...(body.match(/(?<=^ {2}readonly )\w+/gm) ?? [])];

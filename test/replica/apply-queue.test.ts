@@ -1,7 +1,9 @@
 // Rule 27, applying: each replica applies the committed entries, in order, and nothing else.
+
 import { expect, test } from 'vitest';
 import type { LogEntry } from '../../src/core/replication/log.js';
 import { ApplyQueue } from '../../src/replica/apply-queue.js';
+import { ownLimits } from '../../src/replica/limits.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 
 /** A queue whose entries come from a disk that a test lets answer. */
@@ -11,6 +13,7 @@ class QueueOnSlowDisk {
   readonly #reads: ((entries: readonly LogEntry[]) => void)[] = [];
   readonly queue = new ApplyQueue({
     clock: this.clock,
+    limits: ownLimits(this.clock),
     group: { replicator: undefined },
     log: { read: () => new Promise((resolve) => this.#reads.push(resolve)) },
     state: {
@@ -62,15 +65,17 @@ test('a slow state machine gives messages a turn every 5 ms, however many entrie
   let spentMs = 0;
   let reads = 0;
   const turns: number[] = [];
-  const queue = new ApplyQueue({
-    clock: {
-      nowMs: () => spentMs,
-      setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
-      afterPendingInput: (callback) => {
-        turns.push(spentMs);
-        return clock.afterPendingInput(callback);
-      },
+  const busyClock = {
+    nowMs: () => spentMs,
+    setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+    afterPendingInput: (callback) => {
+      turns.push(spentMs);
+      return clock.afterPendingInput(callback);
     },
+  };
+  const queue = new ApplyQueue({
+    clock: busyClock,
+    limits: ownLimits(busyClock),
     group: {
       replicator: {
         recent: (from) => {

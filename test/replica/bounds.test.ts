@@ -1,6 +1,9 @@
 // Rule 29, bounds: commands that wait are bounded, whatever they wait for.
+
 import { afterEach, expect, test, vi } from 'vitest';
 import type { ReplicaMessage } from '../../src/core/replication/messages.js';
+import { standaloneEnvironment } from '../../src/replica/environment.js';
+import { ownLimits } from '../../src/replica/limits.js';
 import { Proposals, UnappliedBytes } from '../../src/replica/proposals.js';
 import { Reads } from '../../src/replica/reads.js';
 import { SimulatedClock } from '../../src/testing/index.js';
@@ -28,6 +31,7 @@ function replica({ leads, isDiskSlow }: { readonly leads: boolean; readonly isDi
     }
   };
   const deps = {
+    ...{ limits: ownLimits(clock), environment: standaloneEnvironment(clock) },
     ...{ clock, origin: 9, timeoutMs: 1_000, queue: machine, loop: { post } },
     comparison: { awaitsVersions: false, takeReset: () => false },
     group: { replicator, elector: { term: 1, settings: { id: A }, isLeader: () => leads }, readIndex: () => undefined },

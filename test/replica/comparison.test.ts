@@ -1,7 +1,7 @@
 // Rule 46, machine versions, and rule 47, checksums.
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import type { Entry, ReplicationOptions } from '../../src/host/index.js';
 import { Checksums } from '../../src/replica/checksums.js';
-import type { Entry, ReplicationOptions } from '../../src/replica/index.js';
 import { MachineVersions } from '../../src/replica/machine-versions.js';
 import { MapMachine } from '../../src/replica/map/map-machine.js';
 import { ReplicatedState } from '../../src/replica/replicated-state.js';

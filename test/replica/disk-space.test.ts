@@ -1,9 +1,9 @@
 // Rule 51, disk space. Segments have 32 KiB instead of 4 MiB, and all other sizes are scaled with them.
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { Replica } from '../../src/host/index.js';
 import { Backups } from '../../src/replica/backups.js';
 import { DiskGuard } from '../../src/replica/disk-guard.js';
 import { DiskSpace } from '../../src/replica/disk-space.js';
-import { Replica } from '../../src/replica/index.js';
 import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
 import { SegmentedLog } from '../../src/storage/segments/segmented-log.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';

@@ -1,6 +1,9 @@
 // Rule 32, batches: a request that is abandoned while others are being retried.
+
 import { afterEach, expect, test, vi } from 'vitest';
+import { standaloneEnvironment } from '../../src/replica/environment.js';
 import { LeaderRequests } from '../../src/replica/leader-requests.js';
+import { ownLimits } from '../../src/replica/limits.js';
 import { Proposals } from '../../src/replica/proposals.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 
@@ -37,6 +40,7 @@ test('a batch without commands is not proposed, even if its request is still pen
   const [clock, controller, send] = [new SimulatedClock(), new AbortController(), vi.fn()];
   const elector = { leader: undefined, settings: { id: 'a' }, isLeader: () => false };
   const proposals = new Proposals({
+    ...{ limits: ownLimits(clock), environment: standaloneEnvironment(clock) },
     ...{ clock, origin: 9, timeoutMs: 1_000, forward: true, group: { elector } },
     ...{ queue: { applied: 1 }, reads: { lastIndex: 1 }, channel: { maxDataBytes: 1_000, send } },
   });

@@ -1,7 +1,9 @@
 // Rule 28, snapshots: however a snapshot or a backup ends, the state machine's iterator is closed.
+
 import { expect, test } from 'vitest';
 import { Backups } from '../../src/replica/backups.js';
 import { jsonCodec } from '../../src/replica/json-codec.js';
+import { ownLimits } from '../../src/replica/limits.js';
 import { ReplicatedState } from '../../src/replica/replicated-state.js';
 import { SnapshotTaker } from '../../src/replica/snapshots.js';
 
@@ -26,6 +28,7 @@ function replicaOf({ chunks = CHUNKS, release = nothing, isRepeatable = false } 
   const machine = { apply: nothing, restore: nothing, snapshot, snapshotIsRepeatable: isRepeatable };
   const deps = {
     cluster: 'owners',
+    limits: ownLimits({}),
     clock: { nowMs: () => 0 },
     group: { replicator: { termOf: () => 1, configuration: {}, position: { index: 7 } } },
     queue: { applied: 7, betweenEntries: async (action: () => unknown) => action() },

@@ -1,9 +1,11 @@
 // Rule 28, snapshots, and rule 16, one owner.
+
 import { expect, test, vi } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
 import { parseClusterName } from '../../src/base/names.js';
 import type { LogSnapshot } from '../../src/core/replication/log.js';
 import type { SnapshotPart, SnapshotProgress } from '../../src/core/replication/messages.js';
+import { ownLimits } from '../../src/replica/limits.js';
 import { ReplicaLog, readContent } from '../../src/replica/replica-log.js';
 import { SnapshotReceiver } from '../../src/replica/snapshot-receiver.js';
 import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
@@ -24,6 +26,7 @@ const HEADER = encodeStateHeader({ timeMs: 0, commandIndex: 0, recentProposals: 
 function depsOf(id: typeof A, clock: SimulatedClock) {
   return {
     clock,
+    limits: ownLimits(clock),
     group: {
       elector: { term: 2, settings: { id } },
       replicator: { commitIndex: 0, termOf: () => 1, progressOf: () => ({}) },

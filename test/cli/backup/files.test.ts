@@ -7,7 +7,7 @@ import { FileTarget } from '../../../src/cli/backup/file-target.js';
 import { openStreamTarget } from '../../../src/cli/backup/stream-target.js';
 import { AdminClient } from '../../../src/client/admin-client.js';
 import { downloadSnapshot } from '../../../src/client/backups.js';
-import { ReplicatedMap, restoreSnapshot, verifySnapshot } from '../../../src/replica/index.js';
+import { ReplicatedMap, restoreSnapshot, verifySnapshot } from '../../../src/host/index.js';
 import { inheritedFile, resolveFile } from '../../../src/storage/files/named-files.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { streamOf } from '../../support/snapshot-files.js';

@@ -1,7 +1,7 @@
 // graft members and the client, against replicas in this process, over both transports.
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ReplicatedMap } from '../../../src/replica/index.js';
+import { ReplicatedMap } from '../../../src/host/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { STEADY } from '../../client/inquirers.js';

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSy
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { mayHaveLoneToken, writeMarker } from '../../../src/cli/kv/token-comments.js';
-import { forceNewCluster } from '../../../src/replica/index.js';
+import { forceNewCluster } from '../../../src/host/index.js';
 import { nodeFileSystem } from '../../../src/storage/files/node-file-system.js';
 import { inspectLog } from '../../../src/storage/segments/directory-log-storage.js';
 import { scratchDirectory } from '../../storage/scratch.js';

@@ -4,7 +4,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test, vi } from 'vitest';
-import { forceNewCluster, restoreSnapshot } from '../../../src/replica/index.js';
+import { forceNewCluster, restoreSnapshot } from '../../../src/host/index.js';
 import { SnapshotFiles } from '../../../src/storage/segments/snapshot-files.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { Directories, filesIn } from './directories.js';

@@ -4,14 +4,14 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test, vi } from 'vitest';
-import { Replica } from '../../../src/replica/index.js';
+import { Replica } from '../../../src/host/index.js';
 import { Reads } from '../../../src/replica/reads.js';
 import { ReplicaLog } from '../../../src/replica/replica-log.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
+import { Hosts } from '../../host/hosts.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { Tally } from '../../verification/replica-worlds/simulated-replicas.js';
-import { Hosts } from '../host/hosts.js';
 import { type Host, RecoveryWorld } from '../recovery/recovery-world.js';
 
 afterEach(() => void vi.restoreAllMocks());

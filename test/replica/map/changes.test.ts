@@ -1,6 +1,6 @@
 // Readers of changes() hear of each change once it is new, and never wait in vain.
 import { expect, test } from 'vitest';
-import type { ReplicatedMap } from '../../../src/replica/index.js';
+import type { ReplicatedMap } from '../../../src/host/index.js';
 import { SimulatedMaps } from './simulated-maps.js';
 
 /** Starts the map anew on the machine of a follower, which has three old changes in its log. */

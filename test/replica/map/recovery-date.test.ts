@@ -1,6 +1,6 @@
 // Rule 43, recovery: the date of the machine that recovers a map does not expire its keys.
 import { afterEach, expect, test, vi } from 'vitest';
-import { forceNewCluster } from '../../../src/replica/index.js';
+import { forceNewCluster } from '../../../src/host/index.js';
 import { MachineVersions } from '../../../src/replica/machine-versions.js';
 import { clockWithWrongDate } from '../../support/settable-clock.js';
 import { Cluster } from '../members/cluster.js';

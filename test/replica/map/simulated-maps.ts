@@ -1,5 +1,5 @@
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { type LogPorts, type LogStorage, ReplicatedMap, type StoredLog } from '../../../src/replica/index.js';
+import { type LogPorts, type LogStorage, ReplicatedMap, type StoredLog } from '../../../src/host/index.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
 

@@ -2,7 +2,7 @@ import type { GraftError } from '../../../src/base/errors.js';
 import type { Message } from '../../../src/base/messages.js';
 import { type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
-import { type MapOptions, ReplicatedMap, type ReplicationOptions } from '../../../src/replica/index.js';
+import { type MapOptions, ReplicatedMap, type ReplicationOptions } from '../../../src/host/index.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { NodeClock, seededRng } from '../../../src/testing/index.js';
 import type { ChannelContext } from '../../../src/transport/channel-driver.js';

@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers';
 import { connect } from 'nats';
 import { onTestFinished } from 'vitest';
 import { ClusterClient } from '../../../src/client/index.js';
-import { ReplicatedMap } from '../../../src/replica/index.js';
+import { ReplicatedMap } from '../../../src/host/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { QUICK } from '../../cli/backup/stage.js';
 import { scratchDirectory } from '../../storage/scratch.js';

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { connect } from 'nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ReplicatedMap } from '../../../src/replica/index.js';
+import { ReplicatedMap } from '../../../src/host/index.js';
 import { NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { NatsServer } from '../../support/nats-server.js';

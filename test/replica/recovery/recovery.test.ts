@@ -1,6 +1,6 @@
 // Rule 43, recovery: what a new cluster has, and that its tokens and versions rise.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { restoreSnapshot, verifySnapshot } from '../../../src/replica/index.js';
+import { restoreSnapshot, verifySnapshot } from '../../../src/host/index.js';
 import { MapMachine } from '../../../src/replica/map/map-machine.js';
 import { ReplicatedState } from '../../../src/replica/replicated-state.js';
 import { variants } from '../../support/rounds.js';

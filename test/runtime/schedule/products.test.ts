@@ -1,7 +1,7 @@
 // schedule() on pools with voters, nodes and replicas, in simulated time.
 import { describe, expect, test } from 'vitest';
+import { mapScheduleStore } from '../../../src/host/index.js';
 import { MemoryLog, Node, type ScheduledJob, type ScheduleOptions } from '../../../src/index.js';
-import { mapScheduleStore } from '../../../src/replica/index.js';
 import { MAX_SCHEDULES } from '../../../src/runtime/schedule/schedules.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { MockRpcDriver } from '../../../src/testing/index.js';

@@ -3,7 +3,7 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { forceNewCluster, ReplicatedMap, restoreSnapshot } from '../../../src/replica/index.js';
+import { forceNewCluster, ReplicatedMap, restoreSnapshot } from '../../../src/host/index.js';
 import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
 import { DirectoryHostStorage, readHostOwner } from '../../../src/storage/shared/directory-host-storage.js';
 import { SharedIndex } from '../../../src/storage/shared/shared-index.js';

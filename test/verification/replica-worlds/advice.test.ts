@@ -1,6 +1,6 @@
 // Replicas share their election with nodes, and have fewer options. No message may advise one that they refuse.
 import { expect, test } from 'vitest';
-import { Replica } from '../../../src/replica/index.js';
+import { Replica } from '../../../src/host/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { heartbeat } from '../../core/election/electors.js';
 import { SimulatedReplicas, Tally } from './simulated-replicas.js';

@@ -1,5 +1,5 @@
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { Replica } from '../../../src/replica/index.js';
+import { Replica } from '../../../src/host/index.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { seededRng } from '../../../src/testing/index.js';
 import { decodeFrame, encodeFrame } from '../../../src/wire/election/codec.js';

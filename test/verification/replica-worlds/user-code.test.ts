@@ -2,8 +2,8 @@
 // acknowledged, and must not be reported as INTERNAL.
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
+import { Replica } from '../../../src/host/index.js';
 import { ApplyQueue } from '../../../src/replica/apply-queue.js';
-import { Replica } from '../../../src/replica/index.js';
 import { Reads } from '../../../src/replica/reads.js';
 import { ReplicatedState } from '../../../src/replica/replicated-state.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';

@@ -4,7 +4,7 @@ import { writeSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 
 const { sourceDir, servers, clients, options } = JSON.parse(process.argv[2]);
-const { ReplicatedMap } = await import(`${sourceDir}/replica/index.js`);
+const { ReplicatedMap } = await import(`${sourceDir}/host/index.js`);
 const { NatsRpcDriver } = await import(`${sourceDir}/transport/nats/index.js`);
 
 function say(line) {

@@ -2,7 +2,7 @@ import {
   type CatalogueCommand,
   CatalogueMachine,
   type CatalogueResult,
-} from '../../../../src/replica/host/catalogue-machine.js';
+} from '../../../../src/host/catalogue-machine.js';
 import type { Entry } from '../../../../src/replica/state-machine.js';
 
 /** Without the first term of rule G3: every group begins in term 1. */

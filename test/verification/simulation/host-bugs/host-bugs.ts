@@ -1,5 +1,5 @@
 // The mutants of whole hosts. Each file beside this one has the subclasses of one class. Rules that random worlds rarely
-// need have their mutants in test/replica/host/mutants.test.ts.
+// need have their mutants in test/host/mutants.test.ts.
 import type { SoughtBug } from '../bugs/bugs.js';
 import type { HostInvariant } from '../hosts/invariants.js';
 import { drawHostPlan, type HostFault } from '../hosts/plan.js';
@@ -14,7 +14,7 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'a deleted copy takes its seat again',
     rule: 'G3',
-    replaces: { module: 'src/replica/host/local-groups', className: 'LocalGroups' },
+    replaces: { module: 'src/host/local-groups', className: 'LocalGroups' },
     by: { module: `${HERE}/local-groups`, className: 'IgnoresTheMark' },
     breaks: ['a seat is taken once'],
     isSoughtIn: has('refill'),
@@ -23,7 +23,7 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'a new replica skips the wait',
     rule: 'G3',
-    replaces: { module: 'src/replica/host/group-run', className: 'GroupRun' },
+    replaces: { module: 'src/host/group-run', className: 'GroupRun' },
     by: { module: `${HERE}/group-runs`, className: 'ForgetsEarlierGrants' },
     breaks: ['leases never overlap'],
     isSoughtIn: has('recreate'),
@@ -32,7 +32,7 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'every group begins in term 1',
     rule: 'G3',
-    replaces: { module: 'src/replica/host/catalogue-machine', className: 'CatalogueMachine' },
+    replaces: { module: 'src/host/catalogue-machine', className: 'CatalogueMachine' },
     by: { module: `${HERE}/catalogue-machines`, className: 'BeginsInTermOne' },
     breaks: ['tokens rise'],
     isSoughtIn: has('recreate'),
@@ -41,7 +41,7 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'a host leaves before its groups let it',
     rule: 'G18',
-    replaces: { module: 'src/replica/host/host-members', className: 'HostMembers' },
+    replaces: { module: 'src/host/host-members', className: 'HostMembers' },
     by: { module: `${HERE}/host-members`, className: 'RemovesUnconfirmed' },
     breaks: ['all rest after healing'],
     isSoughtIn: has('removeHost'),

@@ -1,4 +1,4 @@
-import { HostMembers } from '../../../../src/replica/host/host-members.js';
+import { HostMembers } from '../../../../src/host/host-members.js';
 
 /** Without rule G18: a host leaves the catalogue while groups still need its vote. */
 export class RemovesUnconfirmed extends HostMembers {

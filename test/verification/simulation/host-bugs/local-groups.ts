@@ -1,5 +1,5 @@
-import type { Listing } from '../../../../src/replica/host/catalogue-machine.js';
-import { LocalGroups } from '../../../../src/replica/host/local-groups.js';
+import type { Listing } from '../../../../src/host/catalogue-machine.js';
+import { LocalGroups } from '../../../../src/host/local-groups.js';
 
 /** Without the mark of rule G3: a copy that was deleted takes its seat again, and has forgotten its votes and entries. */
 export class IgnoresTheMark<Group> extends LocalGroups<Group> {

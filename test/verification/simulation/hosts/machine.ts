@@ -1,7 +1,7 @@
 import { causeText, GraftError } from '../../../../src/base/errors.js';
 import type { GroupNumber } from '../../../../src/base/names.js';
-import type { HostedReplica } from '../../../../src/replica/hosting.js';
-import { ReplicaHost, ReplicatedMap } from '../../../../src/replica/index.js';
+import { ReplicaHost, ReplicatedMap } from '../../../../src/host/index.js';
+import type { HostedReplica } from '../../../../src/replica/environment.js';
 import { timePassed } from '../../../../src/runtime/timeouts.js';
 import type { HostStorage } from '../../../../src/storage/shared/host-storage.js';
 import type { Passage } from '../../../../src/testing/disk/simulated-disk.js';
@@ -135,7 +135,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
       handler: { asyncError: (error) => this.reportError(process, error) },
       start: async (options, name) => {
         const map = await ReplicatedMap.start<string>({ ...options, maxBytes: MAP_BYTES });
-        const { replica } = options.rpc.hosting;
+        const { replica } = options.rpc.environment;
         const handle = { name, number: numbers.get(options.storage), map, replica, machine: this, process };
         this.#world.onReplica(handle);
         return handle;

@@ -6,7 +6,7 @@ import {
   ReplicatedMap,
   type ReplicationOptions,
   restoreSnapshot,
-} from '../../../../src/replica/index.js';
+} from '../../../../src/host/index.js';
 import { MapMachine } from '../../../../src/replica/map/map-machine.js';
 import { never } from '../../../../src/testing/disk/write-faults.js';
 import type { EndOfFault } from '../../../../src/testing/engine/fault-injector.js';

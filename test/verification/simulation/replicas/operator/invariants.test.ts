@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { GraftError } from '../../../../../src/base/errors.js';
 import { Succession } from '../../../../../src/core/raft/succession.js';
-import { ReplicatedMap } from '../../../../../src/replica/index.js';
+import { ReplicatedMap } from '../../../../../src/host/index.js';
 import { SnapshotSender } from '../../../../../src/replica/snapshot-sender.js';
 import { CALM_NETWORK } from '../../../../../src/testing/engine/plan.js';
 import { runScenario } from '../../../../../src/testing/engine/runner.js';

@@ -6,7 +6,7 @@ import {
   ReplicatedMap,
   type ReplicationOptions,
   type SeatList,
-} from '../../../../../src/replica/index.js';
+} from '../../../../../src/host/index.js';
 import { type Clock, steplessClock } from '../../../../../src/runtime/clock.js';
 import { timePassed } from '../../../../../src/runtime/timeouts.js';
 import { never } from '../../../../../src/testing/disk/write-faults.js';

@@ -1,6 +1,6 @@
 import { clusterIdOf } from '../../../../../src/core/membership/roster.js';
 import type { LogPosition } from '../../../../../src/core/replication/log.js';
-import type { LogStorage, SeatList } from '../../../../../src/replica/index.js';
+import type { LogStorage, SeatList } from '../../../../../src/host/index.js';
 import { logFailure, type SegmentFileSystem } from '../../../../../src/storage/files/file-system.js';
 import type { LogOwner } from '../../../../../src/storage/segments/log-storage.js';
 import { SegmentedLog } from '../../../../../src/storage/segments/segmented-log.js';

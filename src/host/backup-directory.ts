@@ -1,0 +1,193 @@
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import type { SnapshotStream } from '../base/backups.js';
+import { GraftError } from '../base/errors.js';
+import { describe, isNodeId, type NodeId } from '../base/names.js';
+import { invalidOption } from '../base/options.js';
+import { MAX_MEMBERS } from '../core/membership/roster.js';
+import { hashOf } from '../replica/recovering-log.js';
+import { verifySnapshot } from '../replica/recovery.js';
+import { logFailure, unlessMissing } from '../storage/files/file-system.js';
+import { makeDirectory, syncDirectory } from '../storage/files/node-file-system.js';
+import {
+  arrayOf,
+  INVALID,
+  matching,
+  memberOf,
+  numberWhere,
+  objectWith,
+  optional,
+  parseJsonObject,
+} from '../transport/json.js';
+import { isGroupName } from './options.js';
+
+/** A group in a backup of all groups. */
+export interface SavedGroup {
+  readonly name: string;
+  /** The name of an ordinary backup in the directory. It is a number, since the name of a group may be any text. */
+  readonly file: string;
+  readonly bytes: number;
+  /** Of the file, in hexadecimal. The file's own checksum cannot tell that it belongs to another group or backup. */
+  readonly sha256: string;
+  /** The hosts on which the group was placed. Absent for all hosts. */
+  readonly voters?: readonly NodeId[] | undefined;
+}
+
+/** The error of one group among many. */
+export interface GroupFailure {
+  readonly name: string;
+  readonly code: string;
+  readonly message: string;
+}
+
+/** What `ReplicaHost.backup` has saved. Its manifest has the same fields. */
+export interface HostBackup {
+  readonly groups: readonly SavedGroup[];
+  /** The groups that the backup lacks. Back up those with the code `NOT_HERE` on one of their hosts. */
+  readonly missing: readonly GroupFailure[];
+}
+
+/** What `ReplicaHost.restoreAll` has done. */
+export interface HostRestore extends Pick<HostBackup, 'missing'> {
+  readonly restored: readonly string[];
+  /** The groups that were left alone, since they exist and `replace` was not given. */
+  readonly existing: readonly string[];
+  /** The groups that were created, and whose replica cannot start on the backup. */
+  readonly failed: readonly GroupFailure[];
+  /** The groups whose `voters` named a host that this cluster lacks. They are placed on all hosts. */
+  readonly unpinned: readonly string[];
+}
+
+const MANIFEST = 'manifest.json';
+const MANIFEST_VERSION = 1;
+
+const text = matching((value): value is string => typeof value === 'string');
+const count = numberWhere((value) => Number.isSafeInteger(value) && value >= 0);
+const name = matching(isGroupName);
+const readGroup = objectWith<SavedGroup>({
+  name,
+  file: matching((value): value is string => typeof value === 'string' && /^\d{1,16}\.snapshot$/.test(value)),
+  bytes: count,
+  sha256: text,
+  voters: optional(arrayOf(matching(isNodeId), MAX_MEMBERS)),
+});
+const readManifest = objectWith<HostBackup & { readonly version: number }>({
+  version: memberOf([MANIFEST_VERSION]),
+  groups: arrayOf(readGroup, Number.POSITIVE_INFINITY),
+  missing: arrayOf(objectWith<GroupFailure>({ name, code: text, message: text }), Number.POSITIVE_INFINITY),
+});
+
+/** The files of a backup of all groups (docs/reference/formats.md). The manifest comes last, so only a whole one has it. */
+export class BackupDirectory {
+  readonly #path: string;
+  /** The files that this object has created. */
+  readonly #written = new Set<string>();
+
+  /** @throws GraftError `INVALID_OPTION`. */
+  constructor(directory: string) {
+    if (typeof directory !== 'string' || directory === '') throw invalidOption('directory', directory, 'give a path');
+    this.#path = resolve(directory);
+  }
+
+  pathOf(file: string): string {
+    return join(this.#path, file);
+  }
+
+  /** @throws GraftError `DIRECTORY_NOT_EMPTY`, `LOG_WRITE_FAILED`. */
+  async create(): Promise<void> {
+    await makeDirectory(this.#path).catch(this.#unwritable);
+    const names = await readdir(this.#path).catch(this.#unwritable);
+    // The root of a volume has that folder.
+    if (names.every((each) => each === 'lost+found')) return;
+    throw new GraftError('DIRECTORY_NOT_EMPTY', `directory ${this.#path} is not empty: give each backup a new one`);
+  }
+
+  /** @throws GraftError `LOG_WRITE_FAILED`; the error of the stream. No file is left then. */
+  async add(at: number, stream: SnapshotStream): Promise<Omit<SavedGroup, 'name' | 'voters'>> {
+    const file = `${at}.snapshot`;
+    return { file, bytes: stream.bytes, sha256: await this.#write(file, stream) };
+  }
+
+  /** Makes the backup complete and durable. @throws GraftError `LOG_WRITE_FAILED`. */
+  async finish(backup: HostBackup): Promise<void> {
+    const temporary = `${MANIFEST}.part`;
+    await this.#write(temporary, [
+      Buffer.from(`${JSON.stringify({ version: MANIFEST_VERSION, ...backup }, null, 1)}\n`),
+    ]);
+    await syncDirectory(this.#path).catch(this.#unwritable);
+    this.#written.add(MANIFEST);
+    await rename(this.pathOf(temporary), this.pathOf(MANIFEST)).catch(this.#unwritable);
+    for (const path of [this.#path, dirname(this.#path)]) await syncDirectory(path).catch(this.#unwritable);
+  }
+
+  /** Removes what was written, so that the call can be repeated. Never rejects. */
+  async discard(): Promise<void> {
+    for (const file of [...this.#written].reverse()) await this.#remove(file);
+  }
+
+  /** @throws GraftError `BACKUP_CORRUPT`, `LOG_READ_FAILED`. */
+  async read(): Promise<HostBackup> {
+    await stat(this.#path).catch(this.#unreadable);
+    const bytes = await unlessMissing(readFile(this.pathOf(MANIFEST))).catch(this.#unreadable);
+    if (bytes === undefined) throw this.#corrupt(`it has no ${MANIFEST}, so host.backup() has not finished it`);
+    const manifest = readManifest(parseJsonObject(bytes));
+    if (manifest === INVALID) throw this.#corrupt(`its ${MANIFEST} is damaged, or is from a later release`);
+    const { groups, missing } = manifest;
+    if (new Set(groups.map((group) => group.name)).size < groups.length) {
+      throw this.#corrupt(`its ${MANIFEST} lists a group twice`);
+    }
+    return { groups, missing };
+  }
+
+  /** Checks a file against its checksum and the manifest. @throws GraftError `BACKUP_CORRUPT`, `LOG_READ_FAILED`. */
+  async verify(group: SavedGroup): Promise<void> {
+    const path = this.pathOf(group.file);
+    const what = `the file ${group.file} of group ${describe(group.name)}`;
+    if ((await unlessMissing(stat(path)).catch(this.#unreadable)) === undefined)
+      throw this.#corrupt(`${what} is missing`);
+    await verifySnapshot(path);
+    if ((await hashOf(createReadStream(path)).catch(this.#unreadable)) !== group.sha256) {
+      throw this.#corrupt(`${what} is not the one that was saved`);
+    }
+  }
+
+  /** @returns the SHA-256 of the file. */
+  async #write(file: string, parts: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<string> {
+    // A backup has all values, so only its owner may read it. Of two backups into one directory, one fails here.
+    const handle = await open(this.pathOf(file), 'wx', 0o600).catch(this.#unwritable);
+    this.#written.add(file);
+    try {
+      const hash = createHash('sha256');
+      for await (const part of parts) {
+        hash.update(part);
+        await handle.writeFile(part).catch(this.#unwritable);
+      }
+      await handle.sync().catch(this.#unwritable);
+      return hash.digest('hex');
+    } catch (error) {
+      await this.#remove(file);
+      throw error;
+    } finally {
+      await handle.close().catch(this.#unwritable);
+    }
+  }
+
+  async #remove(file: string): Promise<void> {
+    await rm(this.pathOf(file), { force: true }).catch(() => undefined);
+  }
+
+  readonly #unwritable = (error: unknown): never => {
+    throw logFailure('LOG_WRITE_FAILED', `backup ${this.#path} could not be written`, error);
+  };
+
+  readonly #unreadable = (error: unknown): never => {
+    throw logFailure('LOG_READ_FAILED', `backup ${this.#path} cannot be read`, error);
+  };
+
+  #corrupt(reason: string): GraftError {
+    const advice = 'Nothing was restored. Copy it again, use another one, or restore single files with restore()';
+    return new GraftError('BACKUP_CORRUPT', `backup ${this.#path} is not whole: ${reason}. ${advice}`);
+  }
+}

@@ -1,0 +1,147 @@
+import { GraftError } from '../base/errors.js';
+import type { ClusterName, GroupNumber, NodeId } from '../base/names.js';
+import type { Clock, Timer } from '../runtime/clock.js';
+import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
+import type { PeerChannelDriver } from '../transport/peer-channel-driver.js';
+import { type Codec, TypedChannel } from '../transport/typed-channel.js';
+import {
+  BUNDLE_OVERHEAD_BYTES,
+  type Bundle,
+  decodeBundle,
+  encodeBundle,
+  FRAME_OVERHEAD_BYTES,
+  type GroupFrame,
+} from '../wire/host/codec.js';
+
+/** `beats` carries beats and elections, which must not wait behind the entries and snapshots on `groups`. */
+export type LaneName = 'beats' | 'groups';
+
+export interface BundleLaneOptions extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {
+  readonly name: LaneName;
+  readonly driver: ChannelDriver | PeerChannelDriver;
+  readonly cluster: ClusterName;
+  readonly clock: Pick<Clock, 'afterPendingInput'>;
+  /** The id of the catalogue's cluster; 0 while it is unknown. */
+  readonly clusterId: () => number;
+  /** The frames share memory with the transport's buffer, so they are valid only during the call. */
+  readonly receive: (bundle: Bundle) => void;
+}
+
+/** The frames that wait for one peer. */
+interface OpenBundle {
+  readonly frames: GroupFrame[];
+  bytes: number;
+}
+
+/** As for the entries in one message of a replica. A longer frame travels alone. */
+const BUNDLE_BYTES = 40 * 1_024;
+const ALONE_AFTER_FRAMES = 8;
+const CODEC: Codec<Bundle> = { encode: encodeBundle, decode: decodeBundle };
+const NO_FRAMES: readonly GroupFrame[] = Object.freeze([]);
+
+/** One channel between the hosts. What all groups have for a peer in one turn of the event loop leaves together (rule G4). */
+export class BundleLane {
+  readonly #options: BundleLaneOptions;
+  readonly #open = new Map<NodeId, OpenBundle>();
+  #channel: Pick<TypedChannel<Bundle, NodeId>, 'sendEncoded' | 'close' | 'longestPayload'> | undefined;
+  #turn: Timer | undefined;
+  /** The group of the last frame, and how many frames in a row it had sent before. */
+  #lastGroup: GroupNumber = 0;
+  #streak = 0;
+
+  constructor(options: BundleLaneOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves when bundles will arrive. Rejects as the driver does. */
+  async open(signal: AbortSignal | undefined): Promise<void> {
+    const { driver, name, cluster, id, report, ended } = this.#options;
+    if ('openPeerChannel' in driver) {
+      const receive = (bundle: Bundle, from: NodeId): void => this.#receive(bundle, from);
+      this.#channel = await TypedChannel.toPeers(driver, { name, codec: CODEC, receive, report });
+      return;
+    }
+    const subjectOf = (host: NodeId): string => `graft.${cluster}.${host}.host.${name}`;
+    const receive = (bundle: Bundle): void => this.#receive(bundle, bundle.from);
+    const permissions = 'what hosts need is in docs/reference/nats.md, permissions';
+    const context = { id, subjects: [subjectOf(id)], codec: CODEC, receive, report, ended, permissions };
+    const channel = await TypedChannel.onSubjects(driver, context, signal);
+    this.#channel = {
+      get longestPayload() {
+        return channel.longestPayload;
+      },
+      sendEncoded: (to, payload) => channel.sendEncoded(subjectOf(to), payload),
+      close: () => channel.close(),
+    };
+  }
+
+  /** The size limit for the payload of a frame, if there is one. */
+  get longestPayload(): number | undefined {
+    const limit = this.#channel?.longestPayload;
+    return limit === undefined ? undefined : limit - BUNDLE_OVERHEAD_BYTES - FRAME_OVERHEAD_BYTES;
+  }
+
+  /** Nothing may change `payload` afterwards. */
+  send(to: NodeId, group: GroupNumber, payload: Uint8Array): void {
+    if (this.#channel === undefined) return;
+    this.#scheduleFlush(group);
+    const bytes = payload.length + FRAME_OVERHEAD_BYTES;
+    const open = this.#open.get(to);
+    if (open !== undefined && open.bytes + bytes <= Math.min(BUNDLE_BYTES, this.longestPayload ?? BUNDLE_BYTES)) {
+      open.frames.push({ group, payload });
+      open.bytes += bytes;
+      return;
+    }
+    if (open !== undefined) this.sendNow(to, open);
+    this.#open.set(to, { frames: [{ group, payload }], bytes });
+  }
+
+  /** A group that has the lane to itself has nothing to wait for, and would only lose the overlap of sending and writing. */
+  #scheduleFlush(group: GroupNumber): void {
+    this.#streak = group === this.#lastGroup ? this.#streak + 1 : 0;
+    this.#lastGroup = group;
+    if (this.#streak < ALONE_AFTER_FRAMES) this.#turn ??= this.#options.clock.afterPendingInput(this.#flush);
+    else if (this.#open.size === 0) void Promise.resolve().then(this.#flush);
+  }
+
+  sendNow(to: NodeId, { frames = NO_FRAMES, beat, answer }: Partial<Pick<Bundle, 'frames' | 'beat' | 'answer'>>): void {
+    this.#channel?.sendEncoded(to, this.#encode({ frames, beat, answer }));
+  }
+
+  #encode({ frames, beat, answer }: Pick<Bundle, 'frames' | 'beat' | 'answer'>): Uint8Array {
+    const { id, clusterId } = this.#options;
+    return encodeBundle({ from: id, clusterId: clusterId(), frames, beat, answer });
+  }
+
+  async close(): Promise<void> {
+    this.#flush();
+    const channel = this.#channel;
+    this.#channel = undefined;
+    await channel?.close();
+  }
+
+  readonly #flush = (): void => {
+    this.#turn?.cancel();
+    this.#turn = undefined;
+    // A leader's followers mostly get the same frames.
+    let last: { readonly frames: readonly GroupFrame[]; readonly payload: Uint8Array } | undefined;
+    for (const [to, { frames }] of this.#open) {
+      const isSame =
+        last?.frames.length === frames.length &&
+        last.frames.every(({ payload }, at) => payload === frames[at]?.payload);
+      if (last === undefined || !isSame)
+        last = { frames, payload: this.#encode({ frames, beat: undefined, answer: undefined }) };
+      this.#channel?.sendEncoded(to, last.payload);
+    }
+    this.#open.clear();
+  };
+
+  /** The catalogue reports a second cluster with this name, so its bundles are only dropped. */
+  #receive(bundle: Bundle, from: NodeId): void {
+    if (bundle.from !== from) {
+      throw new GraftError('MALFORMED_MESSAGE', `host ${from} has sent a bundle in the name of ${bundle.from}`);
+    }
+    const { clusterId, receive } = this.#options;
+    if (this.#channel !== undefined && bundle.clusterId !== 0 && bundle.clusterId === clusterId()) receive(bundle);
+  }
+}

@@ -1,0 +1,56 @@
+import { realpath } from 'node:fs/promises';
+import { join } from 'node:path';
+import { GraftError } from '../base/errors.js';
+import { parseClusterName, parseNodeId } from '../base/names.js';
+import { checkOptions } from '../base/options.js';
+import { RecoveringLog, type Recovery } from '../replica/recovering-log.js';
+import { FORCE_OPTIONS, type ForceNewClusterOptions } from '../replica/recovery.js';
+import { openFailure } from '../storage/files/denied-access.js';
+import { nodeFileSystem } from '../storage/files/node-file-system.js';
+import { FileLock } from '../storage/lock/lock.js';
+import { inspectLog, LOCKED_NAME } from '../storage/segments/directory-log-storage.js';
+import type { LogOwner } from '../storage/segments/log-storage.js';
+import { DirectoryHostStorage, readHostOwner } from '../storage/shared/directory-host-storage.js';
+import { recoverHost } from './host-recovery.js';
+
+/**
+ * Makes a surviving directory a new cluster whose only member is its replica. It keeps the whole log, since acknowledged
+ * writes can lie beyond what is known to be committed. Start the replica as usual, and let the others join it with empty
+ * directories. After a crash, call it again. In the directory of a `ReplicaHost`, it recovers the catalogue and all groups.
+ * @throws GraftError `LOG_LOCKED` while the replica runs; `LOG_READ_FAILED` if the directory has no entries; `LOG_*`.
+ */
+export async function forceNewCluster(options: ForceNewClusterOptions): Promise<Recovery> {
+  checkOptions(options, { call: 'forceNewCluster', prefix: '', names: FORCE_OPTIONS });
+  const { directory, storage } = options;
+  if (directory === undefined && storage === undefined) {
+    throw new GraftError('MISSING_LOG', "directory is undefined: give the path of a surviving replica's directory");
+  }
+  const host = directory === undefined || storage !== undefined ? undefined : await hostOf(directory);
+  const found = host ?? (directory === undefined ? undefined : await ownerOf(directory));
+  const cluster = parseClusterName(options.name ?? found?.cluster, 'name');
+  const owner = { cluster, id: parseNodeId(options.id ?? found?.id) };
+  if (directory !== undefined && host !== undefined) {
+    return await recoverHost(new DirectoryHostStorage({ directory, owner }), owner, options);
+  }
+  await using log = await RecoveringLog.open(options, owner);
+  return await log.force();
+}
+
+/** Returns undefined unless the directory is that of a host. {@link ownerOf} then says what else is wrong with it. */
+async function hostOf(directory: string): Promise<LogOwner | undefined> {
+  return await readHostOwner(directory).catch((error: unknown) => {
+    if (error instanceof GraftError && error.code === 'LOG_READ_FAILED') return undefined;
+    throw error;
+  });
+}
+
+/** Reads the owner under the lock, since the files of a running replica can look corrupt. Creates no log. */
+async function ownerOf(directory: string): Promise<LogOwner> {
+  try {
+    const path = await realpath(directory);
+    const lock = await FileLock.acquire(join(path, LOCKED_NAME));
+    return (await inspectLog(nodeFileSystem(process.platform), path).finally(() => lock.release())).owner;
+  } catch (error) {
+    throw await openFailure(`the log in ${directory} could not be opened`, directory, error);
+  }
+}

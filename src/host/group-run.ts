@@ -1,0 +1,189 @@
+import type { GroupNumber, NodeId } from '../base/names.js';
+import { preferenceOrder } from '../core/covers/group-covers.js';
+import type { CoverPort } from '../core/election/cover-port.js';
+import type { Administered } from '../replica/admin.js';
+import type { HostedReplica, StartedOptions } from '../replica/environment.js';
+import type { ReplicaPolicy } from '../replica/policy.js';
+import type { Clock, Timer } from '../runtime/clock.js';
+import { type DriverOwner, GroupDriver } from './group-driver.js';
+import type { HostLimits } from './host-limits.js';
+import type { HostLinks } from './host-links.js';
+import { RANK, type Rank, type RationedQueue } from './rationed-queue.js';
+import { type StartCheck, wrongStart } from './start-check.js';
+
+const POLICY: ReplicaPolicy = Object.freeze({
+  comparesLazily: true,
+  closesOnDivergence: true,
+  queuesEarlyReads: true,
+  refusesReplacedLog: false,
+});
+
+/** What all runs of a host share. */
+export interface RunContext {
+  readonly clock: Clock;
+  readonly links: HostLinks;
+  readonly limits: HostLimits;
+  /** The groups without a leader. */
+  readonly elections: RationedQueue<GroupRun>;
+  /** How long a caller's interest in a group is remembered. */
+  readonly awaitedForMs: number;
+  /** How long a group that starts leaves its first election to the preferred host. */
+  readonly headStartMs: number;
+  isReachable(id: NodeId): boolean;
+}
+
+/** The copy to which a run belongs. */
+export interface RunListener {
+  readonly number: GroupNumber;
+  readonly turn: number;
+  /** Called after each input of the replica. */
+  onStep(replica: HostedReplica): void;
+  onClosing(run: GroupRun): void;
+}
+
+/**
+ * One run of a group's replica on a host, from its start until it closes. While the group has no leader, the run lets it
+ * campaign only during a turn in the host's queue (docs/internals/groups.md, rule G11, rationing).
+ */
+export class GroupRun implements DriverOwner {
+  readonly driver: GroupDriver;
+  readonly covers: CoverPort;
+  readonly stoppedAtMs: number;
+  /** Undefined until the log has been read. */
+  replica: HostedReplica | undefined;
+  /** Set while the user's `start` function runs. */
+  startCheck: StartCheck | undefined;
+  readonly #context: RunContext;
+  readonly #listener: RunListener;
+  /** `quiet` while there is a leader. `retrying` after a turn without success, when no caller moves it forward. */
+  #state: 'quiet' | 'seeking' | 'retrying' | 'closed' = 'quiet';
+  #awaitedUntilMs = Number.NEGATIVE_INFINITY;
+  #hasHadLeader = false;
+  #headStart: Timer | undefined;
+  /** False during the start, whose reads come from no caller. */
+  isServing = false;
+
+  constructor(context: RunContext, listener: RunListener, stoppedAtMs: number) {
+    this.#context = context;
+    this.#listener = listener;
+    this.stoppedAtMs = stoppedAtMs;
+    this.covers = context.links.beats.attach(listener.number, listener.turn);
+    this.driver = new GroupDriver(this, context.links, listener.number);
+  }
+
+  isWithheld = false;
+
+  get policy(): ReplicaPolicy {
+    return POLICY;
+  }
+
+  isReachable(id: NodeId): boolean {
+    return this.covers.isReachable(id);
+  }
+
+  status(): Record<string, never> {
+    return {};
+  }
+
+  administered(own: Administered): Administered {
+    return own;
+  }
+
+  get limits(): HostLimits {
+    return this.#context.limits;
+  }
+
+  /** Groups with a waiting caller come first, then those that this host is meant to lead. */
+  get rank(): Rank {
+    if (this.#context.clock.nowMs() < this.#awaitedUntilMs) return RANK.awaited;
+    if (this.#hasHadLeader && this.replica?.hasCallers === true) return RANK.awaited;
+    return this.replica?.elector.isHeir === true || this.#isFirstChoice ? RANK.first : RANK.normal;
+  }
+
+  /** Whether this is the preferred host, among the reachable ones, of a group whose leader it has yet to meet. */
+  get #isFirstChoice(): boolean {
+    if (this.#hasHadLeader || this.replica?.group.replicator?.configuration.isVoter !== true) return false;
+    const { electorate, settings } = this.replica.elector;
+    const order = preferenceOrder(electorate.voters ?? [], this.#listener.turn);
+    return order.find((id) => this.#context.isReachable(id)) === settings.id;
+  }
+
+  checkOptions(options: StartedOptions): void {
+    if (this.startCheck === undefined) throw wrongStart('has ended, so its options can start no replica');
+    this.startCheck.checkOptions(options);
+  }
+
+  attach(replica: HostedReplica): void {
+    this.replica = replica;
+  }
+
+  stepped(): boolean {
+    const { replica } = this;
+    if (replica === undefined || this.#state === 'closed') return true;
+    this.#listener.onStep(replica);
+    const { elections, clock, headStartMs } = this.#context;
+    const { elector } = replica;
+    // A leader's timers always run, since the loss of a lease must not wait.
+    if (elector.leader !== undefined || elector.heartbeats !== undefined) {
+      this.#hasHadLeader = true;
+      // A turn lasts until the group costs nothing any more.
+      if (this.#state !== 'quiet' && (elector.isResting || !elections.isActive(this))) this.#leaveQueue('quiet');
+      return true;
+    }
+    if (this.#state === 'quiet') {
+      this.#state = 'seeking';
+      const { rank } = this;
+      if (this.#hasHadLeader || rank !== RANK.normal) elections.request(this, rank);
+      else this.#headStart = clock.setTimer(headStartMs, () => elections.request(this, this.rank));
+      if (this.#hasHadLeader && replica.hasCallers) this.driver.sendAwaited();
+    }
+    return elections.isActive(this) || !replica.isOpen;
+  }
+
+  called(): void {
+    if (this.#state === 'quiet' || !this.isServing || this.#context.clock.nowMs() < this.#awaitedUntilMs) return;
+    this.onAwaited();
+    this.driver.sendAwaited();
+  }
+
+  onAwaited(): void {
+    const { clock, elections, awaitedForMs } = this.#context;
+    this.#awaitedUntilMs = clock.nowMs() + awaitedForMs;
+    if (this.#state === 'seeking') elections.request(this, RANK.awaited);
+  }
+
+  /** The group's turn in the queue has come. */
+  beginTurn(): void {
+    const isEager = this.#isFirstChoice && this.#state === 'seeking';
+    this.replica?.loop.post({ kind: isEager ? 'campaign' : 'deadline' });
+  }
+
+  /** A group that lacks a quorum goes to the back, or its callers could starve all others. */
+  endTurn(): void {
+    if (this.replica?.elector.leader !== undefined) this.#state = 'quiet';
+    else {
+      this.#state = 'retrying';
+      this.#context.elections.request(this, RANK.last);
+    }
+  }
+
+  /** Another host has come back, so a group that has failed may succeed now. */
+  retryInOrder(): void {
+    if (this.#state !== 'retrying') return;
+    this.#state = 'seeking';
+    this.#context.elections.request(this, this.rank);
+  }
+
+  onDriverClosed(): void {
+    this.#leaveQueue('closed');
+    this.#context.links.beats.detach(this.#listener.number);
+    this.#listener.onClosing(this);
+  }
+
+  #leaveQueue(state: 'quiet' | 'closed'): void {
+    this.#state = state;
+    this.#headStart?.cancel();
+    this.#headStart = undefined;
+    this.#context.elections.release(this);
+  }
+}

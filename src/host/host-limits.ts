@@ -1,0 +1,62 @@
+import { APPLY_TURN_MS, type ReplicaLimits } from '../replica/limits.js';
+import type { Clock } from '../runtime/clock.js';
+import { Permits } from '../runtime/concurrency.js';
+
+/** How many snapshots a host writes at once, and how many it sends. */
+const MAX_SNAPSHOTS = 2;
+
+/**
+ * The bounds of rule 29, shared by all groups of a host (docs/internals/groups.md, rule G12, bounds). With bounds of their
+ * own, 300 groups could hold 300 times the memory, and delay the beats by 300 time slices.
+ */
+export class HostLimits implements ReplicaLimits {
+  /** The bytes of this host's commands that wait for their outcome. */
+  readonly pending = { bytes: 0 };
+  /** The bytes that its leaders have appended and not yet applied. */
+  readonly unapplied = { bytes: 0 };
+  readonly turns: ApplyTurns;
+  readonly taking = new Permits(MAX_SNAPSHOTS);
+  readonly sending = new Permits(MAX_SNAPSHOTS);
+
+  constructor(clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>) {
+    this.turns = new ApplyTurns(clock);
+  }
+}
+
+/** One time slice for applying entries in each turn of the event loop, which the groups use in rotation. */
+export class ApplyTurns {
+  readonly #clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>;
+  #spentMs = 0;
+  #isTurnRequested = false;
+  /** The groups that have found the slice used up. They go before those that have used it. */
+  #passedOver: (() => void)[] = [];
+  #interrupted: (() => void)[] = [];
+
+  constructor(clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Calls `apply` with the end of the slice, if some of it is left. `apply` returns whether it is done.
+   * @returns undefined if it is done. Otherwise a promise that resolves when it is time to call again.
+   */
+  use(apply: (endsAtMs: number) => boolean): Promise<void> | undefined {
+    this.#requestTurn();
+    if (this.#spentMs >= APPLY_TURN_MS) return new Promise((resolve) => this.#passedOver.push(resolve));
+    const startMs = this.#clock.nowMs();
+    const isDone = apply(startMs + APPLY_TURN_MS - this.#spentMs);
+    this.#spentMs += this.#clock.nowMs() - startMs;
+    return isDone ? undefined : new Promise((resolve) => this.#interrupted.push(resolve));
+  }
+
+  #requestTurn(): void {
+    if (this.#isTurnRequested) return;
+    this.#isTurnRequested = true;
+    this.#clock.afterPendingInput(() => {
+      const waiting = [...this.#passedOver.splice(0), ...this.#interrupted.splice(0)];
+      this.#isTurnRequested = false;
+      this.#spentMs = 0;
+      for (const resume of waiting) resume();
+    });
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * A state that several processes share, on the elections of this library (`graft-election/replica`). Each process holds all
+ * of it in memory. A change is committed once a majority has it on disk.
+ *
+ * - `ReplicatedMap` is a map, ready to use.
+ * - `Replica` holds a state of your own: a `StateMachine`.
+ * - `ReplicaHost` runs thousands of either in one process, each with its own log.
+ *
+ * docs/guide/replicas.md is for users, and docs/internals/replication.md has the rules.
+ */
+
+export type { BackupProgress, SnapshotStream } from '../base/backups.js';
+export { GraftError, type GraftErrorCode } from '../base/errors.js';
+export type { ClusterName, NodeId } from '../base/names.js';
+export type { RunState, RunStatus, ScheduleStatus } from '../base/schedule.js';
+export type {
+  GroupProblem,
+  GroupsStatus,
+  ReplicaMember,
+  ReplicaRole,
+  ReplicaStatus,
+  TransferProgress,
+  UnhealthyGroup,
+} from '../base/states.js';
+export type { Timings, TimingsName } from '../base/timings.js';
+export type { ReplicaSeat, Roster, RosterMember, SeatList, StorageId } from '../core/membership/seats.js';
+export type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../core/replication/log.js';
+export type { ElectionNode } from '../node/election-node.js';
+export type { Handler } from '../node/handler.js';
+export type { SnapshotOptions } from '../replica/backups.js';
+export type { MapChange, MapChanges, VersionedChange } from '../replica/map/change-history.js';
+export type { MapWatcher } from '../replica/map/change-readers.js';
+export type { KeyVersion } from '../replica/map/commands.js';
+export type {
+  ListOptions,
+  MapOptions,
+  MapTransaction,
+  RenewOptions,
+  SetOptions,
+  TransactionResult,
+  WatchOptions,
+} from '../replica/map/map-options.js';
+export type { MapUsage } from '../replica/map/map-size.js';
+export type { MapEntry, MapPage } from '../replica/map/map-state.js';
+export { ReplicatedMap } from '../replica/map/replicated-map.js';
+export { mapScheduleStore } from '../replica/map/schedule-store.js';
+export type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from '../replica/members.js';
+export type { ReplicaOptions, ReplicationOptions } from '../replica/options.js';
+export type { RecoveredGroups, Recovery } from '../replica/recovering-log.js';
+export {
+  type ForceNewClusterOptions,
+  type RestoreSnapshotOptions,
+  restoreSnapshot,
+  type VerifiedSnapshot,
+  verifySnapshot,
+} from '../replica/recovery.js';
+export { Replica } from '../replica/replica.js';
+export type { CommandCodec, Entry, StateMachine } from '../replica/state-machine.js';
+export type { LoggerLike } from '../runtime/logger.js';
+export type { CronLike } from '../runtime/schedule/cron.js';
+export type { ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../runtime/schedule/options.js';
+export type { Waiting } from '../runtime/timeouts.js';
+export type { LeadOptions } from '../runtime/work/lead-options.js';
+export type { Leadership, Work } from '../runtime/work/leader-task.js';
+export type {
+  LogOwner,
+  LogPorts,
+  LogStorage,
+  SnapshotPlace,
+  SnapshotReader,
+  SnapshotStreams,
+  SnapshotWriter,
+  StoredLog,
+} from '../storage/segments/log-storage.js';
+export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
+export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
+export type { RpcDriver } from '../transport/rpc-driver.js';
+export type { GroupFailure, HostBackup, HostRestore, SavedGroup } from './backup-directory.js';
+export { forceNewCluster } from './force-new-cluster.js';
+export type {
+  BackupOptions,
+  GroupOptions,
+  GroupsProgress,
+  HostOptions,
+  MoveOptions,
+  OpenOptions,
+  RestoreAllOptions,
+  RestoreGroupOptions,
+} from './options.js';
+export { ReplicaHost } from './replica-host.js';

@@ -1,0 +1,183 @@
+import { GraftError } from '../base/errors.js';
+import { MAX_NAME_LENGTH, type NodeId, parseClusterName, parseNodeId, parseVoters } from '../base/names.js';
+import {
+  checkOptions,
+  integerIn,
+  invalidOption,
+  type OptionTable,
+  ofType,
+  oneOf,
+  withMethods,
+} from '../base/options.js';
+import { TIMINGS_GROUP } from '../base/timings.js';
+import {
+  parseReplicaOptions,
+  REPLICA_CLUSTER,
+  REPLICATION_OPTIONS,
+  type ReplicationOptions,
+} from '../replica/options.js';
+import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
+import type { LogStorage } from '../storage/segments/log-storage.js';
+import { DirectoryHostStorage } from '../storage/shared/directory-host-storage.js';
+import type { HostStorage } from '../storage/shared/host-storage.js';
+import type { CatalogueSettings } from './catalogue.js';
+import type { CatalogueMachine } from './catalogue-machine.js';
+
+/** What a host gives to its `start` function. Pass all of it on to `Replica.start` or `ReplicatedMap.start`. */
+export interface GroupOptions extends ReplicationOptions {}
+
+/**
+ * The options of `ReplicaHost.start`. `cluster`, `id`, `join`, `role` and `rejoin` concern the host. The other options of a
+ * replica apply to each of its groups.
+ */
+export interface HostOptions<Group = unknown>
+  extends Omit<ReplicationOptions, 'storage' | 'keepSnapshots' | 'priority'> {
+  /** A `SimulatedHostStorage`, instead of `directory`. */
+  readonly storage?: HostStorage | undefined;
+  /**
+   * Starts this host's replica of a group, and resolves with what `open` returns. It is called for every group of the host,
+   * also at each restart. Default: a `ReplicatedMap`.
+   */
+  readonly start?: ((options: GroupOptions, name: string) => Promise<Group>) | undefined;
+  /** Creating a group through this host fails with `TOO_MANY_GROUPS` if there are so many. 1 to 20 000. Default 5000. */
+  readonly maxGroups?: number | undefined;
+  /** False to leave each group with its leader, instead of handing it to its preferred host. Default true. */
+  readonly balance?: boolean | undefined;
+}
+
+/** The options of `ReplicaHost.move`. */
+export interface MoveOptions extends Waiting {
+  /** The hosts that are to have the group. Default: all hosts, including future ones. */
+  readonly voters?: readonly string[] | undefined;
+}
+
+/** The options of `ReplicaHost.open`. `voters` applies only if the group is new. */
+export interface OpenOptions extends MoveOptions {
+  /** False to reject with `UNKNOWN_GROUP` instead of creating the group. Default true. */
+  readonly create?: boolean | undefined;
+}
+
+/** The options of `ReplicaHost.restore`. */
+export interface RestoreGroupOptions extends MoveOptions {
+  /** True to replace a group of that name, which is lost then. Default false. */
+  readonly replace?: boolean | undefined;
+}
+
+/** How far a backup or a restore of all groups has come. */
+export interface GroupsProgress {
+  /** The group that has just been dealt with. */
+  readonly name: string;
+  readonly groups: number;
+  readonly totalGroups: number;
+}
+
+/** The options of `ReplicaHost.backup`. */
+export interface BackupOptions extends Waiting {
+  /** True to take what this host has applied, without asking any leader. Default false. */
+  readonly stale?: boolean | undefined;
+  /** Called after each group. */
+  readonly onProgress?: ((progress: GroupsProgress) => void) | undefined;
+}
+
+/** The options of `ReplicaHost.restoreAll`. */
+export interface RestoreAllOptions extends Omit<BackupOptions, 'stale'> {
+  /** True to replace the groups that exist, which are lost then. Default false. */
+  readonly replace?: boolean | undefined;
+}
+
+/** {@link HostOptions}, checked and complete. */
+export interface HostSettings {
+  /** Those of the catalogue, except for its storage, which exists only once the shared log is open. */
+  readonly catalogue: CatalogueSettings;
+  readonly storage: HostStorage;
+  readonly maxGroups: number;
+  readonly balance: boolean;
+  /** The user's options that apply to each group. */
+  readonly forGroups: Partial<ReplicationOptions>;
+}
+
+const DEFAULT_MAX_GROUPS = 5_000;
+const MAX_GROUPS = 20_000;
+
+const { keepSnapshots: _keepSnapshots, priority: _priority, ...INHERITED_OPTIONS } = REPLICATION_OPTIONS;
+const HOST_OPTIONS: OptionTable<HostOptions> = {
+  ...INHERITED_OPTIONS,
+  storage: withMethods(['open'], 'give a SimulatedHostStorage, or a directory'),
+  start: ofType('function', 'give (options, name) => Replica.start({ ...options, machine })'),
+  maxGroups: integerIn(1, MAX_GROUPS),
+  balance: oneOf(true, false),
+};
+
+const MOVE_TABLE: OptionTable<MoveOptions> = { voters: true, signal: true };
+export const MOVE_OPTIONS: WaitingGroups = { group: { prefix: '', names: MOVE_TABLE } };
+export const OPEN_OPTIONS: WaitingGroups = {
+  group: { prefix: '', names: { ...MOVE_TABLE, create: oneOf(true, false) } satisfies OptionTable<OpenOptions> },
+};
+export const RESTORE_OPTIONS: WaitingGroups = {
+  group: {
+    prefix: '',
+    names: { ...MOVE_TABLE, replace: oneOf(true, false) } satisfies OptionTable<RestoreGroupOptions>,
+  },
+};
+
+const ALL_GROUPS_TABLE = { signal: true, onProgress: ofType('function', 'give a function') } as const;
+export const BACKUP_OPTIONS: WaitingGroups = {
+  group: { prefix: '', names: { ...ALL_GROUPS_TABLE, stale: oneOf(true, false) } satisfies OptionTable<BackupOptions> },
+};
+export const RESTORE_ALL_OPTIONS: WaitingGroups = {
+  group: {
+    prefix: '',
+    names: { ...ALL_GROUPS_TABLE, replace: oneOf(true, false) } satisfies OptionTable<RestoreAllOptions>,
+  },
+};
+
+/** Stands in while the options are checked. */
+const UNOPENED: LogStorage = {
+  format: 2,
+  open: () => Promise.reject(new GraftError('INTERNAL', 'the shared log is not open')),
+};
+
+/** Validates all options before anything is opened. */
+export function parseHostOptions(options: HostOptions, machine: CatalogueMachine): HostSettings {
+  checkOptions(options, { call: 'start', prefix: '', names: HOST_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
+  const { start: _start, maxGroups = DEFAULT_MAX_GROUPS, balance = true, directory, storage, ...replication } = options;
+  const { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs } = replication;
+  const forGroups = { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs };
+  // Any host may create a group, wherever the catalogue's leader is.
+  const catalogue = parseReplicaOptions({
+    ...replication,
+    forward: true,
+    compareChecksums: compareChecksums ?? true,
+    storage: UNOPENED,
+    machine,
+  });
+  const { rpc } = catalogue;
+  if (rpc.format !== 2 || ('openPeerChannel' in rpc && rpc.namedChannels !== true)) {
+    const text = `rpc does not declare ${rpc.format === 2 ? 'namedChannels' : 'format: 2'}, which a host needs`;
+    throw new GraftError('INVALID_OPTION', `${text}. Declare it once it passes its conformance suite`);
+  }
+  if (directory !== undefined && storage !== undefined) {
+    throw new GraftError('INVALID_OPTION', 'directory and storage are both given: give one of them');
+  }
+  const owner = { cluster: parseClusterName(options.cluster.name), id: parseNodeId(options.id) };
+  const shared = storage ?? new DirectoryHostStorage({ directory: directory ?? '', owner });
+  return { catalogue, storage: shared, maxGroups, balance, forGroups };
+}
+
+/** Control characters and unpaired surrogates. */
+const NOT_IN_NAMES = /[\p{Cc}\p{Cs}]/u;
+
+export function isGroupName(name: unknown): name is string {
+  return typeof name === 'string' && name !== '' && name.length <= MAX_NAME_LENGTH && !NOT_IN_NAMES.test(name);
+}
+
+/** @throws GraftError `INVALID_OPTION`. */
+export function parseGroupName(name: unknown, what = 'the name of the group'): string {
+  if (isGroupName(name)) return name;
+  throw invalidOption(what, name, `give 1 to ${MAX_NAME_LENGTH} characters, and no control character`);
+}
+
+/** @throws GraftError `INVALID_CLUSTER`, `INVALID_ID`. */
+export function parsePlacement({ voters }: MoveOptions): readonly NodeId[] | undefined {
+  return voters === undefined ? undefined : parseVoters(voters, 'voters');
+}

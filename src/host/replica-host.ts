@@ -1,0 +1,192 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+
+import type { SnapshotStream } from '../base/backups.js';
+import type { NodeId } from '../base/names.js';
+import type { GroupsStatus } from '../base/states.js';
+import type { ElectionNode } from '../node/election-node.js';
+import { SNAPSHOT_OPTIONS, type SnapshotOptions } from '../replica/backups.js';
+import { defaultMaxBytes } from '../replica/map/map-size.js';
+import { ReplicatedMap } from '../replica/map/replicated-map.js';
+import type { ReplicaMembers } from '../replica/members.js';
+import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
+import type { HostBackup, HostRestore } from './backup-directory.js';
+import { assertOpen } from './group-finder.js';
+import { HostShell, type StartGroup } from './host-shell.js';
+import {
+  BACKUP_OPTIONS,
+  type BackupOptions,
+  type HostOptions,
+  MOVE_OPTIONS,
+  type MoveOptions,
+  OPEN_OPTIONS,
+  type OpenOptions,
+  parseGroupName,
+  RESTORE_ALL_OPTIONS,
+  RESTORE_OPTIONS,
+  type RestoreAllOptions,
+  type RestoreGroupOptions,
+} from './options.js';
+import { refill } from './refill.js';
+
+/** The history of changes in each default map. That of a stand-alone map would be too much for thousands. */
+const MAP_HISTORY_BYTES = 65_536;
+
+/**
+ * Runs many replicated groups in one process, such as one for each tenant. Each group is an ordinary replica with its own
+ * log and leader. All share one driver and one directory, and a group that is idle costs only memory.
+ */
+export class ReplicaHost<Group> implements AsyncDisposable {
+  readonly id: NodeId;
+  readonly #shell: HostShell<Group>;
+
+  /**
+   * Opens the directory, connects, and joins the other hosts. The groups on the disk start in the background.
+   * Rejects as `Replica.start` does, and leaves nothing running then.
+   */
+  static start<Group>(options: HostOptions<Group> & { readonly start: StartGroup<Group> }): Promise<ReplicaHost<Group>>;
+  static start<Value>(options: HostOptions<ReplicatedMap<Value>>): Promise<ReplicaHost<ReplicatedMap<Value>>>;
+  static async start(options: HostOptions): Promise<ReplicaHost<unknown>> {
+    const limits = { maxBytes: defaultMaxBytes(), historyBytes: MAP_HISTORY_BYTES };
+    const start: StartGroup<unknown> = options?.start ?? ((given) => ReplicatedMap.start({ ...given, ...limits }));
+    return new ReplicaHost(await HostShell.start(options, start));
+  }
+
+  private constructor(shell: HostShell<Group>) {
+    this.id = shell.id;
+    this.#shell = shell;
+  }
+
+  /** The election of the catalogue, which stands for the host: its errors, its `status()` with the groups, its metrics. */
+  get election(): Omit<ElectionNode, 'close' | typeof Symbol.asyncDispose> {
+    return this.#shell.catalogue.replica.election;
+  }
+
+  /** Lists and changes the hosts. The groups follow, and `remove` resolves once they have. */
+  get members(): ReplicaMembers {
+    return this.#shell.members;
+  }
+
+  /**
+   * Returns this host's replica of a group, and creates the group if there is none of that name. It asks the catalogue's
+   * leader, so it returns no group that was removed before the call, unless that leader is out of reach for two election
+   * timeouts. A replica that has failed is started again.
+   *
+   * The host owns the result: closing it only restarts the replica.
+   * @throws GraftError `NOT_HERE`; `UNKNOWN_GROUP`; `TOO_MANY_GROUPS`; `UNKNOWN_MEMBER` for `voters`; as `Replica.propose`
+   *   and `Replica.start`; whatever `start` throws.
+   */
+  async open(name: string, options: OpenOptions = {}): Promise<Group> {
+    const signal = this.#check('open', options, OPEN_OPTIONS);
+    const copy = await this.#shell.finder.find(parseGroupName(name), { ...options, create: options.create ?? true });
+    return await copy.open(signal);
+  }
+
+  /** Returns this host's replica of a group without waiting, if it runs. The group may just have been removed. */
+  peek(name: string): Group | undefined {
+    return this.#shell.groups.get(name)?.handle;
+  }
+
+  /** Lists all groups, wherever they are, in the order of `<`. @throws GraftError as `Replica.read`. */
+  async names(options: Waiting = {}): Promise<readonly string[]> {
+    const signal = this.#check('names', options);
+    return [...(await this.#shell.catalogue.read({ signal })).listings.keys()].sort();
+  }
+
+  /**
+   * Deletes a group with its data, on all hosts. Those that are down do it when they return. The name may be used again.
+   * @returns whether there was such a group.
+   * @throws GraftError as `Replica.propose`.
+   */
+  async remove(name: string, options: Waiting = {}): Promise<boolean> {
+    const signal = this.#check('remove', options);
+    const removed = await this.#shell.catalogue.propose({ op: 'remove', name: parseGroupName(name) }, { signal });
+    await this.#shell.groups.sync(signal);
+    return removed !== undefined;
+  }
+
+  /**
+   * Places a group on other hosts. Resolves when that is decided. The group stays available while its members follow.
+   * @throws GraftError `UNKNOWN_GROUP`; `UNKNOWN_MEMBER`; as `Replica.propose`.
+   */
+  async move(name: string, options: MoveOptions = {}): Promise<void> {
+    const signal = this.#check('move', options, MOVE_OPTIONS);
+    const command = {
+      op: 'move',
+      name: parseGroupName(name),
+      voters: await this.#shell.finder.checkHosts(options),
+    } as const;
+    await this.#shell.catalogue.propose(command, { signal });
+  }
+
+  /**
+   * Deletes this host's copy of a group, and resolves when the leader has filled it again. It is for a copy that has
+   * failed. Refill another copy of the group only after that.
+   * @throws GraftError `UNSAFE_CHANGE` unless the group has two other voters; `OUTCOME_UNKNOWN` after `timeoutMs`, when the
+   *   refill goes on; as {@link open}.
+   */
+  async refill(name: string, options: Waiting = {}): Promise<void> {
+    const signal = this.#check('refill', options);
+    await refill(this.#shell, parseGroupName(name), signal);
+  }
+
+  /**
+   * Makes a backup of one group, as `Replica.snapshot` does.
+   * @throws GraftError as that, and as {@link open}; the error of a replica that has failed.
+   */
+  async snapshot(name: string, options: SnapshotOptions = {}): Promise<SnapshotStream> {
+    this.#check('snapshot', options, SNAPSHOT_OPTIONS);
+    return await this.#shell.backups.snapshot(name, options);
+  }
+
+  /**
+   * Creates a group from the backup of a group or of a stand-alone replica, given as a path or as bytes. It begins on this
+   * host, and resolves when the reachable hosts have joined it, or after `timeoutMs`. Fencing tokens and versions keep rising.
+   * @throws GraftError `GROUP_EXISTS`; `TOO_MANY_GROUPS`; as `restoreSnapshot` and `Replica.propose`; the error of a
+   *   replica that cannot start on the backup. The group exists in that case.
+   */
+  async restore(name: string, file: string | Uint8Array, options: RestoreGroupOptions = {}): Promise<void> {
+    this.#check('restore', options, RESTORE_OPTIONS);
+    await this.#shell.restores.restore(name, file, options);
+  }
+
+  /**
+   * Backs up all groups of this host into an empty directory, which is made if it is missing. Each group is consistent by
+   * itself, but there is no common instant. **Check `missing`**, which names the groups that are elsewhere or have failed.
+   * @throws GraftError `DIRECTORY_NOT_EMPTY`; `LOG_WRITE_FAILED`; as `Replica.read`. Its files are removed then.
+   */
+  async backup(directory: string, options: BackupOptions = {}): Promise<HostBackup> {
+    this.#check('backup', options, BACKUP_OPTIONS);
+    return await this.#shell.backups.backup(directory, options);
+  }
+
+  /**
+   * Verifies a whole {@link backup}, and then restores its groups. Without `replace` it leaves existing groups alone, so after
+   * an interruption it can be repeated. The hosts may have other ids than those of the backup.
+   * @throws GraftError `BACKUP_CORRUPT` or `LOG_READ_FAILED`, before anything has changed; as {@link restore}.
+   */
+  async restoreAll(directory: string, options: RestoreAllOptions = {}): Promise<HostRestore> {
+    this.#check('restoreAll', options, RESTORE_ALL_OPTIONS);
+    return await this.#shell.restores.restoreAll(directory, options);
+  }
+
+  /** Summarises this host's groups, and names the unhealthy ones. */
+  status(): GroupsStatus {
+    return this.#shell.status();
+  }
+
+  /** Transfers the leadership of its groups, and closes them, the driver and the log. Idempotent, and never rejects. */
+  close(): Promise<void> {
+    return this.#shell.close();
+  }
+
+  /** Closes the host when an `await using` block ends. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #check(call: string, ...[options, groups]: [Waiting, Parameters<typeof checkWaiting>[2]?]): AbortSignal | undefined {
+    const signal = checkWaiting(call, options, groups);
+    assertOpen(this.#shell, call);
+    return signal;
+  }
+}

@@ -1,0 +1,87 @@
+import type { GraftError } from '../base/errors.js';
+import type { CoverPort } from '../core/election/cover-port.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import type { PostedRaftInput, RaftEffect } from '../core/raft/raft-io.js';
+import type { Shell } from '../node/shell.js';
+import type { NodeStatus } from '../node/status.js';
+import type { Clock } from '../runtime/clock.js';
+import type { Administered } from './admin.js';
+import type { Backups } from './backups.js';
+import { ownLimits, type ReplicaLimits } from './limits.js';
+import type { ReplicaMembers } from './members.js';
+import type { ReplicaConditions, ReplicaPolicy } from './policy.js';
+import type { SnapshotTaker } from './snapshots.js';
+
+// The seam between a replica and a `ReplicaHost` (docs/internals/groups.md, rule G1, ordinary replicas).
+
+/** A running replica, as its host sees it. */
+export interface HostedReplica extends Shell<RaftEffect, PostedRaftInput> {
+  readonly group: RaftGroup;
+  readonly members: ReplicaMembers;
+  readonly backups: Backups;
+  readonly snapshotTaker: SnapshotTaker;
+  /** Whether it has begun to take messages. */
+  readonly hasJoined: boolean;
+  /** Whether a proposal or a read waits for the leader. */
+  readonly hasCallers: boolean;
+  /** The error that has ended it. */
+  readonly failure: GraftError | undefined;
+}
+
+/** The options with which the user's `start` function starts a replica, as far as a host checks them. */
+export type StartedOptions = Readonly<
+  Partial<Record<'id' | 'cluster' | 'storage' | 'timings' | 'clock' | 'join' | 'role' | 'rejoin' | 'machine', unknown>>
+>;
+
+/** Everything that a replica gets from the process around it, besides driver, storage and clock. */
+export interface ReplicaEnvironment extends ReplicaConditions {
+  readonly limits: ReplicaLimits;
+  readonly covers: CoverPort | undefined;
+  /** {@inheritDoc Recovered.stoppedAtMs} */
+  readonly stoppedAtMs: number | undefined;
+  /** Called before anything is opened. @throws GraftError `INVALID_OPTION`. */
+  checkOptions(options: StartedOptions): void;
+  /** Called once, before the first input. */
+  attach(replica: HostedReplica): void;
+  /**
+   * Called after the core has handled an input.
+   * @returns false to suspend the replica's deadlines. It then responds to messages, and retries nothing (rule G11).
+   */
+  stepped(): boolean;
+  /** Called when a proposal or a read begins. */
+  called(): void;
+  /** Additional fields for the replica's status. */
+  status(): Pick<NodeStatus, 'groups'>;
+  /** Returns what serves the requests of operators, given the replica's own. */
+  administered(own: Administered): Administered;
+}
+
+/** A driver that carries the environment, so the user's `start` function only has to pass its options on. */
+export abstract class EnvironmentDriver {
+  abstract readonly environment: ReplicaEnvironment;
+}
+
+const STANDALONE: ReplicaPolicy = Object.freeze({
+  comparesLazily: false,
+  closesOnDivergence: false,
+  queuesEarlyReads: false,
+  refusesReplacedLog: true,
+});
+
+/** Creates the environment of a replica that shares nothing. */
+export function standaloneEnvironment(clock: Pick<Clock, 'afterPendingInput'>): ReplicaEnvironment {
+  return {
+    policy: STANDALONE,
+    limits: ownLimits(clock),
+    covers: undefined,
+    stoppedAtMs: undefined,
+    isWithheld: false,
+    isReachable: () => true,
+    checkOptions: () => undefined,
+    attach: () => undefined,
+    stepped: () => true,
+    called: () => undefined,
+    status: () => ({}),
+    administered: (own) => own,
+  };
+}

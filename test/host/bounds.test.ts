@@ -1,0 +1,87 @@
+// The groups of a host share its limits (docs/internals/groups.md, rule G12, bounds).
+import { expect, test } from 'vitest';
+import { Replica } from '../../src/host/index.js';
+import { Hosts } from './hosts.js';
+
+const BYTES = { encode: (bytes) => bytes, decode: (bytes) => bytes };
+
+/** Starts hosts whose state machines are made by `createMachine`, and opens some groups on host `a`. */
+async function withGroups(count, voters, createMachine = () => ({})) {
+  const start = (options) => {
+    const machine = { apply: () => undefined, snapshot: () => [], restore: () => undefined, ...createMachine(options) };
+    return Replica.start({ ...options, codec: BYTES, machine });
+  };
+  const hosts = await Hosts.start({ start, balance: false }, voters);
+  const groups = await hosts.settle(
+    Promise.all(Array.from({ length: count }, (_, at) => hosts.host('a').open(`g${at}`))),
+  );
+  await hosts.untilResting();
+  return { hosts, groups };
+}
+
+test('slow state machines share one time slice, so the beats go on and no lease is lost', async () => {
+  const { hosts, groups } = await withGroups(12, ['a', 'b'], ({ clock }) => ({ apply: () => clock.spend(5) }));
+  const terms = () => groups.map(({ election }) => election.term);
+  const before = terms();
+  // With a slice for each group, a turn of the event loop would take 60 ms.
+  const { cpu } = hosts.processes.get('a');
+  let [longestTurnMs, isDone] = [0, false];
+  const measure = (sinceMs) => {
+    longestTurnMs = Math.max(longestTurnMs, cpu.nowMs() - sinceMs);
+    const nowMs = cpu.nowMs();
+    if (!isDone) cpu.setTimer(1, () => measure(nowMs));
+  };
+  measure(cpu.nowMs());
+  const proposals = groups.flatMap((group) => Array.from({ length: 20 }, () => group.propose(Uint8Array.of(1))));
+  const startMs = hosts.clock.nowMs();
+  await hosts.settle(Promise.all(proposals));
+  isDone = true;
+  expect(hosts.clock.nowMs() - startMs).toBeGreaterThan(1_000);
+  expect(longestTurnMs).toBeLessThan(20);
+  expect(terms()).toEqual(before);
+});
+
+test('the pending commands of all groups have one limit, and an idle group may still propose one', async () => {
+  const { hosts, groups } = await withGroups(3, ['a', 'b']);
+  hosts.kill('b');
+  await hosts.until(() => groups.every(({ election }) => election.leader === undefined));
+  const outcomeOf = (group, bytes) => {
+    const proposed = group.propose(new Uint8Array(bytes)).catch(({ code }) => code);
+    return Promise.race([proposed, new Promise((resolve) => setImmediate(resolve, 'pending'))]);
+  };
+  // 16 MiB for each of two groups.
+  for (let count = 0; count < 128; count++) expect(await outcomeOf(groups[count % 2], 262_144)).toBe('pending');
+  expect(await outcomeOf(groups[0], 1)).toBe('BUSY');
+  expect([await outcomeOf(groups[2], 1), await outcomeOf(groups[2], 1)]).toEqual(['pending', 'BUSY']);
+});
+
+test('two snapshots are taken at once, and the others follow', async () => {
+  let begun = 0;
+  const snapshot = () => [Uint8Array.of(++begun)];
+  const { hosts, groups } = await withGroups(5, ['a'], () => ({ snapshot }));
+  await hosts.settle(Promise.all(groups.map((group) => group.propose(Uint8Array.of(1)))));
+  let resume = () => {};
+  const stall = new Promise((resolve) => (resume = resolve));
+  hosts.beforeWrite.set('a', () => stall);
+  begun = 0;
+  const taken = Promise.all(groups.map((group) => group.takeSnapshot()));
+  await hosts.clock.advance(200);
+  expect(begun).toBe(2);
+  resume();
+  await hosts.settle(taken);
+  expect(begun).toBe(5);
+});
+
+test('a failed write of the shared log is reported once, and not for each group', async () => {
+  const { hosts, groups } = await withGroups(6, ['a', 'b', 'c']);
+  hosts.beforeWrite.set('b', () => {
+    hosts.beforeWrite.delete('b');
+    throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+  });
+  await hosts.settle(Promise.all(groups.map((group) => group.propose(Uint8Array.of(1)))));
+  await hosts.untilResting();
+  await hosts.clock.advance(1_500);
+  expect(hosts.errors).toEqual([
+    { id: 'b', code: 'LOG_WRITE_FAILED', message: expect.not.stringMatching(/more since|group /) },
+  ]);
+});

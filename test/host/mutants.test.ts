@@ -1,0 +1,197 @@
+// The safety rules of a host, outside its covers (docs/internals/groups.md). Each story is told twice: with the rule all is
+// well, and without it the harm appears.
+import { afterEach, expect, test, vi } from 'vitest';
+import { Catalogue } from '../../src/host/catalogue.js';
+import { CatalogueMachine } from '../../src/host/catalogue-machine.js';
+import { HostMembers } from '../../src/host/host-members.js';
+import { ReplicatedMap } from '../../src/host/index.js';
+import { LocalGroups } from '../../src/host/local-groups.js';
+import { seededRng } from '../../src/testing/index.js';
+import { publishedIn } from '../../src/testing/network/memory-channel.js';
+import { encodeBundle } from '../../src/wire/host/codec.js';
+import { bundleIn } from '../verification/simulation/hosts/world.js';
+import { Hosts } from './hosts.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+const QUICK = { balance: false, timeoutMs: 2_000 };
+const codeOf = ({ code }) => code;
+
+function withAndWithout(rule, { well, harm }, story) {
+  test(`${rule}: with it`, async () => expect(await story(false)).toEqual(well));
+  test(`${rule}: without it`, async () => expect(await story(true)).toEqual(harm));
+}
+
+withAndWithout(
+  'G3, a copy that is made again takes no seat',
+  { well: 'NO_LEADER', harm: 'the write is lost' },
+  async (isMutant) => {
+    const hosts = await Hosts.start(QUICK);
+    await hosts.create(1);
+    hosts.network.isolate('c');
+    await hosts.clock.advance(1_500);
+    await hosts.settle(hosts.host('a').peek('g0').set('k', 'acknowledged'));
+    if (isMutant) vi.spyOn(LocalGroups.prototype, 'mayTakeSeat').mockReturnValue(true);
+    // While c is cut off, only the mutant's refill can end.
+    const refilled = await hosts.settle(hosts.host('a').refill('g0').catch(codeOf));
+    expect(refilled).toBe(isMutant ? undefined : 'OUTCOME_UNKNOWN');
+    hosts.kill('b');
+    hosts.network.heal();
+    return (await hosts.settle(hosts.host('c').peek('g0').get('k').catch(codeOf))) ?? 'the write is lost';
+  },
+);
+
+// A host also waits for a fresh read before it deletes anything. That is taken away here, so that this rule is on its own.
+withAndWithout(
+  'G2, a copy is deleted only by a catalogue that has reached its number',
+  { well: 'g0', harm: 'the data is lost' },
+  async (isMutant) => {
+    const hosts = await Hosts.start(QUICK, ['a', 'b']);
+    await hosts.create(1);
+    for (const id of hosts.voters) hosts.kill(id);
+    vi.spyOn(Catalogue.prototype, 'catchUp').mockImplementation(async function () {
+      this.isCurrent = true;
+      if (isMutant) this.machine.index = Number.POSITIVE_INFINITY;
+    });
+    for (const id of hosts.voters) await hosts.start(id);
+    await hosts.clock.advance(2_000);
+    return await hosts.get('a', 'g0', 'name').catch(() => 'the data is lost');
+  },
+);
+
+withAndWithout('G3, a namesake waits for the grants to the removed group', { well: 1, harm: 2 }, async (isMutant) => {
+  const start = (options) => {
+    if (isMutant) options.rpc.environment.stoppedAtMs = Number.NEGATIVE_INFINITY;
+    return ReplicatedMap.start(options);
+  };
+  const hosts = await Hosts.start({ ...QUICK, start });
+  await hosts.create(1);
+  await hosts.handTo('a');
+  await hosts.handTo('c', 'g0');
+  await hosts.untilResting();
+  hosts.network.isolate('c');
+  await hosts.settle(hosts.host('a').remove('g0'));
+  await hosts.settle(hosts.host('a').open('g0'));
+  await hosts.until(() => hosts.leadersOf('g0').some((id) => id !== 'c'));
+  return hosts.leadersOf('g0').length;
+});
+
+withAndWithout('G3, the first term comes from the catalogue', { well: 1, harm: 0 }, async (isMutant) => {
+  const { apply } = CatalogueMachine.prototype;
+  vi.spyOn(CatalogueMachine.prototype, 'apply').mockImplementation(function (command, entry) {
+    const listing = apply.call(this, command, entry);
+    if (isMutant && command.op === 'create') listing.firstTerm = 1;
+    return listing;
+  });
+  const hosts = await Hosts.start(QUICK, ['a']);
+  await hosts.create(1);
+  const { term } = hosts.electionOf('a', 'g0');
+  await hosts.settle(hosts.host('a').remove('g0'));
+  await hosts.create(1);
+  return Math.sign(hosts.electionOf('a', 'g0').term - term);
+});
+
+withAndWithout(
+  'G4, a bundle of another cluster with the same name is dropped',
+  { well: 'undisturbed', harm: 'disturbed' },
+  async (isMutant) => {
+    const [own, other] = [await Hosts.start(QUICK, ['a', 'b']), await Hosts.start({ rng: seededRng(99) }, ['a', 'b'])];
+    await own.create(1);
+    const frames = [];
+    other.network.tap(
+      (frame) => frame.kind === 'sent' && bundleIn(frame)?.bundle.frames.length > 0 && frames.push(frame),
+    );
+    await other.clock.advance(2_000);
+    await other.create(1);
+    const { term } = own.electionOf('a', 'g0');
+    const { clusterId } = own.host('a').election.status().replica;
+    for (const frame of frames) {
+      // A host that ignored the id would treat the bundle as it treats one with its own.
+      const head = frame.bytes.subarray(0, frame.bytes.length - publishedIn(frame.bytes).payload.length);
+      const accepted = Buffer.concat([head, encodeBundle({ ...bundleIn(frame).bundle, clusterId })]);
+      own.network.inject(frame, isMutant ? accepted : frame.bytes);
+    }
+    await own.clock.advance(1_500);
+    return own.ids.every((id) => own.host(id).peek('g0')?.replica.election.term === term) ? 'undisturbed' : 'disturbed';
+  },
+);
+
+withAndWithout(
+  'G17, a leader reads the catalogue before it changes the members',
+  { well: 'c stays', harm: 'c is removed' },
+  async (isMutant) => {
+    const hosts = await Hosts.start(QUICK);
+    await hosts.handTo('a');
+    await hosts.settle(
+      hosts
+        .host('b')
+        .open('x', { voters: ['b'] })
+        .then((map) => map.set('k', 1)),
+    );
+    if (isMutant)
+      vi.spyOn(Catalogue.prototype, 'read').mockImplementation(async function () {
+        return this.machine;
+      });
+    // The group's leader does not hear of the move, but its new member reaches it.
+    hosts.cut('a', 'b');
+    await hosts.settle(hosts.host('a').move('x', { voters: ['b', 'c'] }));
+    const hasC = () => hosts.membersOf('x', 'b').length === 2;
+    await hosts.until(hasC);
+    const endMs = hosts.clock.nowMs() + 1_500;
+    await hosts.until(() => !hasC() || hosts.clock.nowMs() >= endMs);
+    return hasC() ? 'c stays' : 'c is removed';
+  },
+);
+
+withAndWithout(
+  'G17, a vote is taken only once the others have theirs',
+  { well: ['a', 'b'], harm: ['a'] },
+  async (isMutant) => {
+    const hosts = await Hosts.start(QUICK);
+    await hosts.settle(
+      hosts
+        .host('a')
+        .open('x', { voters: ['a', 'b'] })
+        .then((map) => map.set('k', 1)),
+    );
+    hosts.kill('c');
+    await hosts.clock.advance(1_500);
+    await hosts.settle(hosts.host('a').move('x', { voters: ['a', 'c'] }));
+    // Only a host that is leaving the cluster may go before its replacement has come. The mutant takes each for one.
+    const { placementOf } = Catalogue.prototype;
+    vi.spyOn(Catalogue.prototype, 'placementOf').mockImplementation(function (listing) {
+      return isMutant && listing.name === undefined ? new Map() : placementOf.call(this, listing);
+    });
+    await hosts.clock.advance(1_500);
+    return hosts.membersOf('x', 'a');
+  },
+);
+
+withAndWithout(
+  'G18, a host is removed only when its groups are confirmed to have let it go',
+  { well: 1, harm: 'NO_LEADER' },
+  async (isMutant) => {
+    if (isMutant) vi.spyOn(HostMembers.prototype, 'isConfirmedForAll').mockReturnValue(true);
+    const hosts = await Hosts.start(QUICK);
+    await hosts.handTo('a');
+    const map = await hosts.settle(hosts.host('b').open('x', { voters: ['b', 'c'] }));
+    await hosts.settle(map.set('k', 1));
+    hosts.cut('b', 'c');
+    // The operator stops the host as soon as its removal has succeeded.
+    const remove = () =>
+      hosts.settle(
+        hosts
+          .host('a')
+          .members.remove('c')
+          .then(
+            () => true,
+            () => false,
+          ),
+      );
+    if (!(await remove())) hosts.network.heal();
+    await hosts.until(() => hosts.host('a').members.peek().length === 2);
+    hosts.kill('c');
+    await hosts.clock.advance(1_000);
+    return await hosts.settle(map.get('k').catch(codeOf));
+  },
+);
