@@ -1,0 +1,112 @@
+import type { Term } from '../../base/messages.js';
+import type { GroupNumber, NodeId } from '../../base/names.js';
+import type { MemberRole } from '../membership/replica-view.js';
+import type { ReplicaSeat } from '../membership/seats.js';
+
+// What the catalogue stores, and its commands (docs/internals/groups.md, rules G2 and G20). All of it is stored as JSON, so
+// the names are permanent.
+
+/** The machine version that adds reports, pending restores and refills (rule G31, upgrade). */
+export const CATALOGUE_VERSION = 2;
+
+/** Where a group is, according to its leader. */
+export interface Report {
+  /** The committed configuration, and its version. */
+  readonly members: readonly MemberRole[];
+  readonly version: number;
+  /** The revision of the target that the leader knew. No host outside that target has been admitted since. */
+  readonly revision: number;
+}
+
+/** A group in the catalogue. */
+export interface Listing {
+  readonly name: string;
+  /** The index of the command that created it, so a re-created group gets another one. */
+  readonly number: GroupNumber;
+  /** Its offset in the rotation of preferred leaders (rule G13, balance). */
+  readonly turn: number;
+  /** The term in which its log begins. It is above those of earlier groups, so fencing tokens rise if the name is reused. */
+  readonly firstTerm: Term;
+  /** Its first configuration (rule G3, new groups). Empty in a restored group, which begins on one host. */
+  readonly seats: readonly ReplicaSeat[];
+  /** The hosts on which it is placed. Undefined for all hosts, including future ones. */
+  readonly voters?: readonly NodeId[] | undefined;
+  /** The `voters` that the user gave, if the removal of a host has shortened that list. */
+  readonly policy?: readonly NodeId[] | undefined;
+  /** The index of the last command that may have taken a host out of its target. See `CatalogueState.revisionOf`. */
+  readonly revision?: number | undefined;
+  readonly report?: Report | undefined;
+  /** The host that is out of the target until it has deleted its copy (rule G24, deleting a copy). */
+  readonly refilling?: NodeId | undefined;
+}
+
+/** The number for a group that a host is restoring. The group exists only once the restore is committed. */
+export interface Reservation extends Pick<Listing, 'name' | 'number' | 'turn' | 'firstTerm' | 'voters'> {
+  readonly by: NodeId;
+  /** Set once the first copy is written. The group then replicates, and the one that it replaces is stopped (rule G27). */
+  readonly isPending?: true | undefined;
+}
+
+/** A host that is being removed (rule G18, removing a host). */
+export interface Retirement {
+  readonly id: NodeId;
+  /** In version 1: the hosts that have confirmed that their groups no longer have it as a member. */
+  readonly confirmedBy: readonly NodeId[];
+  /** Set once no group has it. It may leave at any moment, so the removal cannot be cancelled any more. */
+  readonly isDrained?: true | undefined;
+}
+
+export type GroupId = Pick<Listing, 'name' | 'number'>;
+export type GroupReport = GroupId & Report;
+type Placed = Pick<Listing, 'name' | 'voters'>;
+export type Restored = GroupId & Placed & Pick<Listing, 'firstTerm'> & { readonly replace: boolean };
+
+/** `limit` is the proposer's `maxGroups`, so all hosts decide alike whatever their own is. */
+export type CatalogueCommand =
+  | ({ readonly op: 'create'; readonly seats: readonly ReplicaSeat[]; readonly limit: number } & Placed)
+  | { readonly op: 'remove'; readonly name: string }
+  | ({ readonly op: 'move' } & Placed)
+  | {
+      readonly op: 'reserve';
+      readonly name: string;
+      readonly by: NodeId;
+      readonly replace: boolean;
+      readonly limit: number;
+    }
+  /** Lists a restored group at once. Version 2 uses `stage` and `commit` instead. */
+  | ({ readonly op: 'publish' } & Restored)
+  /** Abandons a restore. */
+  | ({ readonly op: 'cancel' } & GroupId)
+  /** `voters` are the voting hosts, of which one must stay. */
+  | { readonly op: 'retire'; readonly ids: readonly NodeId[]; readonly voters: readonly NodeId[] }
+  | { readonly op: 'confirm'; readonly id: NodeId; readonly by: NodeId }
+  /** Ends a retirement, because the host is gone or is to stay. */
+  | { readonly op: 'release'; readonly id: NodeId; readonly stays?: true }
+  /** Only in the entry of a recovery, which leaves the host `id` alone (rule G19, backup and recovery). */
+  | { readonly op: 'recover'; readonly id: NodeId; readonly lost: readonly GroupNumber[] }
+  // The remaining commands need version 2.
+  | { readonly op: 'report'; readonly reports: readonly GroupReport[] }
+  | ({ readonly op: 'stage' } & Restored)
+  | ({ readonly op: 'commit' } & GroupId)
+  /** `revision` is the one that the proposer saw. If it has changed, so has the situation that the proposer checked. */
+  | ({ readonly op: 'refill' | 'emptied'; readonly id: NodeId; readonly revision: number } & GroupId)
+  | { readonly op: 'drained'; readonly id: NodeId };
+
+/** The group that the command has dealt with, if there is one. */
+export type CatalogueResult = Pick<Listing, 'number' | 'turn' | 'firstTerm'> | undefined;
+
+/** The log entry of a command. */
+export interface CatalogueEntry {
+  readonly index: number;
+  readonly timeMs: number;
+  readonly machineVersion?: number | undefined;
+}
+
+/** Everything in the catalogue except the listings. */
+export interface CatalogueHead {
+  readonly index: number;
+  readonly leastTerm: Term;
+  readonly reservations: readonly Reservation[];
+  readonly retirements: readonly Retirement[];
+  readonly hostsRevision?: number | undefined;
+}

@@ -1,0 +1,120 @@
+import type { GroupNumber, NodeId } from '../../base/names.js';
+import type { MemberRole, MemberStep, ReplicaView } from '../membership/replica-view.js';
+import type { Listing, Reservation } from './catalogue-records.js';
+import { isNewerReport } from './catalogue-state.js';
+import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
+import { hasReachableQuorum, isReachable, type Target, targetOf, targetVoters, votersAmong } from './target.js';
+
+/** How long the preferred host must have covered a group before it gets the leadership (rule G13, balance). */
+const BALANCE_AFTER_MS = 3_000;
+
+/**
+ * What a host does for a group while it leads it: reports its members, makes them follow the target, and hands the group to
+ * its preferred host (docs/internals/groups.md, rules G13, G17 and G20).
+ */
+export class LeaderRules {
+  protected readonly facts: HostFacts;
+  readonly #options: HostCoreOptions;
+
+  constructor(facts: HostFacts, options: HostCoreOptions) {
+    this.facts = facts;
+    this.#options = options;
+  }
+
+  /** Whether the local leader of a group may add a host that asks to join. */
+  admits(state: NameState, number: GroupNumber, id: NodeId): boolean {
+    const [group, view] = [this.#groupOf(state, number), this.facts.viewOf(number)];
+    if (group === undefined || view?.leaderTerm === undefined) return false;
+    return this.hasReadInTerm(state, number, view) && targetOf(this.facts, group).has(id);
+  }
+
+  nextRequest(state: NameState, step: HostStep): HostRequest | undefined {
+    const copy = state.copies.find(({ phase }) => phase.kind === 'running');
+    const view = copy && this.facts.viewOf(copy.number);
+    const to = this.#options.balance ? view?.betterLeader : undefined;
+    state.balanceAtMs = to === undefined ? undefined : (state.balanceAtMs ?? step.nowMs + BALANCE_AFTER_MS);
+    if (copy === undefined || view?.leaderTerm === undefined) return undefined;
+    const { number } = copy;
+    const group = this.#groupOf(state, number);
+    // A pending restore only gains members.
+    if (group !== undefined && 'by' in group) return this.#read(state, number, view);
+    const request = group && (this.#report(group, view) ?? this.#follow(state, group, view));
+    if (request !== undefined || to === undefined) return request;
+    return step.isDue(state.balanceAtMs ?? 0) ? { kind: 'transfer', number, to } : undefined;
+  }
+
+  #groupOf({ name }: NameState, number: GroupNumber): Listing | Reservation | undefined {
+    const { catalogue, isCurrent } = this.facts;
+    const group = catalogue.pendingOf(name) ?? catalogue.listings.get(name);
+    return isCurrent && group?.number === number ? group : undefined;
+  }
+
+  #read(state: NameState, number: GroupNumber, view: ReplicaView): HostRequest | undefined {
+    return this.hasReadInTerm(state, number, view) ? undefined : { kind: 'read', occasion: electionOf(number, view) };
+  }
+
+  #report(listing: Listing, view: ReplicaView): HostRequest | undefined {
+    const { catalogue, isUpgraded } = this.facts;
+    const { name, number } = listing;
+    const report = { members: view.members, version: view.version, revision: catalogue.revisionOf(listing) };
+    if (!isUpgraded || !this.mayReport(view) || !isNewerReport(report, listing.report)) return undefined;
+    const members = view.members.map(({ id, role }) => ({ id, role }));
+    return { kind: 'propose', command: { op: 'report', reports: [{ name, number, ...report, members }] } };
+  }
+
+  /** Hosts that are missing ask to join by themselves, and only need the read that {@link admits} requires. */
+  #follow(state: NameState, listing: Listing, view: ReplicaView): HostRequest | undefined {
+    const { number } = listing;
+    const target = targetOf(this.facts, listing);
+    const step = this.#nextStep(listing, target, view);
+    const isComplete = [...target.keys()].every((id) => view.members.some((member) => member.id === id));
+    if (step === undefined && isComplete) return undefined;
+    return this.#read(state, number, view) ?? (step && { kind: 'changeMember', number, step });
+  }
+
+  #nextStep(listing: Listing, target: Target, { members, version }: ReplicaView): MemberStep | undefined {
+    const { facts } = this;
+    const learner = members.find(({ id, role }) => role === 'learner' && target.get(id) === 'voter');
+    if (learner !== undefined) return { action: 'promote', id: learner.id, version };
+    const [voters, wanted] = [votersAmong(members), targetVoters(target)];
+    const missing = wanted.filter((id) => !voters.includes(id));
+    const surplus = members.filter(({ id, role }) => {
+      if (target.get(id) === 'voter' || target.get(id) === role) return false;
+      if (role !== 'voter') return true;
+      const others = voters.filter((voter) => voter !== id);
+      return missing.length < wanted.length && this.maySpare(listing, id, missing) && hasReachableQuorum(facts, others);
+    });
+    // Removing a live member first would bring the quorum closer to its limit. The leader goes last, since it has to transfer.
+    const rank = ({ id }: MemberRole): number => Number(isReachable(facts, id)) + Number(id === facts.id);
+    const [first] = surplus.sort((one, other) => rank(one) - rank(other));
+    return first && { action: target.has(first.id) ? 'demote' : 'remove', id: first.id, version };
+  }
+
+  // ---------------------------------------------------------------- the conditions
+
+  /**
+   * Rule G17: a voter goes only when the new ones vote, so a move never lowers the number of copies. A host that is being
+   * removed or refilled does not wait for one that is down.
+   */
+  protected maySpare({ refilling }: Listing, id: NodeId, missing: readonly NodeId[]): boolean {
+    const isLeaving = !targetOf(this.facts, { refilling }).has(id);
+    return missing.every((other) => isLeaving && !isReachable(this.facts, other));
+  }
+
+  /** Rule G20: a configuration in flight may add a host that the report would lack. */
+  protected mayReport({ isChanging }: ReplicaView): boolean {
+    return !isChanging;
+  }
+
+  /**
+   * Rule G17: a new leader's catalogue may be behind that of its predecessor. It would admit a host that has been reported as
+   * gone, or remove one that has just joined.
+   */
+  protected hasReadInTerm({ readAfter }: NameState, number: GroupNumber, view: ReplicaView): boolean {
+    return readAfter === electionOf(number, view);
+  }
+}
+
+function electionOf(number: GroupNumber, { leaderTerm }: ReplicaView): string {
+  return `term ${leaderTerm} of ${number}`;
+}

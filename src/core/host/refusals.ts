@@ -1,0 +1,101 @@
+import { GraftError } from '../../base/errors.js';
+import { describe, type NodeId } from '../../base/names.js';
+import type { Listing } from './catalogue-records.js';
+import { nameSome } from './catalogue-state.js';
+import type { HostFacts } from './host-io.js';
+import {
+  hasReachableQuorum,
+  isReachable,
+  type Placed,
+  silentAmong,
+  targetOf,
+  targetVoters,
+  votersAmong,
+} from './target.js';
+
+// The checks before an operation begins, which refuse one that could not finish. No data depends on them: a host can fail
+// right afterwards, and the rules that carry out the operation then wait.
+
+/** Rule G31: a host of release 0.3 would not understand the commands that make this operation safe. */
+export function upgradeRefusal({ isUpgraded }: HostFacts, operation: string): GraftError | undefined {
+  const text = `${operation} could destroy data until all hosts have run release 0.4 or newer at the same time`;
+  return isUpgraded
+    ? undefined
+    : new GraftError('UPGRADE_NEEDED', `${text}. Upgrade, start or remove the other hosts first`);
+}
+
+/** Rule G24: whether the group can do without this host's copy for a while. */
+export function refillRefusal(facts: HostFacts, listing: Listing): GraftError | undefined {
+  const { name, refilling } = listing;
+  const refuse = (why: string): GraftError => new GraftError('UNSAFE_CHANGE', `group ${describe(name)} ${why}`);
+  if (refilling === facts.id) return undefined;
+  const isOther = (id: NodeId): boolean => id !== facts.id;
+  const [voters, wanted] = [knownVoters(facts, listing), targetVoters(targetOf(facts, listing)).filter(isOther)];
+  const others = voters.filter(isOther);
+  const votes = others.length < voters.length;
+  const filling = refilling ?? wanted.find((id) => votes && !voters.includes(id) && isReachable(facts, id));
+  if (filling !== undefined) {
+    return refuse(`cannot spare this copy while the one on ${filling} is being filled. Try again when that has ended`);
+  }
+  if (votes && Math.min(others.length, wanted.length) < 2) {
+    return refuse(
+      'would have no quorum without this copy, so nobody could fill it again. Restore the group from a backup instead',
+    );
+  }
+  if (hasReachableQuorum(facts, others)) return undefined;
+  const silent = silentAmong(facts, others).join(', ');
+  return refuse(`would have no quorum without this copy, since ${silent} does not answer. Start ${silent} first`);
+}
+
+/** Rule G27: the old group should not stop for a restore that cannot be committed. */
+export function restoreRefusal(facts: HostFacts, name: string, placed: Placed): GraftError | undefined {
+  const wanted = placed.voters ?? targetVoters(targetOf(facts, placed));
+  if (hasReachableQuorum(facts, wanted)) return undefined;
+  const silent = silentAmong(facts, wanted).join(', ');
+  const text = `group ${describe(name)} was not restored: it needs a majority of ${wanted.join(', ')}, and ${silent} does not answer`;
+  return new GraftError('UNSAFE_CHANGE', `${text}. Start ${silent}, or give other voters`);
+}
+
+/** Rule G18: neither the catalogue nor a working group may lose its quorum. */
+export function removalRefusal(facts: HostFacts, ids: readonly NodeId[]): GraftError | undefined {
+  const { catalogue, hosts } = facts;
+  if (ids.every((id) => catalogue.retirements.has(id))) return undefined;
+  const stays = (id: NodeId): boolean => !ids.includes(id) && !catalogue.retirements.has(id);
+  const silent = silentAmong(facts, hosts.map(({ id }) => id).filter(stays)).join(', ');
+  if (silent === '') return undefined;
+  const refuse = (who: string, advice: string): GraftError => {
+    const text = `cannot remove ${ids.join(', ')}: ${who} would have no quorum without ${silent}, which does not answer`;
+    return new GraftError('UNSAFE_CHANGE', `${text}. Start or remove ${silent} first${advice}`);
+  };
+  if (!hasReachableQuorum(facts, votersAmong(hosts).filter(stays))) return refuse('the remaining hosts', '');
+  const endangered = [...catalogue.listings.values()].filter((listing) => {
+    const voters = knownVoters(facts, listing);
+    const wanted = targetVoters(targetOf(facts, { voters: listing.voters })).filter(stays);
+    // The catalogue has its own error for a group that would have no host at all.
+    if (wanted.length === 0 || voters.every((id) => !ids.includes(id))) return false;
+    const remaining = wanted.filter((id) => voters.includes(id) || isReachable(facts, id));
+    return hasReachableQuorum(facts, voters) && !hasReachableQuorum(facts, remaining);
+  });
+  const names = nameSome(endangered.map(({ name }) => name));
+  return endangered.length === 0
+    ? undefined
+    : refuse(`${endangered.length} of the groups (${names})`, ', or move them');
+}
+
+/** Says why a group has not reached its target, as far as this host can tell. */
+export function obstacleOf(facts: HostFacts, name: string): string {
+  const listing = facts.catalogue.listings.get(name);
+  if (listing === undefined || facts.catalogue.pendingOf(name) !== undefined) return 'is being restored';
+  const voters = knownVoters(facts, listing);
+  if (!hasReachableQuorum(facts, voters)) return `has no quorum without ${silentAmong(facts, voters).join(' and ')}`;
+  const missing = targetVoters(targetOf(facts, listing)).filter((id) => !voters.includes(id));
+  if (missing.length > 0) return `waits for its copy on ${missing.join(' and ')}`;
+  return `is on ${voters.join(' and ')}, whose status() shows whether a copy has failed`;
+}
+
+/** The voters by the newest configuration that this host knows, or else by the target. */
+function knownVoters(facts: HostFacts, listing: Listing): readonly NodeId[] {
+  const view = facts.viewOf(listing.number);
+  const newest = (view?.version ?? 0) > (listing.report?.version ?? 0) ? view : listing.report;
+  return newest === undefined ? targetVoters(targetOf(facts, listing)) : votersAmong(newest.members);
+}

@@ -1,0 +1,69 @@
+import type { NodeId } from '../../base/names.js';
+import { quorumSize } from '../../base/quorum.js';
+import type { ReplicaView } from '../membership/replica-view.js';
+import type { Reservation } from './catalogue-records.js';
+import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
+import { isReachable, targetOf, targetVoters, votersAmong } from './target.js';
+
+type Verdict = 'commit' | 'cancel' | undefined;
+
+/**
+ * Decides whether a restore replaces the old group or is abandoned (docs/internals/groups.md, rule G27, restoring). Both are
+ * commands of the catalogue, so if two hosts decide differently, the first one counts.
+ */
+export class RestoreRules {
+  protected readonly facts: HostFacts;
+  readonly #options: HostCoreOptions;
+
+  constructor(facts: HostFacts, options: HostCoreOptions) {
+    this.facts = facts;
+    this.#options = options;
+  }
+
+  nextRequest(state: NameState, step: HostStep): HostRequest | undefined {
+    const { catalogue, id } = this.facts;
+    const reservation = catalogue.reservations.get(state.name);
+    if (reservation === undefined) return undefined;
+    const { name, number, by } = reservation;
+    const op = by === id ? this.#judgeOwn(state, reservation, step) : this.#judgeForeign(reservation, step);
+    return op && { kind: 'propose', command: { op, name, number } };
+  }
+
+  #judgeOwn({ restore, restoreCalls, copies }: NameState, reservation: Reservation, step: HostStep): Verdict {
+    const { number } = reservation;
+    // The call has failed or was aborted, or belonged to an earlier process.
+    if (restoreCalls === 0) return 'cancel';
+    if (restore?.number !== number) return undefined;
+    const phase = copies.find((copy) => copy.number === number)?.phase;
+    if ((phase?.kind === 'failed' && phase.retry !== 'soon') || step.isDue(restore.abandonAtMs)) return 'cancel';
+    const view = this.facts.viewOf(number);
+    if (view === undefined || !this.isReadable(view)) return undefined;
+    const [voters, wanted] = [votersAmong(view.members), targetVoters(targetOf(this.facts, reservation))];
+    const missing = wanted.filter((id) => !voters.includes(id));
+    if (!this.isReplicated(wanted, missing)) return undefined;
+    return missing.some((id) => isReachable(this.facts, id)) && !step.isDue(restore.majorityAtMs)
+      ? undefined
+      : 'commit';
+  }
+
+  /** A reservation that is not pending stops no group, so it can wait for its host to return. */
+  #judgeForeign({ by, isPending }: Reservation, step: HostStep): Verdict {
+    const { facts } = this;
+    if (!facts.leadsCatalogue) return undefined;
+    if (!facts.hosts.some(({ id }) => id === by)) return 'cancel';
+    const sinceMs = isPending && facts.silentSinceMs(by);
+    return sinceMs !== undefined && step.isDue(sinceMs + this.#options.abandonAfterMs) ? 'cancel' : undefined;
+  }
+
+  // ---------------------------------------------------------------- the conditions
+
+  /** Rule G27: the backup may be intact, and belong to another kind of state machine. */
+  protected isReadable({ hasApplied }: ReplicaView): boolean {
+    return hasApplied;
+  }
+
+  /** Rule G27: otherwise the loss of this host would lose both the old group and the new one. */
+  protected isReplicated(wanted: readonly NodeId[], missing: readonly NodeId[]): boolean {
+    return wanted.length > 0 && wanted.length - missing.length >= quorumSize(wanted.length);
+  }
+}

@@ -1,0 +1,51 @@
+import type { NodeId } from '../../base/names.js';
+import { quorumSize } from '../../base/quorum.js';
+import type { MemberRole } from '../membership/replica-view.js';
+import { RESERVED } from '../membership/roster.js';
+import type { Listing } from './catalogue-records.js';
+import type { HostFacts } from './host-io.js';
+
+/** The members that a group should have, with their roles (docs/internals/groups.md, rule G20, target and report). */
+export type Target = ReadonlyMap<NodeId, 'voter' | 'learner'>;
+export type Placed = Pick<Listing, 'voters' | 'refilling'>;
+
+export function targetOf(
+  { hosts, catalogue }: Pick<HostFacts, 'hosts' | 'catalogue'>,
+  { voters, refilling }: Placed,
+): Target {
+  const staying = new Map<NodeId, 'voter' | 'learner'>();
+  for (const { id, storageId, role } of hosts) {
+    if (storageId === RESERVED || id === refilling || catalogue.retirements.has(id)) continue;
+    staying.set(id, role === 'learner' ? role : 'voter');
+  }
+  return voters === undefined ? staying : new Map(voters.filter((id) => staying.has(id)).map((id) => [id, 'voter']));
+}
+
+export function targetVoters(target: Target): readonly NodeId[] {
+  return [...target.keys()].filter((id) => target.get(id) === 'voter');
+}
+
+export function votersAmong(members: readonly MemberRole[]): readonly NodeId[] {
+  return members.filter(({ role }) => role === 'voter').map(({ id }) => id);
+}
+
+export function isReachable(facts: HostFacts, id: NodeId): boolean {
+  return facts.silentSinceMs(id) === undefined;
+}
+
+export function silentAmong(facts: HostFacts, ids: readonly NodeId[]): readonly NodeId[] {
+  return ids.filter((id) => !isReachable(facts, id));
+}
+
+export function hasReachableQuorum(facts: HostFacts, voters: readonly NodeId[]): boolean {
+  return voters.length > 0 && voters.length - silentAmong(facts, voters).length >= quorumSize(voters.length);
+}
+
+/** Whether a group has fewer voters than the user has asked for. */
+export function isUnderReplicated(
+  facts: HostFacts,
+  { voters, policy }: Listing,
+  members: readonly MemberRole[],
+): boolean {
+  return votersAmong(members).length < (policy ?? voters ?? targetVoters(targetOf(facts, {}))).length;
+}
