@@ -45,6 +45,8 @@ interface BeatPeer {
   record: EpochRecord | undefined;
   /** The newest beat whose answer was considered. */
   answered: number;
+  /** See {@link Beats.answeredBeatSentAtMs}. It outlasts the record. */
+  answeredSentAtMs: number;
   /** When its last answer arrived; undefined while it is unreachable. */
   heardAtMs: number | undefined;
 }
@@ -111,6 +113,14 @@ export class Beats implements BeatState, CoverHolders {
     return this.#peers.get(id)?.heardAtMs !== undefined;
   }
 
+  /**
+   * When the newest beat that this peer has answered was sent; `-Infinity` if there is none. The peer was alive at some later
+   * instant, which the arrival of an answer does not prove. An answer that takes much longer than a lease does not count.
+   */
+  answeredBeatSentAtMs(id: NodeId): number {
+    return this.#peers.get(id)?.answeredSentAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
   /** Call {@link detach} before the group is attached again. */
   attach(group: GroupNumber, turn: number): GroupCovers {
     const covers = new GroupCovers(this, group, turn);
@@ -160,7 +170,9 @@ export class Beats implements BeatState, CoverHolders {
       this.#peers.delete(id);
     }
     for (const id of ids) {
-      if (!this.#peers.has(id)) this.#peers.set(id, { record: undefined, answered: 0, heardAtMs: undefined });
+      if (this.#peers.has(id)) continue;
+      const answeredSentAtMs = Number.NEGATIVE_INFINITY;
+      this.#peers.set(id, { record: undefined, answered: 0, answeredSentAtMs, heardAtMs: undefined });
     }
     if (this.#beatAtMs === Number.POSITIVE_INFINITY) this.#beatAtMs = nowMs;
   }
@@ -243,6 +255,7 @@ export class Beats implements BeatState, CoverHolders {
     if (peer.heardAtMs === undefined) this.#effects.push({ kind: 'reachability' });
     peer.heardAtMs = at.nowMs;
     const sent = this.countsFrom(answer, at);
+    peer.answeredSentAtMs = Math.max(peer.answeredSentAtMs, sent.nowMs);
     if (!this.isNewer(answer, peer.answered) || new BeatRecord(sent).hasRunOut(at, this.leaseMs)) return;
     // Two processes with one id must not take turns. A restarted one is accepted when the record has run out.
     if (peer.record !== undefined && peer.record.name.incarnation !== answer.epoch.incarnation) return;

@@ -290,3 +290,15 @@ test('over six turns, three voters are preferred in each of their orders', () =>
   const orders = [0, 1, 2, 3, 4, 5].map((turn) => preferenceOrder([...VOTERS].reverse(), turn).join(''));
   expect(orders).toEqual(['abc', 'bac', 'cab', 'acb', 'bca', 'cba']);
 });
+
+test('a peer is known to have lived after the sending of the newest beat that it has answered', () => {
+  const pair = new BeatPair();
+  const [older, newer, foreign] = [pair.answer(), pair.answer(), { ...pair.answer(), beatIncarnation: 9 }];
+  expect([A, B].map((id) => pair.leader.answeredBeatSentAtMs(id))).toEqual([-Infinity, -Infinity]);
+  for (const answer of [newer, older, foreign]) pair.receiveAnswer(answer);
+  expect(pair.leader.answeredBeatSentAtMs(B)).toBe(200);
+  for (let count = 0; count < 20; count++) pair.beat();
+  expect([pair.leader.isReachable(B), pair.leader.answeredBeatSentAtMs(B)]).toEqual([false, 200]);
+  pair.receiveAnswer(older);
+  expect(pair.leader.answeredBeatSentAtMs(B)).toBe(200);
+});
