@@ -126,13 +126,15 @@ export interface ReplicaStatus {
 export const GROUP_PROBLEMS = [
   /** Its replica has closed with an error, or could not start. */
   'failed',
-  /** It has not started yet. */
+  /** It has not started yet, or is being restored. */
   'starting',
   'noLeader',
   /** This copy is not a full member yet, or lacks committed entries. */
   'catchingUp',
   /** This host leads it, and one of its voters does not answer. */
   'voterSilent',
+  /** This host leads it, and it has fewer voters than it was placed on, for example after the removal of a host. */
+  'underReplicated',
 ] as const;
 
 export type GroupProblem = (typeof GROUP_PROBLEMS)[number];
@@ -156,7 +158,7 @@ export interface GroupsStatus {
   readonly resting: number;
   /** Those that wait for their turn to start, campaign, or change their members. */
   readonly queued: number;
-  /** How many have each problem. */
+  /** How many have each problem. The catalogue's leader also counts the groups whose hosts are all down, as `noLeader`. */
   readonly problems: Readonly<Record<GroupProblem, number>>;
   /** The first 20 of them, the worst problems first. */
   readonly unhealthy: readonly UnhealthyGroup[];

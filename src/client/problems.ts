@@ -170,6 +170,7 @@ const GROUP_ADVICE: Readonly<Record<GroupProblem, string>> = {
   noLeader: 'has groups without a leader: if that lasts, start the hosts on which they are placed',
   catchingUp: 'has groups that are catching up: keep all other hosts running',
   voterSilent: 'leads groups in which a voter does not answer: start the other hosts, or see their logs',
+  underReplicated: 'leads groups that have too few copies: start their hosts, or give them others with host.move()',
 };
 
 /** Has no counts or names, so that a lasting problem keeps the same description. The host's report has them. */

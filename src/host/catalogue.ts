@@ -1,21 +1,30 @@
 import { GraftError } from '../base/errors.js';
 import { describe, type NodeId } from '../base/names.js';
+import type { CatalogueCommand, CatalogueResult } from '../core/host/catalogue-records.js';
+import { type Placed, type Target, targetOf } from '../core/host/target.js';
 import { RESERVED } from '../core/membership/roster.js';
 import type { ReplicaSeat, RosterMember, SeatList } from '../core/membership/seats.js';
 import type { ReplicaEnvironment } from '../replica/environment.js';
 import type { ReplicaSettings } from '../replica/options.js';
 import { Replica } from '../replica/replica.js';
-import { ReplicaShell } from '../replica/replica-shell.js';
+import type { ReplicaControl } from '../replica/replica-control.js';
+import type { Clock, Timer } from '../runtime/clock.js';
 import type { Waiting } from '../runtime/timeouts.js';
-import type { CatalogueCommand, CatalogueMachine, CatalogueResult, Listing } from './catalogue-machine.js';
+import type { CatalogueMachine } from './catalogue-machine.js';
 
 export type CatalogueSettings = ReplicaSettings<CatalogueCommand, CatalogueResult>;
 
-/** The members that a group should have, with their roles. */
-export type Placement = ReadonlyMap<NodeId, 'voter' | 'learner'>;
+/** Is called during a step of the catalogue, so it must put off its work. */
+export interface CatalogueListener {
+  changed(name: string): void;
+  /** The hosts, the leader or anything else that may concern all groups. */
+  allChanged(): void;
+}
 
 /** The codes of a read that has timed out without a leader. */
 const NOT_YET: ReadonlySet<string> = new Set(['NO_LEADER', 'NO_ANSWER']);
+/** The restores that are committed within this time share a snapshot. */
+const SNAPSHOT_DELAY_MS = 1_000;
 
 /**
  * This host's replica of the catalogue (docs/internals/groups.md, rule G2, catalogue). Its members are the hosts, and
@@ -23,14 +32,14 @@ const NOT_YET: ReadonlySet<string> = new Set(['NO_LEADER', 'NO_ANSWER']);
  */
 export class Catalogue {
   readonly machine: CatalogueMachine;
-  readonly shell: ReplicaShell<CatalogueCommand, CatalogueResult>;
   readonly replica: Replica<CatalogueCommand, CatalogueResult, CatalogueMachine>;
-  /** Whether a read has succeeded since the start. Before that, the state may be any earlier one, and nothing acts on it. */
+  readonly control: ReplicaControl;
+  listener: CatalogueListener | undefined;
+  /** Whether a read has succeeded since the start. Before that, the state may be any earlier one. */
   isCurrent = false;
+  readonly #clock: Clock;
   #list: SeatList | undefined;
-  #everywhere:
-    | { readonly list: SeatList | undefined; readonly version: number; readonly placement: Placement }
-    | undefined;
+  #snapshot: Timer | undefined;
 
   /** Rejects as `Replica.start` does. */
   static async start(
@@ -38,19 +47,31 @@ export class Catalogue {
     machine: CatalogueMachine,
     environment: ReplicaEnvironment,
   ): Promise<Catalogue> {
-    return new Catalogue(settings, machine, await ReplicaShell.start(settings, environment));
+    let catalogue: Catalogue | undefined;
+    const stepped = (): boolean => {
+      if (catalogue?.control.takeChange()) catalogue.listener?.allChanged();
+      return true;
+    };
+    const started = await Replica.startIn(settings, machine, { ...environment, stepped, applied: stepped });
+    catalogue = new Catalogue(settings.clock, machine, started);
+    return catalogue;
   }
 
-  private constructor(settings: CatalogueSettings, machine: CatalogueMachine, shell: Catalogue['shell']) {
+  private constructor(
+    clock: Clock,
+    machine: CatalogueMachine,
+    { replica, control }: Pick<Catalogue, 'replica' | 'control'>,
+  ) {
+    this.#clock = clock;
     this.machine = machine;
-    this.shell = shell;
-    this.replica = Replica.over(settings, machine, shell);
+    this.replica = replica;
+    this.control = control;
+    machine.onChange = (command) => this.#onChange(command);
   }
 
   /** The newest committed configuration. It outlasts a log that is closed after a failure. */
   get list(): SeatList | undefined {
-    const saved = this.shell.group.replicator?.configuration.saved;
-    if (saved?.isInForce) this.#list = saved;
+    this.#list = this.control.committed ?? this.#list;
     return this.#list;
   }
 
@@ -61,6 +82,7 @@ export class Catalogue {
   /** Waits until the state has every change that was acknowledged before the call. @throws as `Replica.read`. */
   async read(waiting?: Waiting): Promise<CatalogueMachine> {
     const machine = await this.replica.read((state) => state, waiting);
+    if (!this.isCurrent) this.listener?.allChanged();
     this.isCurrent = true;
     return machine;
   }
@@ -76,24 +98,30 @@ export class Catalogue {
     }
   }
 
-  /** @throws as `Replica.propose`, and the errors of `CatalogueMachine`. */
+  /** @throws as `Replica.propose`, and the errors of `CatalogueState`. */
   async propose(command: CatalogueCommand, waiting?: Waiting): Promise<CatalogueResult> {
     if (!this.isCurrent) await this.read(waiting);
     return await this.replica.propose(command, waiting);
   }
 
-  placementOf({ voters }: Pick<Listing, 'voters'>): Placement {
-    const { list, machine } = this;
-    const version = machine.placementVersion;
-    if (this.#everywhere === undefined || this.#everywhere.list !== list || this.#everywhere.version !== version) {
-      const staying = this.hosts.filter(({ id, storageId }) => storageId !== RESERVED && !machine.retirements.has(id));
-      const placement = new Map(staying.map(({ id, role }) => [id, role === 'learner' ? role : ('voter' as const)]));
-      this.#everywhere = { list, version, placement };
-    }
-    const { placement } = this.#everywhere;
-    return voters === undefined
-      ? placement
-      : new Map(voters.filter((id) => placement.has(id)).map((id) => [id, 'voter']));
+  close(): Promise<void> {
+    this.#snapshot?.cancel();
+    return this.replica.close();
+  }
+
+  #onChange(command: CatalogueCommand | undefined): void {
+    if (command !== undefined && 'name' in command) this.listener?.changed(command.name);
+    else this.listener?.allChanged();
+    if ((command?.op !== 'commit' && command?.op !== 'publish') || !this.control.isOpen) return;
+    // A restored copy starts only if the catalogue lists it, and after a restart without a quorum that has only its snapshot.
+    this.#snapshot ??= this.#clock.setTimer(SNAPSHOT_DELAY_MS, () => {
+      this.#snapshot = undefined;
+      this.replica.takeSnapshot().catch(() => undefined);
+    });
+  }
+
+  placementOf(placed: Placed): Target {
+    return targetOf({ hosts: this.hosts, catalogue: this.machine }, { voters: placed.voters });
   }
 
   /**

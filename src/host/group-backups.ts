@@ -1,17 +1,18 @@
 import type { SnapshotStream } from '../base/backups.js';
 import { causeText, GraftError } from '../base/errors.js';
 import { invalidOption } from '../base/options.js';
+import { unknownGroup } from '../core/host/catalogue-state.js';
 import type { Administered } from '../replica/admin.js';
 import type { SnapshotOptions } from '../replica/backups.js';
 import { forEachAtOnce } from '../runtime/concurrency.js';
 import { BackupDirectory, type GroupFailure, type HostBackup, type SavedGroup } from './backup-directory.js';
-import { unknownGroup } from './catalogue-machine.js';
-import { assertOpen, type GroupFinder, type HostParts } from './group-finder.js';
+import type { GroupCalls } from './group-calls.js';
+import { assertOpen, type HostParts } from './host-parts.js';
 import { notHere } from './local-groups.js';
 import { type BackupOptions, parseGroupName } from './options.js';
 
 export interface BackupHost<Group> extends HostParts<Group> {
-  readonly finder: GroupFinder<Group>;
+  readonly calls: GroupCalls<Group>;
 }
 
 /** How many files are encoded or verified at once. Each takes a time slice in every turn of the event loop. */
@@ -27,10 +28,10 @@ export class GroupBackups<Group> {
 
   /** See `ReplicaHost.snapshot`. */
   async snapshot(name: string, options: SnapshotOptions): Promise<SnapshotStream> {
-    const { groups, finder } = this.#host;
+    const { groups, calls } = this.#host;
     const { stale, signal } = options;
     const local = stale === true ? groups.get(name) : undefined;
-    const copy = local ?? (await finder.find(parseGroupName(name), { signal }));
+    const copy = local ?? (await calls.find(parseGroupName(name), { signal }));
     // Opening would restart it, perhaps on a state that has diverged.
     if (copy.failure !== undefined) throw copy.failure;
     await copy.open(signal);
@@ -52,8 +53,7 @@ export class GroupBackups<Group> {
 
   /** Whether the local replica of this group has not caught up since it was created. */
   isFilling(name: string): boolean {
-    const configuration = this.#host.groups.get(name)?.replica?.group.replicator?.configuration;
-    return configuration !== undefined && !configuration.isVoter && configuration.ownMember?.role !== 'learner';
+    return this.#host.groups.get(name)?.replica?.isFilling === true;
   }
 
   /** See `ReplicaHost.backup`. */

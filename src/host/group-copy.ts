@@ -1,189 +1,210 @@
-import { causeText, GraftError } from '../base/errors.js';
-import { describe, type GroupNumber } from '../base/names.js';
+import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
+import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import { type Advice, advise } from '../base/remedies.js';
-import type { GroupProblem } from '../base/states.js';
+import type { CopyLabel, CopyPhase, Retry, StartEffect } from '../core/host/host-io.js';
+import type { ReplicaView } from '../core/membership/replica-view.js';
 import { CLOSE_TIMEOUT_MS } from '../node/shell.js';
-import type { HostedReplica } from '../replica/environment.js';
+import type { ReplicaControl } from '../replica/replica-control.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
 import type { SharedLog } from '../storage/shared/host-storage.js';
+import type { Catalogue } from './catalogue.js';
 import { ALL_HOSTS } from './group-driver.js';
 import { GroupRun, type RunContext, type RunListener } from './group-run.js';
 import type { GroupOptions } from './options.js';
-import { RANK, type Rank } from './rationed-queue.js';
+import { type HostTask, RANK, type Rank } from './rationed-queue.js';
+import type { Reconciler } from './reconciler.js';
 import { explainStartFailure, StartCheck, wrongStart } from './start-check.js';
-import { type HostTask, Upkeep, type UpkeepContext } from './upkeep.js';
-
-/** What a host stores with each copy, so that it can start the group without the catalogue. */
-export interface CopyLabel {
-  readonly name: string;
-  readonly turn: number;
-  /** Set in a copy that was filled from a backup. It may run only once the catalogue lists it. */
-  readonly isRestored?: true | undefined;
-}
 
 /** What all copies of a host share. */
-export interface CopyContext<Group> extends RunContext, UpkeepContext {
+export interface CopyContext<Group> extends RunContext {
   readonly log: SharedLog;
+  readonly catalogue: Catalogue;
+  readonly reconciler: Reconciler;
+  readonly timeoutMs: number;
   /** The options that are the same for all groups. */
   readonly options: Pick<GroupOptions, 'cluster' | 'id'> & Partial<GroupOptions>;
   /** The state machines that its replicas have had. */
   readonly usedMachines: WeakSet<object>;
+  readonly stops: { lastStopMs(name: string): number; noteStop(name: string): void };
   start(options: GroupOptions, name: string): Promise<Group>;
   report(name: string, error: GraftError): void;
-  /** How a copy asks to become a member, if it is none. */
-  joiningOf(copy: GroupCopy<Group>): Pick<GroupOptions, 'role' | 'rejoin'>;
-  /** The copy could not be read, perhaps because the shared log was being reopened. */
-  retryLater(copy: GroupCopy<Group>): void;
-  /** The leader of a group has said that this host is not a member. The replica has closed. */
-  onRemoved(): void;
 }
 
 /** A catch-up keeps its slot this long at most, since one that never ends must not block the others. */
 const CATCH_UP_MS = 60_000;
-/**
- * How a start fails while the shared log is being reopened, if a write of another group fails during it, or while a stalled
- * write of the previous replica keeps the copy open.
- */
-const SHARED_LOG_FAILURES: ReadonlySet<string> = new Set(['LOG_READ_FAILED', 'LOG_WRITE_FAILED', 'LOG_LOCKED']);
+/** Any other failure is retried with a backoff. */
+const RETRIES: Readonly<Partial<Record<GraftErrorCode, Retry>>> = {
+  // The shared log is being reopened, or a stalled write of the previous replica keeps the copy open.
+  LOG_READ_FAILED: 'soon',
+  LOG_WRITE_FAILED: 'soon',
+  LOG_LOCKED: 'soon',
+  LOG_CORRUPT: 'onRequest',
+  COMMAND_UNREADABLE: 'onRequest',
+  MACHINE_TOO_OLD: 'onRequest',
+  CLUSTER_REPLACED: 'onRequest',
+  REPLICA_DIVERGED: 'never',
+  ENTRIES_LOST: 'never',
+};
 
-/** A host's copy of one group. It keeps a replica running on that copy, until the host stops it. */
+/**
+ * A host's copy of one group. It calls the user's `start` function and closes the replica when the core says so, and keeps what
+ * a pure core cannot: the user's object, and the last error.
+ */
 export class GroupCopy<Group> implements HostTask, RunListener {
   readonly number: GroupNumber;
   readonly name: string;
   readonly turn: number;
   /** Set from the start of a replica until it has closed. */
   run: GroupRun | undefined;
-  /** Set while this host leads the group. */
-  upkeep: Upkeep | undefined;
-  /** Why the replica does not run. It is started again only on request. */
+  /** Why the last replica failed, until another one has started. */
   failure: unknown;
-  /** Set when the leader has said that this copy is not a member. */
-  isRemoved = false;
-  /** Set while the replica asks to be added even if it was removed, which it does until it is a member. */
-  isInsisting = false;
-  /** When this host's last replica of this name has stopped (rule G3, new groups). */
-  stoppedAtMs: number;
+  /** Why the copy could not be created or deleted, while that is being retried. */
+  storeFailure: unknown;
   readonly #context: CopyContext<Group>;
-  #running: { readonly handle: Group } | undefined;
-  /** Settles when the replica has started, or could not. Exists only while somebody waits. */
-  #started: Deferred<Group> | undefined;
-  /** Resolves when the last start or close has ended. */
-  #busy: Promise<void> | undefined;
-  #abortStart: AbortController | undefined;
+  /** The result of `start`. */
+  #handle: Group | undefined;
+  #starting: { readonly aborts: AbortController; readonly ended: Promise<unknown> } | undefined;
   #catchUpEndsAtMs: number | undefined;
-  #isStopped = false;
 
-  constructor(context: CopyContext<Group>, number: GroupNumber, { name, turn }: CopyLabel, stoppedAtMs: number) {
+  constructor(context: CopyContext<Group>, number: GroupNumber, { name, turn }: CopyLabel) {
     this.#context = context;
     this.number = number;
     this.name = name;
     this.turn = turn;
-    this.stoppedAtMs = stoppedAtMs;
   }
 
-  /** The user's object, while the replica runs. */
+  /** Undefined once it is deleted. */
+  get phase(): CopyPhase['kind'] | undefined {
+    const copies = this.#context.reconciler.core.names.get(this.name)?.copies;
+    return copies?.find(({ number }) => number === this.number)?.phase.kind;
+  }
+
+  /** The user's object, while the replica serves. */
   get handle(): Group | undefined {
-    return this.replica?.isOpen === true ? this.#running?.handle : undefined;
+    return this.replica?.isOpen === true ? this.#handle : undefined;
   }
 
-  get replica(): HostedReplica | undefined {
-    return this.#running === undefined ? undefined : this.run?.replica;
+  /** Undefined until `start` has returned, and while a restore is pending. */
+  get replica(): ReplicaControl | undefined {
+    return this.#handle === undefined || this.run?.isWithheld ? undefined : this.run?.replica;
   }
 
-  get problem(): GroupProblem | undefined {
-    const { replica } = this;
-    if (replica === undefined) return this.failure === undefined ? 'starting' : 'failed';
-    const { elector, isSettled } = replica.group;
-    const { heartbeats, electorate, settings, leader } = elector;
-    if (leader === undefined) return 'noLeader';
-    if (heartbeats === undefined) return isSettled ? undefined : 'catchingUp';
-    return electorate.voters?.some((id) => id !== settings.id && heartbeats.isSilent(id)) ? 'voterSilent' : undefined;
+  /** Also during `start`, which may be waiting for a leader or for a member. */
+  get view(): ReplicaView | undefined {
+    const replica = this.run?.replica;
+    if (!replica?.isOpen || !replica.hasJoined) return undefined;
+    return { ...replica.view(), isStarting: this.#handle === undefined && !replica.hasCallers };
   }
 
-  /** Starts the replica when its turn has come, unless it runs. */
-  queueStart(rank: Rank): void {
-    if (this.run !== undefined || this.#isStopped) return;
-    this.failure = undefined;
-    this.#context.work.request(this, rank);
-  }
-
-  /** Resolves when the replica runs. One that has failed is started again. */
+  /** Resolves when the replica serves. One that has failed is started again, unless it has diverged. */
   async open(signal: AbortSignal | undefined): Promise<Group> {
-    if (this.#running !== undefined && this.replica?.isOpen === true) return this.#running.handle;
-    if (this.#isStopped) throw stopped(this.name);
-    this.#started ??= deferred();
-    this.queueStart(RANK.awaited);
-    return await untilAborted(this.#started.promise, signal);
+    const handle = await this.tryOpen(signal);
+    if (handle === undefined) throw stopped(this.name);
+    return handle;
   }
 
-  /** Closes the replica once it has started, so that it is started again. */
-  restart(): void {
-    this.isInsisting = false;
-    void this.#busy?.then(() => this.replica?.close());
+  /** Like {@link open}, but returns undefined if the copy is deleted or the host closes. */
+  async tryOpen(signal: AbortSignal | undefined): Promise<Group | undefined> {
+    const { reconciler, timeoutMs } = this.#context;
+    while (this.handle === undefined && !reconciler.isStopped) {
+      if (this.phase === 'deleting' || this.phase === undefined) return undefined;
+      reconciler.post({ kind: 'opened', name: this.name });
+      this.prioritize(RANK.awaited);
+      const isDecided = (): boolean =>
+        this.handle !== undefined || this.phase === 'failed' || this.phase === 'deleting';
+      const isInTime = await reconciler.until(this.name, isDecided, { signal, timeoutMs });
+      if (this.phase === 'failed') throw this.failure;
+      // A start may take any time.
+      if (!isInTime && this.phase === 'stopped' && !reconciler.isStopped) throw notReady(this.name, timeoutMs);
+    }
+    return this.handle;
   }
 
-  /** Closes the replica for good. Never rejects. */
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    this.#context.work.release(this);
-    this.#started?.reject(stopped(this.name));
-    // Only an abort ends a restore() of the state machine that never returns.
-    this.#abortStart?.abort();
-    await this.#busy;
-    await this.replica?.close();
-    await this.#busy;
+  // ---------------------------------------------------------------- the queue
+
+  queue(): void {
+    const unlessAwaited = this.failure === undefined ? RANK.normal : RANK.last;
+    this.#context.work.request(this, this.#context.reconciler.isAwaited(this.name) ? RANK.awaited : unlessAwaited);
   }
 
-  // ---------------------------------------------------------------- HostTask
+  /** Moves the copy forward in the queue, if it is waiting to start. */
+  prioritize(rank: Rank): void {
+    if (this.phase === 'queued') this.#context.work.request(this, rank);
+  }
 
   begin(): void {
-    this.#catchUpEndsAtMs = this.#context.clock.nowMs() + CATCH_UP_MS;
-    this.#busy = this.#start();
+    this.#context.reconciler.post({ kind: 'slot', name: this.name, number: this.number });
+    if (this.run === undefined) this.#releaseSlot();
   }
 
   get isAdvancing(): boolean {
-    const isLed = this.replica === undefined || this.replica.elector.leader !== undefined;
+    const replica = this.run?.replica;
+    const isLed = replica?.hasJoined !== true || replica.hasLeader;
     return isLed && this.#context.clock.nowMs() < (this.#catchUpEndsAtMs ?? 0);
   }
 
-  async #start(): Promise<void> {
+  #releaseSlot(): void {
+    this.#catchUpEndsAtMs = undefined;
+    this.#context.work.release(this);
+  }
+
+  // ---------------------------------------------------------------- starting and stopping
+
+  start(effect: StartEffect): void {
     const context = this.#context;
-    const run = new GroupRun(context, this, this.stoppedAtMs);
+    const run = new GroupRun(context, this, context.stops.lastStopMs(this.name));
     const aborts = new AbortController();
-    const storage = context.log.storageOf(this.number);
+    run.isWithheld = effect.isWithheld;
+    this.run = run;
+    this.#catchUpEndsAtMs = context.clock.nowMs() + CATCH_UP_MS;
+    this.#starting = { aborts, ended: this.#start(run, effect, aborts) };
+  }
+
+  /** Never rejects. */
+  async stop({ transfers }: { readonly transfers: boolean }): Promise<void> {
+    const { run } = this;
+    if (!transfers && run?.replica?.hasJoined) run.replica.endElection();
+    // Only an abort ends a restore() of the state machine that never returns.
+    this.#starting?.aborts.abort();
+    if (this.#starting !== undefined) await this.#starting.ended;
+    await run?.replica?.close();
+  }
+
+  /** @returns the error if the start has failed. Its driver is closed then. */
+  async #start(run: GroupRun, { role, rejoin }: StartEffect, aborts: AbortController): Promise<unknown> {
+    const context = this.#context;
     const handler = {
       asyncError: (error: GraftError) => context.report(this.name, advise(error, groupAdvice(this.name))),
     };
-    // Without `cluster.voters` no copy can found a cluster. One that has no seat joins (rule G3, new groups).
-    const joining = { join: ALL_HOSTS, ...context.joiningOf(this) };
-    this.run = run;
-    this.isRemoved = false;
-    this.isInsisting = joining.rejoin === true;
-    this.#abortStart = aborts;
+    const own = { rpc: run.driver, storage: context.log.storageOf(this.number), handler, signal: aborts.signal };
+    // Without `cluster.voters` no copy can found a cluster. One that is no member joins (rule G3, new groups).
+    const options = { ...context.options, ...own, join: ALL_HOSTS, role, rejoin };
     try {
-      const options = { ...context.options, ...joining, rpc: run.driver, storage, handler, signal: aborts.signal };
       run.startCheck = new StartCheck(options, context.usedMachines);
       const handle = await this.#callStart(options, aborts.signal);
       if (run.replica === undefined) throw wrongStart('has returned without starting a replica on its options');
       if (handle === undefined) throw wrongStart('has returned nothing');
-      this.#running = { handle };
+      this.#handle = handle;
+      this.failure = undefined;
       run.isServing = true;
       context.links.deliverEarly(this.number);
-      if (run.replica.isOpen) this.#started?.resolve(handle);
-      this.#started = run.replica.isOpen ? undefined : this.#started;
+      this.onChange();
+      return undefined;
     } catch (cause) {
-      const failure = run.replica === undefined ? explainStartFailure(cause) : cause;
+      const explained = run.replica === undefined ? explainStartFailure(cause) : cause;
+      const failure = aborts.signal.aborted ? undefined : this.#reportFailedStart(explained);
       // A replica that `start` has not waited for would keep the group's log open.
-      aborts.abort(failure);
-      if (!this.#isStopped) this.#fail(advise(failure, groupAdvice(this.name)));
+      aborts.abort(explained);
       await run.replica?.close();
       await run.driver.close();
+      return failure;
+    } finally {
+      run.startCheck = undefined;
+      this.#starting = undefined;
     }
-    run.startCheck = undefined;
-    this.#abortStart = undefined;
   }
 
-  /** The user's function may ignore the signal. Waiting for it would block `close()` and every later change of the copies. */
+  /** The user's function may ignore the signal. Waiting for it would block `close()` and the removal of the group. */
   async #callStart(options: GroupOptions, signal: AbortSignal): Promise<Group> {
     const starting = Promise.resolve(this.#context.start(options, this.name));
     try {
@@ -195,80 +216,61 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     }
   }
 
-  #fail(cause: unknown): void {
+  /** @returns the error for callers. */
+  #reportFailedStart(thrown: unknown): unknown {
+    const cause = advise(thrown, groupAdvice(this.name));
     const text = `it could not be started: ${causeText(cause)}`;
-    this.failure = cause ?? new GraftError('HANDLER_FAILED', text);
-    this.#started?.reject(this.failure);
-    this.#started = undefined;
-    this.#context.report(
-      this.name,
-      cause instanceof GraftError ? cause : new GraftError('HANDLER_FAILED', text, { cause }),
-    );
+    const reported = cause instanceof GraftError ? cause : new GraftError('HANDLER_FAILED', text, { cause });
+    this.#context.report(this.name, reported);
+    return cause ?? reported;
   }
 
   // ---------------------------------------------------------------- RunListener
 
-  onStep(replica: HostedReplica): void {
-    const { elector, isRemoved } = replica.group;
-    // The host's next tick is too late for a group of one that is starting, which elects itself at once (rule G19).
-    if (this.#context.catalogue.shell.group.isHeld) replica.eligibility.setAvailable(false);
-    if (elector.isResting && this.#catchUpEndsAtMs !== undefined) this.#endCatchUp();
-    if (elector.isResting) this.isInsisting = false;
-    if (isRemoved && !this.isRemoved) {
-      this.isRemoved = true;
-      void Promise.resolve().then(() => replica.close());
-    }
-    if (elector.state === 'LEADER') {
-      this.upkeep ??= new Upkeep(this.#context, this, replica);
-      this.upkeep.onStep();
-    } else if (this.upkeep !== undefined) this.#endUpkeep();
+  admits(id: NodeId): boolean {
+    return this.#context.reconciler.core.admits(this.name, this.number, id);
   }
 
-  onClosing(run: GroupRun): void {
-    this.stoppedAtMs = this.#context.clock.nowMs();
-    this.#endCatchUp();
-    this.#endUpkeep();
-    this.#busy = this.#afterClose(run, this.#busy);
+  onStep(replica: ReplicaControl): void {
+    // Each recovered group is a cluster of one, and would take writes beside its working original (rule G19).
+    if (this.#context.catalogue.control.isHeld) replica.stopLeading();
+    if (this.#catchUpEndsAtMs !== undefined && replica.isResting) this.#releaseSlot();
   }
 
-  /** A replica that the user has closed is started again, since the group would otherwise lack a copy unnoticed. */
-  async #afterClose({ replica }: GroupRun, starting: Promise<void> | undefined): Promise<void> {
-    const context = this.#context;
-    await starting;
-    await replica?.close();
+  onChange(): void {
+    this.#context.reconciler.viewChanged(this.name);
+  }
+
+  async onClosing(run: GroupRun): Promise<void> {
+    const { name, number } = this;
+    this.#context.stops.noteStop(name);
+    this.#releaseSlot();
+    const startFailure = await this.#starting?.ended;
+    await run.replica?.close();
+    const ownFailure = run.replica?.failure;
     this.run = undefined;
-    this.#running = undefined;
-    this.failure ??= advise(replica?.failure, groupAdvice(this.name));
-    if (this.#isStopped) return;
-    if (this.isRemoved) context.onRemoved();
-    if (this.#started !== undefined) this.queueStart(RANK.awaited);
-    else if (this.failure === undefined && !this.isRemoved) this.queueStart(RANK.normal);
-    else if (this.failure instanceof GraftError && SHARED_LOG_FAILURES.has(this.failure.code)) context.retryLater(this);
-  }
-
-  #endCatchUp(): void {
-    this.#catchUpEndsAtMs = undefined;
-    this.#context.work.release(this);
-  }
-
-  #endUpkeep(): void {
-    this.upkeep?.stop();
-    this.upkeep = undefined;
+    this.#handle = undefined;
+    this.failure = startFailure ?? advise(ownFailure, groupAdvice(name));
+    // `start` may have wrapped the replica's error.
+    const retry = retryAfter(ownFailure ?? startFailure);
+    this.#context.reconciler.post({
+      kind: 'closed',
+      name,
+      number,
+      isRemoved: run.replica?.view().isRemoved === true,
+      retry,
+    });
   }
 }
 
-interface Deferred<Value> {
-  readonly promise: Promise<Value>;
-  resolve(value: Value): void;
-  reject(reason: unknown): void;
+function retryAfter(failure: unknown): Retry | undefined {
+  if (failure === undefined) return undefined;
+  return (failure instanceof GraftError && RETRIES[failure.code]) || 'withBackoff';
 }
 
-function deferred<Value>(): Deferred<Value> {
-  const settle: Omit<Deferred<Value>, 'promise'> = { resolve: () => undefined, reject: () => undefined };
-  const promise = new Promise<Value>((resolve, reject) => Object.assign(settle, { resolve, reject }));
-  // Every caller may have been aborted.
-  promise.catch(() => undefined);
-  return { promise, ...settle };
+export function notReady(name: string, timeoutMs: number): GraftError {
+  const text = `group ${describe(name)} is being restored, refilled or re-created, and was not ready within ${timeoutMs} ms`;
+  return new GraftError('BUSY', `${text}: try again later`);
 }
 
 /** The remedies for a single replica concern its directory. On a host they would discard or recover all groups. */

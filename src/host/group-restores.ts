@@ -1,26 +1,36 @@
-import type { GroupNumber, NodeId } from '../base/names.js';
+import { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
+import { describe } from '../base/names.js';
+import type { CatalogueResult, Restored } from '../core/host/catalogue-records.js';
+import { restoreOvertaken } from '../core/host/catalogue-state.js';
+import { restoreRefusal, upgradeRefusal } from '../core/host/refusals.js';
+import { targetVoters, votersAmong } from '../core/host/target.js';
 import { type OpenBackup, openBackup } from '../replica/backup-reader.js';
 import { restoreBackup, restoreSnapshot } from '../replica/recovery.js';
 import type { Clock } from '../runtime/clock.js';
 import { calendarMs } from '../runtime/clock.js';
 import { forEachAtOnce, Permits } from '../runtime/concurrency.js';
-import { timePassed, untilAborted } from '../runtime/timeouts.js';
+import { warn } from '../runtime/warnings.js';
 import type { SharedLog } from '../storage/shared/host-storage.js';
 import { BackupDirectory, type GroupFailure, type HostRestore } from './backup-directory.js';
 import { byName, FILES_AT_ONCE, failureOf } from './group-backups.js';
-import type { GroupCopy } from './group-copy.js';
-import { assertOpen, type GroupFinder, type HostParts } from './group-finder.js';
+import type { GroupCalls } from './group-calls.js';
+import { assertOpen, type HostParts, lastingRefusal, settlingMs } from './host-parts.js';
 import { parseGroupName, type RestoreAllOptions, type RestoreGroupOptions } from './options.js';
-import { type HostPace, MAX_SLOTS } from './pace.js';
+import { MAX_SLOTS } from './pace.js';
+import { type HostTask, RANK, type RationedQueue } from './rationed-queue.js';
 
 export interface RestoreHost<Group> extends HostParts<Group> {
   readonly log: SharedLog;
-  readonly finder: GroupFinder<Group>;
-  readonly pace: Pick<HostPace, 'slots'>;
-  isReachable(id: NodeId): boolean;
+  readonly calls: GroupCalls<Group>;
+  /** Limits the restores in progress. */
+  readonly restoring: RationedQueue<HostTask>;
 }
 
 interface RestorePlan {
+  readonly name: string;
+  readonly file: string | OpenBackup;
+  readonly bytes: number;
   readonly voters: readonly NodeId[] | undefined;
   readonly replace: boolean;
   readonly signal: AbortSignal | undefined;
@@ -28,34 +38,29 @@ interface RestorePlan {
 
 /** How many restored groups are written at once. */
 const WRITES_AT_ONCE = 16;
-const POLL_MS = 100;
+/** A pending restore is abandoned after this many times `timeoutMs`, plus the time for its bytes at 256 KiB a second. */
+const TIMEOUTS_PER_RESTORE = 3;
+const SLOWEST_BYTES_PER_MS = 262;
 
-/** Restores the groups of a running host (docs/internals/groups.md, rule G19, backup and recovery). */
+/** Restores the groups of a running host (docs/internals/groups.md, rule G27, restoring). */
 export class GroupRestores<Group> {
   readonly #host: RestoreHost<Group>;
   readonly #writes = new Permits(WRITES_AT_ONCE);
-  /** The restores that have asked for a reservation, and have neither published it nor failed. */
-  readonly #reserving = new Set<{ readonly name: string }>();
-  #isCancelling = false;
-  /** The restores that have begun, and those that wait for a turn. */
-  #running = 0;
-  #waiting = 0;
+  /** The size of the restores in progress, which share the network. */
+  #bytes = 0;
+  #hasWarned = false;
 
   constructor(host: RestoreHost<Group>) {
     this.#host = host;
-  }
-
-  get waiting(): number {
-    return this.#waiting;
   }
 
   /** See `ReplicaHost.restore`. */
   async restore(name: string, file: string | Uint8Array, options: RestoreGroupOptions): Promise<void> {
     const { replace = false, signal } = options;
     parseGroupName(name);
-    const voters = await this.#host.finder.checkHosts(options);
+    const voters = await this.#host.calls.checkHosts(options);
     await using backup = await openBackup(file);
-    const failure = await this.#restore(name, backup, { voters, replace, signal });
+    const failure = await this.#restore({ name, file: backup, bytes: backup.bytes, voters, replace, signal });
     if (failure !== undefined) throw failure;
   }
 
@@ -70,13 +75,13 @@ export class GroupRestores<Group> {
     });
     const { listings } = await catalogue.read({ signal });
     const [restored, existing, unpinned, failed]: [string[], string[], string[], GroupFailure[]] = [[], [], [], []];
-    await forEachAtOnce(groups, MAX_SLOTS, async ({ name, file, voters: pinned }) => {
+    await forEachAtOnce(groups, MAX_SLOTS, async ({ name, file, bytes, voters: pinned }) => {
       const hasHosts =
         pinned === undefined || (pinned.length > 0 && catalogue.placementOf({ voters: pinned }).size === pinned.length);
       if (!replace && listings.has(name)) existing.push(name);
       else {
         const plan = { voters: hasHosts ? pinned : undefined, replace, signal };
-        const failure = await this.#restore(name, directory.pathOf(file), plan);
+        const failure = await this.#restore({ name, file: directory.pathOf(file), bytes, ...plan });
         if (failure === undefined) restored.push(name);
         else failed.push(failureOf(name, failure));
         if (!hasHosts) unpinned.push(name);
@@ -89,106 +94,140 @@ export class GroupRestores<Group> {
   }
 
   /**
-   * Cancels the reservations that nobody will publish: those of this host's failed restores and former processes, and those
-   * of removed hosts. Each would keep its copy on the disk, and count toward `maxGroups`. Call it periodically.
-   */
-  cancelAbandoned(): void {
-    const { catalogue, id } = this.#host;
-    const { reservations } = catalogue.machine;
-    if (this.#isCancelling || reservations.size === 0 || !catalogue.isCurrent) return;
-    const inUse = new Set(Array.from(this.#reserving, ({ name }) => name));
-    const leads = catalogue.replica.election.isLeader();
-    const cancels = [...reservations.values()]
-      .filter(({ name, by }) =>
-        by === id ? !inUse.has(name) : leads && !catalogue.hosts.some((host) => host.id === by),
-      )
-      // If the group is published after all, this changes nothing.
-      .map(({ name, number }) => catalogue.propose({ op: 'cancel', name, number }));
-    this.#isCancelling = true;
-    void Promise.allSettled(cancels).then(() => {
-      this.#isCancelling = false;
-    });
-  }
-
-  /** @returns the error of the replica, if the group was created and cannot start. */
-  async #restore(name: string, file: string | OpenBackup, plan: RestorePlan): Promise<unknown> {
-    await this.#takeTurn(plan.signal);
-    try {
-      const release = await this.#writes.acquire();
-      const number = await this.#publish(name, file, plan).finally(release);
-      await this.#host.groups.sync(plan.signal);
-      return await this.#untilCopied(number, plan.signal);
-    } finally {
-      this.#running -= 1;
-    }
-  }
-
-  /**
    * A restored group is awake for the second or two until its members have joined. Many have to overlap, but a fixed number
    * would overload a slow machine, whose groups then never finish (rule G11, rationing).
+   * @returns the error if this group cannot be restored, though others may be.
    */
-  async #takeTurn(signal: AbortSignal | undefined): Promise<void> {
-    this.#waiting += 1;
+  async #restore(plan: RestorePlan): Promise<unknown> {
+    const { reconciler, restoring } = this.#host;
+    const { name, signal } = plan;
+    const slot = { begin: () => reconciler.wake(name), isAdvancing: true };
+    restoring.request(slot, RANK.normal);
     try {
-      while (this.#running >= this.#host.pace.slots) {
-        await untilAborted(timePassed(this.#host.clock, POLL_MS), signal);
-        assertOpen(this.#host, 'restore');
-      }
-      this.#running += 1;
+      await reconciler.until(name, () => restoring.isActive(slot), { signal });
+      assertOpen(this.#host, 'restore');
+      return (await this.#findRefusal(plan)) ?? (await this.#run(plan));
     } finally {
-      this.#waiting -= 1;
+      restoring.release(slot);
     }
   }
 
-  /** Fills a copy that nobody knows of, and then lists it in one step. */
-  async #publish(
-    name: string,
-    file: string | OpenBackup,
-    { voters, replace, signal }: RestorePlan,
-  ): Promise<GroupNumber> {
-    const { catalogue, groups, log, settings, id } = this.#host;
+  /** @throws GraftError `UPGRADE_NEEDED`. */
+  async #findRefusal(plan: RestorePlan): Promise<GraftError | undefined> {
+    const { catalogue, facts } = this.#host;
+    const { listings } = await catalogue.read({ signal: plan.signal });
+    const refusal =
+      plan.replace &&
+      listings.has(plan.name) &&
+      (await lastingRefusal(this.#host, () => upgradeRefusal(facts, 'replacing a group'), plan));
+    if (refusal) throw refusal;
+    return await lastingRefusal(this.#host, () => restoreRefusal(facts, plan.name, plan), plan);
+  }
+
+  /** The core abandons the restore if this ends before it is committed. @returns as {@link #restore}. */
+  async #run(plan: RestorePlan): Promise<unknown> {
+    const { catalogue, facts, id, reconciler, settings } = this.#host;
+    const { name, bytes, voters, replace, signal } = plan;
+    let reserved: CatalogueResult;
+    this.#bytes += bytes;
+    reconciler.post({ kind: 'restoreBegun', name });
+    try {
+      reserved = await catalogue.propose(
+        { op: 'reserve', name, by: id, replace, limit: settings.maxGroups },
+        { signal },
+      );
+      if (reserved === undefined) throw restoreOvertaken(name);
+      const release = await this.#writes.acquire();
+      const firstTerm = await this.#write(plan, reserved).finally(release);
+      const restored = { name, number: reserved.number, firstTerm, voters, replace };
+      return await (facts.isUpgraded ? this.#stage(restored, signal) : this.#publish(restored, signal));
+    } finally {
+      this.#bytes -= bytes;
+      reconciler.post({ kind: 'restoreEnded', name, number: reserved?.number });
+    }
+  }
+
+  /** Writes the first copy, as a cluster of one. @returns the term in which it begins. */
+  async #write(
+    { name, file }: RestorePlan,
+    { number, turn, firstTerm }: NonNullable<CatalogueResult>,
+  ): Promise<number> {
+    const { groups, log, settings, id } = this.#host;
     const { clock, rng, settings: election } = settings.catalogue;
-    const claim = { name };
-    this.#reserving.add(claim);
-    try {
-      const reserve = { op: 'reserve', name, by: id, replace, limit: settings.maxGroups } as const;
-      const { number = 0, turn = 0, firstTerm = 0 } = (await catalogue.propose(reserve, { signal })) ?? {};
-      const target = { storage: log.storageOf(number), id, name: election.membership.name };
-      const options = { ...target, clock: notBefore(firstTerm, clock), rng };
-      const fill = () =>
-        typeof file === 'string' ? restoreSnapshot({ file, ...options }) : restoreBackup(file, options);
-      const { term } = await groups.createUnpublished(number, { name, turn }, fill);
-      await catalogue.propose({ op: 'publish', name, number, firstTerm: term, voters, replace }, { signal });
-      return number;
-    } finally {
-      this.#reserving.delete(claim);
-    }
+    const target = { storage: log.storageOf(number), id, name: election.membership.name };
+    const options = { ...target, clock: notBefore(firstTerm, clock), rng };
+    const fill = () =>
+      typeof file === 'string' ? restoreSnapshot({ file, ...options }) : restoreBackup(file, options);
+    return (await groups.createRestored(number, { name, turn }, fill)).term;
   }
 
-  /** Until then, the loss of this host would lose a restored group. @returns as {@link #restore}. */
-  async #untilCopied(number: GroupNumber, signal: AbortSignal | undefined): Promise<unknown> {
-    const { groups, clock, settings } = this.#host;
-    const endsAtMs = clock.nowMs() + settings.catalogue.timeoutMs;
-    for (let copy = groups.copies.get(number); copy !== undefined; copy = groups.copies.get(number)) {
-      if (copy.failure !== undefined) return copy.failure;
-      if (!this.#lacksVoter(copy) || clock.nowMs() >= endsAtMs || !this.#host.isOpen) break;
-      await untilAborted(timePassed(clock, POLL_MS), signal);
+  /** Makes the restore pending, and waits for the core's verdict. @returns as {@link #restore}. */
+  async #stage(restored: Restored, signal: AbortSignal | undefined): Promise<unknown> {
+    const { catalogue, clock, groups, reconciler, settings } = this.#host;
+    const { timeoutMs, drainTimeoutMs } = settings.catalogue;
+    const { listings, reservations } = catalogue.machine;
+    const { name, number } = restored;
+    const [copy, replaced] = [groups.copies.get(number), listings.get(name)?.number];
+    await catalogue.propose({ op: 'stage', ...restored }, { signal });
+    const limitMs =
+      drainTimeoutMs + settlingMs(settings) + TIMEOUTS_PER_RESTORE * timeoutMs + this.#bytes / SLOWEST_BYTES_PER_MS;
+    const restore = { number, majorityAtMs: clock.nowMs() + timeoutMs, abandonAtMs: clock.nowMs() + limitMs };
+    reconciler.post({ kind: 'restoreStaged', name, restore });
+    const isDecided = (): boolean => reservations.get(name)?.number !== number;
+    if (!(await reconciler.until(name, isDecided, { signal, timeoutMs: limitMs + timeoutMs }))) throw undecided(name);
+    const listed = listings.get(name)?.number;
+    if (listed === number) {
+      await this.#untilSettled(restored, signal, () => true);
+      return undefined;
     }
-    return undefined;
+    if (listed !== replaced || reservations.has(name)) throw restoreOvertaken(name);
+    return copy?.failure ?? abandoned(name);
   }
 
-  #lacksVoter({ name, replica }: GroupCopy<Group>): boolean {
-    const { catalogue } = this.#host;
-    const seats = replica?.group.replicator?.configuration.saved?.seats ?? [];
-    return [...catalogue.placementOf(catalogue.machine.listings.get(name) ?? {})].some(
-      ([id, role]) => role === 'voter' && this.#host.isReachable(id) && !seats.some(({ voter }) => voter === id),
+  /** Lists a new group at once, which is all that a host of release 0.3 understands (rule G31). @returns as {@link #restore}. */
+  async #publish(restored: Restored, signal: AbortSignal | undefined): Promise<unknown> {
+    const { catalogue, facts, groups } = this.#host;
+    const text =
+      'until all hosts are upgraded, a restored group serves while only one host has it: use it after the restore';
+    if (!this.#hasWarned) warn(new GraftError('UPGRADE_NEEDED', text));
+    this.#hasWarned = true;
+    await catalogue.propose({ op: 'publish', ...restored, replace: false }, { signal });
+    await this.#untilSettled(restored, signal, (voters) =>
+      targetVoters(catalogue.placementOf(restored)).every((id) => voters.includes(id) || !facts.isReachable(id)),
     );
+    return groups.copies.get(restored.number)?.failure;
+  }
+
+  /** Waits, for `timeoutMs` at most, until the local replica serves or has left a group that is placed on other hosts. */
+  async #untilSettled(
+    restored: Restored,
+    signal: AbortSignal | undefined,
+    areEnough: (voters: readonly NodeId[]) => boolean,
+  ): Promise<void> {
+    const { catalogue, groups, id, reconciler, settings } = this.#host;
+    const isSettled = (): boolean => {
+      const copy = groups.copies.get(restored.number);
+      if (copy === undefined || copy.failure !== undefined) return true;
+      const members = copy.replica?.view().members;
+      return members !== undefined && catalogue.placementOf(restored).has(id) && areEnough(votersAmong(members));
+    };
+    await reconciler.until(restored.name, isSettled, { signal, timeoutMs: settings.catalogue.timeoutMs });
   }
 
   #checkRunning(call: string, signal: AbortSignal | undefined): void {
     signal?.throwIfAborted();
     assertOpen(this.#host, call);
   }
+}
+
+function abandoned(name: string): GraftError {
+  const text = `group ${describe(name)} was not restored, and nothing was replaced: no majority of its hosts got it in time`;
+  return new GraftError('UNSAFE_CHANGE', `${text}. Look at the errors of those hosts, and restore it again`);
+}
+
+function undecided(name: string): GraftError {
+  const text = `this host has closed or lost contact during the restore of group ${describe(name)}`;
+  return new GraftError('OUTCOME_UNKNOWN', `${text}, which either takes effect in full or changes nothing: repeat it`);
 }
 
 /** A recovery takes its term from the wall clock, which may be behind the terms that the catalogue has given out. */

@@ -2,13 +2,15 @@ import type { GroupNumber, NodeId } from '../base/names.js';
 import { preferenceOrder } from '../core/covers/group-covers.js';
 import type { CoverPort } from '../core/election/cover-port.js';
 import type { Administered } from '../replica/admin.js';
-import type { HostedReplica, StartedOptions } from '../replica/environment.js';
+import type { StartedOptions } from '../replica/environment.js';
 import type { ReplicaPolicy } from '../replica/policy.js';
+import type { ReplicaControl } from '../replica/replica-control.js';
 import type { Clock, Timer } from '../runtime/clock.js';
 import { type DriverOwner, GroupDriver } from './group-driver.js';
 import type { HostLimits } from './host-limits.js';
 import type { HostLinks } from './host-links.js';
-import { RANK, type Rank, type RationedQueue } from './rationed-queue.js';
+import { LeaderSlots } from './leader-slots.js';
+import { type HostTask, RANK, type Rank, type RationedQueue } from './rationed-queue.js';
 import { type StartCheck, wrongStart } from './start-check.js';
 
 const POLICY: ReplicaPolicy = Object.freeze({
@@ -20,11 +22,14 @@ const POLICY: ReplicaPolicy = Object.freeze({
 
 /** What all runs of a host share. */
 export interface RunContext {
+  readonly id: NodeId;
   readonly clock: Clock;
   readonly links: HostLinks;
   readonly limits: HostLimits;
   /** The groups without a leader. */
   readonly elections: RationedQueue<GroupRun>;
+  /** Starts, catch-ups, and changes that wake a leader. */
+  readonly work: RationedQueue<HostTask>;
   /** How long a caller's interest in a group is remembered. */
   readonly awaitedForMs: number;
   /** How long a group that starts leaves its first election to the preferred host. */
@@ -37,8 +42,12 @@ export interface RunListener {
   readonly number: GroupNumber;
   readonly turn: number;
   /** Called after each input of the replica. */
-  onStep(replica: HostedReplica): void;
-  onClosing(run: GroupRun): void;
+  onStep(replica: ReplicaControl): void;
+  /** The replica's view may have changed. */
+  onChange(): void;
+  admits(id: NodeId): boolean;
+  /** Never rejects. */
+  onClosing(run: GroupRun): Promise<void>;
 }
 
 /**
@@ -50,7 +59,7 @@ export class GroupRun implements DriverOwner {
   readonly covers: CoverPort;
   readonly stoppedAtMs: number;
   /** Undefined until the log has been read. */
-  replica: HostedReplica | undefined;
+  replica: ReplicaControl | undefined;
   /** Set while the user's `start` function runs. */
   startCheck: StartCheck | undefined;
   readonly #context: RunContext;
@@ -62,6 +71,8 @@ export class GroupRun implements DriverOwner {
   #headStart: Timer | undefined;
   /** False during the start, whose reads come from no caller. */
   isServing = false;
+  isWithheld = false;
+  #slots: LeaderSlots | undefined;
 
   constructor(context: RunContext, listener: RunListener, stoppedAtMs: number) {
     this.#context = context;
@@ -71,14 +82,31 @@ export class GroupRun implements DriverOwner {
     this.driver = new GroupDriver(this, context.links, listener.number);
   }
 
-  isWithheld = false;
-
   get policy(): ReplicaPolicy {
     return POLICY;
   }
 
   isReachable(id: NodeId): boolean {
     return this.covers.isReachable(id);
+  }
+
+  get slots(): LeaderSlots | undefined {
+    this.#slots ??= this.replica && new LeaderSlots(this.#context.work, this.replica);
+    return this.#slots;
+  }
+
+  admits(id: NodeId): boolean {
+    return this.#listener.admits(id);
+  }
+
+  /** The group's restore is committed. */
+  release(): void {
+    this.isWithheld = false;
+    this.replica?.release();
+  }
+
+  applied(): void {
+    if (this.isWithheld) this.#listener.onChange();
   }
 
   status(): Record<string, never> {
@@ -97,15 +125,16 @@ export class GroupRun implements DriverOwner {
   get rank(): Rank {
     if (this.#context.clock.nowMs() < this.#awaitedUntilMs) return RANK.awaited;
     if (this.#hasHadLeader && this.replica?.hasCallers === true) return RANK.awaited;
-    return this.replica?.elector.isHeir === true || this.#isFirstChoice ? RANK.first : RANK.normal;
+    return this.replica?.isSuccessor === true || this.#isFirstChoice ? RANK.first : RANK.normal;
   }
 
   /** Whether this is the preferred host, among the reachable ones, of a group whose leader it has yet to meet. */
   get #isFirstChoice(): boolean {
-    if (this.#hasHadLeader || this.replica?.group.replicator?.configuration.isVoter !== true) return false;
-    const { electorate, settings } = this.replica.elector;
-    const order = preferenceOrder(electorate.voters ?? [], this.#listener.turn);
-    return order.find((id) => this.#context.isReachable(id)) === settings.id;
+    const voters = this.#hasHadLeader ? undefined : this.replica?.electorate;
+    if (voters === undefined) return false;
+    return (
+      preferenceOrder(voters, this.#listener.turn).find((id) => this.#context.isReachable(id)) === this.#context.id
+    );
   }
 
   checkOptions(options: StartedOptions): void {
@@ -113,7 +142,7 @@ export class GroupRun implements DriverOwner {
     this.startCheck.checkOptions(options);
   }
 
-  attach(replica: HostedReplica): void {
+  attach(replica: ReplicaControl): void {
     this.replica = replica;
   }
 
@@ -121,13 +150,14 @@ export class GroupRun implements DriverOwner {
     const { replica } = this;
     if (replica === undefined || this.#state === 'closed') return true;
     this.#listener.onStep(replica);
+    this.#slots?.onStep();
+    if (replica.takeChange()) this.#listener.onChange();
     const { elections, clock, headStartMs } = this.#context;
-    const { elector } = replica;
     // A leader's timers always run, since the loss of a lease must not wait.
-    if (elector.leader !== undefined || elector.heartbeats !== undefined) {
+    if (replica.hasLeader) {
       this.#hasHadLeader = true;
       // A turn lasts until the group costs nothing any more.
-      if (this.#state !== 'quiet' && (elector.isResting || !elections.isActive(this))) this.#leaveQueue('quiet');
+      if (this.#state !== 'quiet' && (replica.isResting || !elections.isActive(this))) this.#leaveQueue('quiet');
       return true;
     }
     if (this.#state === 'quiet') {
@@ -141,6 +171,7 @@ export class GroupRun implements DriverOwner {
   }
 
   called(): void {
+    if (this.isWithheld) this.#listener.onChange();
     if (this.#state === 'quiet' || !this.isServing || this.#context.clock.nowMs() < this.#awaitedUntilMs) return;
     this.onAwaited();
     this.driver.sendAwaited();
@@ -155,12 +186,13 @@ export class GroupRun implements DriverOwner {
   /** The group's turn in the queue has come. */
   beginTurn(): void {
     const isEager = this.#isFirstChoice && this.#state === 'seeking';
-    this.replica?.loop.post({ kind: isEager ? 'campaign' : 'deadline' });
+    if (isEager) this.replica?.campaign();
+    else this.replica?.resume();
   }
 
   /** A group that lacks a quorum goes to the back, or its callers could starve all others. */
   endTurn(): void {
-    if (this.replica?.elector.leader !== undefined) this.#state = 'quiet';
+    if (this.replica?.hasLeader) this.#state = 'quiet';
     else {
       this.#state = 'retrying';
       this.#context.elections.request(this, RANK.last);
@@ -177,7 +209,8 @@ export class GroupRun implements DriverOwner {
   onDriverClosed(): void {
     this.#leaveQueue('closed');
     this.#context.links.beats.detach(this.#listener.number);
-    this.#listener.onClosing(this);
+    this.#slots?.release();
+    void this.#listener.onClosing(this);
   }
 
   #leaveQueue(state: 'quiet' | 'closed'): void {

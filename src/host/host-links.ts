@@ -18,6 +18,8 @@ export interface LinkListener {
   onFrame(lane: LaneName, from: NodeId, group: GroupNumber, payload: Uint8Array): void;
   onCovers(change: Extract<BeatsEffect, { readonly groups: unknown }>): void;
   onReachability(): void;
+  /** A host has answered a beat. */
+  onAnswer(): void;
   /** Called once in every heartbeat interval. */
   onTick(): void;
 }
@@ -118,6 +120,7 @@ export class HostLinks {
     if (answer !== undefined) {
       this.pace.answered(from, answer.beatNumber, this.#options.clock.nowMs());
       this.#loop.post({ kind: 'answer', from, answer });
+      this.#options.listener.onAnswer();
     }
     for (const { group, payload } of frames) this.#deliver(lane, from, group, payload);
   }

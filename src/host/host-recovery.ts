@@ -1,5 +1,7 @@
 import { GraftError } from '../base/errors.js';
 import type { GroupNumber, NodeId } from '../base/names.js';
+import type { CatalogueCommand, Listing } from '../core/host/catalogue-records.js';
+import { isPinnedToOthers } from '../core/host/catalogue-state.js';
 import { memberAt } from '../core/membership/configuration.js';
 import { isRecoveryEntry } from '../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
@@ -14,7 +16,7 @@ import type { LogOwner } from '../storage/segments/log-storage.js';
 import { snapshotStreamsOf, withSnapshot } from '../storage/segments/snapshot-streams.js';
 import type { HostStorage } from '../storage/shared/host-storage.js';
 import { encodeCommandBatches } from '../wire/replica/codec.js';
-import { type CatalogueCommand, CatalogueMachine, isPinnedToOthers, type Listing } from './catalogue-machine.js';
+import { CatalogueMachine } from './catalogue-machine.js';
 
 /** The copies that are recovered together share a sync. */
 const COPIES_AT_ONCE = 128;

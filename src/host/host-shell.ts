@@ -1,34 +1,34 @@
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../base/names.js';
-import { GROUP_PROBLEMS, type GroupsStatus, type UnhealthyGroup } from '../base/states.js';
+import type { GroupsStatus } from '../base/states.js';
+import type { HostRequest } from '../core/host/host-io.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/environment.js';
+import type { ReplicaControl } from '../replica/replica-control.js';
 import { drawStorageId } from '../replica/replica-log.js';
-import { type Clock, instantOf } from '../runtime/clock.js';
-import { Permits } from '../runtime/concurrency.js';
+import type { Clock } from '../runtime/clock.js';
 import { drawIncarnation, Host } from '../runtime/host.js';
 import { within } from '../runtime/timeouts.js';
 import type { SharedLog } from '../storage/shared/host-storage.js';
 import type { LaneName } from './bundles.js';
-import { Catalogue } from './catalogue.js';
+import { Catalogue, type CatalogueListener } from './catalogue.js';
 import { CatalogueMachine } from './catalogue-machine.js';
 import { GroupBackups } from './group-backups.js';
-import type { GroupCopy } from './group-copy.js';
-import { GroupFinder } from './group-finder.js';
+import { GroupCalls } from './group-calls.js';
 import { GroupRestores } from './group-restores.js';
 import type { GroupRun } from './group-run.js';
 import { HostLimits } from './host-limits.js';
 import { HostLinks, type LinkListener } from './host-links.js';
 import { HostMembers } from './host-members.js';
-import { endLeadership, LocalGroups } from './local-groups.js';
+import { summarizeGroups } from './host-status.js';
+import { LiveFacts } from './live-facts.js';
+import { LocalGroups } from './local-groups.js';
 import { type GroupOptions, type HostOptions, type HostSettings, parseHostOptions } from './options.js';
-import type { HostPace } from './pace.js';
-import { RANK, RationedQueue } from './rationed-queue.js';
+import type { HostTask } from './rationed-queue.js';
+import { RANK, type Ration, RationedQueue } from './rationed-queue.js';
+import { type CopyEffect, type Performer, Reconciler } from './reconciler.js';
 import { StrangerWatch } from './stranger-watch.js';
-import type { HostTask } from './upkeep.js';
 
 export type StartGroup<Group> = (options: GroupOptions, name: string) => Promise<Group>;
-
-const MAX_NAMED_GROUPS = 20;
 
 /** What the catalogue or the shared log reports for the whole host, or what is no fault in a host (rule G12, bounds). */
 const NOT_PER_GROUP: ReadonlySet<GraftErrorCode> = new Set([
@@ -42,20 +42,23 @@ const NOT_PER_GROUP: ReadonlySet<GraftErrorCode> = new Set([
  * Everything behind a `ReplicaHost` (docs/internals/groups.md).
  *
  * ```text
- *   Catalogue ──> LocalGroups ── GroupCopy ── GroupRun ── a Replica, on a GroupDriver and a view of the SharedLog
- *       │                            └── Upkeep   │                             │
- *   HostMembers        RationedQueue <─────┴──────┘      HostLinks: Beats, and two BundleLanes
+ *   GroupCalls, GroupRestores, HostMembers ──> Catalogue ──> LiveFacts ──> Reconciler, which runs the HostCore
+ *                                                                              │ effects
+ *   HostLinks <── GroupDriver <── a Replica <── GroupRun <── GroupCopy <── LocalGroups ──> CopyStore ──> SharedLog
  * ```
  */
-export class HostShell<Group> implements LinkListener {
+export class HostShell<Group> implements LinkListener, CatalogueListener, Performer {
   readonly id: NodeId;
   readonly settings: HostSettings;
   readonly clock: Clock;
   readonly log: SharedLog;
   readonly catalogue: Catalogue;
   readonly groups: LocalGroups<Group>;
-  readonly members: HostMembers;
-  readonly finder = new GroupFinder<Group>(this);
+  readonly facts: LiveFacts;
+  readonly reconciler: Reconciler;
+  readonly restoring: RationedQueue<HostTask>;
+  readonly members = new HostMembers<Group>(this);
+  readonly calls = new GroupCalls<Group>(this);
   readonly backups = new GroupBackups<Group>(this);
   readonly restores = new GroupRestores<Group>(this);
   readonly #links: HostLinks;
@@ -64,14 +67,13 @@ export class HostShell<Group> implements LinkListener {
   readonly #work: RationedQueue<HostTask>;
   /** The groups that have to be told of a change to their covers. That takes no turn, only time. */
   readonly #notices: RationedQueue<GroupRun>;
-  /** The hosts and placements that the groups were last checked against. */
-  #reviewed: { readonly list: unknown; readonly version: number } | undefined;
+  #isReviewDue = false;
   #closing: Promise<void> | undefined;
 
   /** See `ReplicaHost.start`. */
   static async start<Group>(options: HostOptions<Group>, startGroup: StartGroup<Group>): Promise<HostShell<Group>> {
     let host: HostShell<Group> | undefined;
-    const machine = new CatalogueMachine(() => host?.groups.requestSync());
+    const machine = new CatalogueMachine();
     const parsed = parseHostOptions(options, machine);
     // Thousands of groups need one timer of the event loop, whatever the driver.
     const shared = options.clock || options.rpc.shared ? parsed.catalogue.host : new Host();
@@ -83,15 +85,15 @@ export class HostShell<Group> implements LinkListener {
       timers: clock,
       report: (error) => host?.report(error),
       corrupt: (error) => host?.fail(error),
-      needsSnapshot: (group) =>
-        host?.groups.copies.get(group)?.replica?.snapshotTaker.takeSoon({ keepsEntries: false }),
+      needsSnapshot: (group) => host?.groups.copies.get(group)?.replica?.compact(),
     });
     const settings = { ...parsed, catalogue: { ...parsed.catalogue, host: shared, clock, storage: log.storageOf(0) } };
     const environment: ReplicaEnvironment = {
       ...standaloneEnvironment(clock),
       status: () => (host === undefined ? {} : { groups: host.status() }),
       administered: ({ settings: own }) => {
-        if (host === undefined) throw new GraftError('BUSY', `host ${own.id} is starting: try again`);
+        if (host?.catalogue.listener === undefined)
+          throw new GraftError('BUSY', `host ${own.id} is starting: try again`);
         const { members, backups } = host;
         return { settings: own, members, snapshot: (group, given) => backups.snapshotForOperator(group, given) };
       },
@@ -119,22 +121,35 @@ export class HostShell<Group> implements LinkListener {
     const links = new HostLinks({
       ...{ id, cluster: membership.name, driver: rpc, clock, timings, listener: this },
       incarnation: drawIncarnation(rng),
-      clusterId: () => catalogue.shell.group.clusterId,
+      clusterId: () => catalogue.control.clusterId,
       report: (error) => this.report(error),
       ended: (error) => this.fail(error),
     });
     this.#links = links;
-    this.#strangers = new StrangerWatch(catalogue, links.beats, clock);
+    this.#strangers = new StrangerWatch(catalogue, links.beats, clock, electionTimeoutMaxMs);
+    this.facts = new LiveFacts({
+      id,
+      clock,
+      log,
+      catalogue,
+      beats: links.beats,
+      viewOf: (number) => this.groups.copies.get(number)?.view,
+    });
+    const reconciler = new Reconciler(this.facts, { clock, balance: settings.balance, abandonAfterMs: turnMs }, this);
+    this.reconciler = reconciler;
     this.#elections = new RationedQueue(clock, {
       ...{ pace: links.pace, turnMs },
       begin: (run) => run.beginTurn(),
       expired: (run) => run.endTurn(),
     });
-    this.#work = new RationedQueue(clock, {
-      ...{ pace: links.pace, turnMs },
+    const forTasks: Ration<HostTask> = {
+      pace: links.pace,
+      turnMs,
       begin: (task) => task.begin(),
       isAdvancing: (task) => task.isAdvancing,
-    });
+    };
+    this.#work = new RationedQueue(clock, forTasks);
+    this.restoring = new RationedQueue(clock, forTasks);
     this.#notices = new RationedQueue(clock, { pace: { slots: 1 }, turnMs, begin: (run) => this.#notify(run) });
     // The catalogue watches the event loop and warms up the election's code for all.
     const { watchDelay: _watchDelay, ...groupClock } = clock;
@@ -152,15 +167,14 @@ export class HostShell<Group> implements LinkListener {
       limits: new HostLimits(clock),
       usedMachines: new WeakSet(),
       options: { ...forGroups, clock: clock.watchDelay === undefined ? clock : groupClock },
-      balance: settings.balance,
+      reconciler,
+      timeoutMs,
       waitMs: electionTimeoutMaxMs,
       awaitedForMs: electionTimeoutMaxMs,
       headStartMs: electionTimeoutMinMs,
-      isReachable: (host) => this.isReachable(host),
+      isReachable: (host) => this.facts.isReachable(host),
       report: (name, error) => this.#reportForGroup(name, error),
     });
-    const replicaOf = (name: string) => this.groups.get(name)?.replica;
-    this.members = new HostMembers({ id, clock, catalogue, timeoutMs, replicaOf });
   }
 
   async #begin(signal: AbortSignal | undefined): Promise<void> {
@@ -169,54 +183,64 @@ export class HostShell<Group> implements LinkListener {
       if (to === 'CLOSED') void this.close();
     });
     await this.#links.open(signal);
-    this.onTick();
     this.groups.start();
-    void catalogue.catchUp().then(() => this.groups.requestSync());
+    catalogue.listener = this;
+    this.#review();
+    void catalogue.catchUp();
   }
 
   get isOpen(): boolean {
-    return this.#closing === undefined && this.catalogue.shell.isOpen;
-  }
-
-  get pace(): HostPace {
-    return this.#links.pace;
-  }
-
-  /** Whether that host is this one, or answers its beats. */
-  isReachable(id: NodeId): boolean {
-    return id === this.id || this.#links.beats.isReachable(id);
+    return this.#closing === undefined && this.catalogue.control.isOpen;
   }
 
   status(): GroupsStatus {
-    const problems = { failed: 0, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0 };
-    const unhealthy: UnhealthyGroup[] = [];
-    const now = instantOf(this.clock);
-    let [leading, resting] = [0, 0];
-    for (const { name, problem, failure, replica } of this.groups.copies.values()) {
-      if (replica?.elector.isLeader(now) === true) leading += 1;
-      if (replica?.elector.isResting === true) resting += 1;
-      if (problem === undefined) continue;
-      problems[problem] += 1;
-      const code = failure instanceof GraftError ? failure.code : 'HANDLER_FAILED';
-      if (problems[problem] <= MAX_NAMED_GROUPS)
-        unhealthy.push({ name, problem, ...(problem === 'failed' && { code }) });
-    }
-    unhealthy.sort((one, other) => GROUP_PROBLEMS.indexOf(one.problem) - GROUP_PROBLEMS.indexOf(other.problem));
-    const { listings, retirements } = this.catalogue.machine;
     return {
-      ...{
-        listed: listings.size,
-        maxGroups: this.settings.maxGroups,
-        local: this.groups.copies.size,
-        leading,
-        resting,
-      },
+      ...summarizeGroups(this.facts, this.groups.copies.values()),
+      maxGroups: this.settings.maxGroups,
       queued: this.#elections.waiting + this.#work.waiting,
-      problems,
-      unhealthy: unhealthy.slice(0, MAX_NAMED_GROUPS),
-      retiring: [...retirements.keys()],
       diskBytes: this.log.diskBytes,
     };
+  }
+
+  // ---------------------------------------------------------------- CatalogueListener
+
+  changed(name: string): void {
+    this.reconciler.changed(name);
+    this.reconciler.changed(undefined);
+  }
+
+  allChanged(): void {
+    if (!this.#isReviewDue) void Promise.resolve().then(() => this.#review());
+    this.#isReviewDue = true;
+  }
+
+  #review(): void {
+    const { hosts, control } = this.catalogue;
+    this.#isReviewDue = false;
+    if (this.#closing !== undefined) return;
+    this.#links.setPeers(hosts.map(({ id }) => id).filter((id) => id !== this.id));
+    this.facts.noteSilentHosts();
+    // Each recovered group is a cluster of one, and would take writes beside its working original (rule G19).
+    if (control.isHeld)
+      for (const { run } of this.groups.copies.values()) if (run?.replica?.hasJoined) run.replica.stopLeading();
+    this.reconciler.allChanged();
+  }
+
+  // ---------------------------------------------------------------- Performer
+
+  performOnCopy(effect: CopyEffect): void {
+    this.groups.perform(effect);
+  }
+
+  async performRequest(request: HostRequest, signal: AbortSignal): Promise<unknown> {
+    const { catalogue, groups } = this;
+    if (request.kind === 'read') return await catalogue.read({ signal });
+    if (request.kind === 'propose') return await catalogue.propose(request.command, { signal });
+    const slots = groups.copies.get(request.number)?.run?.slots;
+    if (request.kind === 'transfer')
+      return await slots?.run(RANK.last, signal, (replica) => replica.transfer(request.to));
+    const change = (replica: ReplicaControl): Promise<void> => replica.changeMember(request.step, signal);
+    return await (request.number === 0 ? change(catalogue.control) : slots?.run(RANK.normal, signal, change));
   }
 
   // ---------------------------------------------------------------- LinkListener
@@ -225,62 +249,52 @@ export class HostShell<Group> implements LinkListener {
     const copy = this.groups.copies.get(group);
     if (copy?.run?.driver.receive(lane, from, payload) === true) return;
     // Starting the groups that other hosts are asking for keeps their turns from passing in vain.
-    if (copy?.failure === undefined && copy?.isRemoved === false) {
-      copy.queueStart(payload.length === 0 ? RANK.awaited : RANK.first);
-    }
+    if (copy?.failure === undefined) copy?.prioritize(payload.length === 0 ? RANK.awaited : RANK.first);
     if (lane === 'beats') this.#links.keepEarly(from, group, payload);
   }
 
   onCovers({ kind, groups }: Parameters<LinkListener['onCovers']>[0]): void {
     for (const number of groups) {
-      const { run, upkeep } = this.groups.copies.get(number) ?? {};
+      const run = this.groups.copies.get(number)?.run;
       if (run?.replica === undefined) continue;
-      if (kind === 'changed' || upkeep === undefined) this.#notices.request(run, run.rank);
+      if (kind === 'changed' || !run.replica.isElected) this.#notices.request(run, run.rank);
       // A leader that keeps its lease only has to name another successor.
-      else if (run.replica.fencingToken !== undefined) upkeep.request(RANK.last);
+      else if (run.replica.isLeader) run.slots?.notifyOfCovers();
       // Work is aborted at once. Other losses are announced in slices, or thousands of them would delay the next beats too.
-      else if (run.replica.eligibility.work === 'none') this.#notices.request(run, RANK.awaited);
+      else if (!run.replica.hasWork) this.#notices.request(run, RANK.awaited);
       else this.#notify(run);
     }
   }
 
   onReachability(): void {
-    this.#reviewed = undefined;
+    this.allChanged();
     for (const { run } of this.groups.copies.values()) run?.retryInOrder();
   }
 
-  /** The catalogue has no event for a change of its members, so they are compared once per beat. */
   onTick(): void {
     if (this.#closing !== undefined) return;
-    const { list, hosts, machine, isCurrent } = this.catalogue;
-    const queues = [this.#elections, this.#work];
-    const isWanted = [...queues, this.restores].some(({ waiting }) => waiting > 0);
-    this.#links.pace.adjust(isWanted, this.clock.nowMs());
+    const queues = [this.#elections, this.#work, this.restoring];
+    this.#links.pace.adjust(
+      queues.some(({ waiting }) => waiting > 0),
+      this.clock.nowMs(),
+    );
     for (const queue of queues) queue.resume();
-    this.members.advance();
-    this.restores.cancelAbandoned();
     this.#strangers.check();
-    // Each recovered group is a cluster of one, and would take writes beside its working original (rule G19).
-    if (this.catalogue.shell.group.isHeld) {
-      for (const { replica } of this.groups.copies.values()) replica?.eligibility.setAvailable(false);
-    }
-    const version = isCurrent ? machine.placementVersion : -1;
-    if (this.#reviewed !== undefined && this.#reviewed.list === list && this.#reviewed.version === version) return;
-    this.#reviewed = { list, version };
-    this.#links.setPeers(hosts.map(({ id }) => id).filter((id) => id !== this.id));
-    this.groups.requestSync();
-    for (const { upkeep } of this.groups.copies.values()) upkeep?.review();
+  }
+
+  onAnswer(): void {
+    this.reconciler.wake(undefined);
   }
 
   #notify(run: GroupRun): void {
     this.#notices.release(run);
-    run.replica?.loop.post({ kind: 'covers' });
+    run.replica?.coversChanged();
   }
 
   // ---------------------------------------------------------------- errors and shutdown
 
   report(error: GraftError): void {
-    this.catalogue.shell.reporter.report(error);
+    this.catalogue.control.report(error);
   }
 
   /** Reports an error that ends the host. */
@@ -294,7 +308,7 @@ export class HostShell<Group> implements LinkListener {
     const { code, message } = error;
     if (NOT_PER_GROUP.has(code)) return;
     const named = new GraftError(code, `group ${describe(name)}: ${message}`, { cause: error.cause ?? error });
-    this.catalogue.shell.reporter.report(named, code);
+    this.catalogue.control.report(named, code);
   }
 
   close(): Promise<void> {
@@ -304,31 +318,18 @@ export class HostShell<Group> implements LinkListener {
 
   async #close(): Promise<void> {
     const { groups, catalogue, clock, settings } = this;
-    groups.freeze();
-    if (catalogue.shell.isOpen) {
+    this.reconciler.stop();
+    this.#work.close();
+    this.restoring.close();
+    if (catalogue.control.isOpen) {
       const { drainTimeoutMs, timeoutMs } = settings.catalogue;
-      const permits = new Permits(this.#links.pace.slots);
-      const handOvers = [...groups.copies.values()].map((copy) => this.#handOver(copy, permits));
-      await within(clock, drainTimeoutMs + timeoutMs, Promise.all(handOvers));
+      await within(clock, drainTimeoutMs + timeoutMs, groups.handOver());
     }
     // The other hosts lose one epoch, instead of getting a notice for each group.
     const closingLinks = this.#links.close();
     this.#elections.close();
     this.#notices.close();
-    for (const { replica } of groups.copies.values()) if (replica !== undefined) endLeadership(replica);
-    await Promise.all([closingLinks, groups.close(), catalogue.replica.close()]);
+    await Promise.all([closingLinks, groups.close(), catalogue.close()]);
     await this.log.close().catch(() => undefined);
-  }
-
-  /** Drains the group's work and transfers its leadership. The replica goes on voting, and is not chosen again. */
-  async #handOver({ replica }: GroupCopy<Group>, permits: Permits): Promise<void> {
-    if (replica?.fencingToken === undefined) return;
-    // Work is drained in all groups at once, since each may take drainTimeoutMs.
-    await replica.leaderTasks.stop(`host ${this.id} is closing`, undefined);
-    const release = await permits.acquire();
-    const hasSuccessor = replica.elector.heirs().some((id) => this.isReachable(id));
-    const stop = (): void => replica.eligibility.setAvailable(false);
-    if (hasSuccessor) await replica.leadershipTransfer.stepDown(replica.term, stop);
-    release();
   }
 }

@@ -5,6 +5,13 @@ import { MAX_SLOTS } from './pace.js';
 export const RANK = Object.freeze({ awaited: 0, first: 1, normal: 2, last: 3 } as const);
 export type Rank = (typeof RANK)[keyof typeof RANK];
 
+/** A task in a host's queue for starts and changes, or in that for restores. */
+export interface HostTask {
+  begin(): void;
+  /** Whether it keeps its slot when its time is up. */
+  readonly isAdvancing: boolean;
+}
+
 export interface Ration<Task> {
   /** How many tasks may be active at once. */
   readonly pace: { readonly slots: number };

@@ -10,7 +10,7 @@ import { ReplicatedMap } from '../replica/map/replicated-map.js';
 import type { ReplicaMembers } from '../replica/members.js';
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { HostBackup, HostRestore } from './backup-directory.js';
-import { assertOpen } from './group-finder.js';
+import { assertOpen } from './host-parts.js';
 import { HostShell, type StartGroup } from './host-shell.js';
 import {
   BACKUP_OPTIONS,
@@ -26,7 +26,6 @@ import {
   type RestoreAllOptions,
   type RestoreGroupOptions,
 } from './options.js';
-import { refill } from './refill.js';
 
 /** The history of changes in each default map. That of a stand-alone map would be too much for thousands. */
 const MAP_HISTORY_BYTES = 65_536;
@@ -69,16 +68,15 @@ export class ReplicaHost<Group> implements AsyncDisposable {
   /**
    * Returns this host's replica of a group, and creates the group if there is none of that name. It asks the catalogue's
    * leader, so it returns no group that was removed before the call, unless that leader is out of reach for two election
-   * timeouts. A replica that has failed is started again.
+   * timeouts. A replica that has failed is started again, unless it has diverged.
    *
    * The host owns the result: closing it only restarts the replica.
    * @throws GraftError `NOT_HERE`; `UNKNOWN_GROUP`; `TOO_MANY_GROUPS`; `UNKNOWN_MEMBER` for `voters`; as `Replica.propose`
-   *   and `Replica.start`; whatever `start` throws.
+   *   and `Replica.start`; whatever `start` throws; `BUSY` if a restore of the group takes longer than `timeoutMs`.
    */
   async open(name: string, options: OpenOptions = {}): Promise<Group> {
-    const signal = this.#check('open', options, OPEN_OPTIONS);
-    const copy = await this.#shell.finder.find(parseGroupName(name), { ...options, create: options.create ?? true });
-    return await copy.open(signal);
+    this.#check('open', options, OPEN_OPTIONS);
+    return await this.#shell.calls.open(parseGroupName(name), { ...options, create: options.create ?? true });
   }
 
   /** Returns this host's replica of a group without waiting, if it runs. The group may just have been removed. */
@@ -99,9 +97,7 @@ export class ReplicaHost<Group> implements AsyncDisposable {
    */
   async remove(name: string, options: Waiting = {}): Promise<boolean> {
     const signal = this.#check('remove', options);
-    const removed = await this.#shell.catalogue.propose({ op: 'remove', name: parseGroupName(name) }, { signal });
-    await this.#shell.groups.sync(signal);
-    return removed !== undefined;
+    return await this.#shell.calls.remove(parseGroupName(name), signal);
   }
 
   /**
@@ -113,20 +109,20 @@ export class ReplicaHost<Group> implements AsyncDisposable {
     const command = {
       op: 'move',
       name: parseGroupName(name),
-      voters: await this.#shell.finder.checkHosts(options),
+      voters: await this.#shell.calls.checkHosts(options),
     } as const;
     await this.#shell.catalogue.propose(command, { signal });
   }
 
   /**
-   * Deletes this host's copy of a group, and resolves when the leader has filled it again. It is for a copy that has
-   * failed. Refill another copy of the group only after that.
-   * @throws GraftError `UNSAFE_CHANGE` unless the group has two other voters; `OUTCOME_UNKNOWN` after `timeoutMs`, when the
-   *   refill goes on; as {@link open}.
+   * Replaces this host's copy of a group, which is corrupt or has diverged. The group's leader removes the member, the copy is
+   * deleted, and a new one joins. Resolves when that has caught up.
+   * @throws GraftError `UNSAFE_CHANGE` unless the group has two other voters, a quorum of them answers, and no other copy is
+   *   being filled; `UPGRADE_NEEDED`; `OUTCOME_UNKNOWN` after `timeoutMs`, when the refill goes on; as {@link open}.
    */
   async refill(name: string, options: Waiting = {}): Promise<void> {
     const signal = this.#check('refill', options);
-    await refill(this.#shell, parseGroupName(name), signal);
+    await this.#shell.calls.refill(parseGroupName(name), signal);
   }
 
   /**
@@ -139,10 +135,12 @@ export class ReplicaHost<Group> implements AsyncDisposable {
   }
 
   /**
-   * Creates a group from the backup of a group or of a stand-alone replica, given as a path or as bytes. It begins on this
-   * host, and resolves when the reachable hosts have joined it, or after `timeoutMs`. Fencing tokens and versions keep rising.
-   * @throws GraftError `GROUP_EXISTS`; `TOO_MANY_GROUPS`; as `restoreSnapshot` and `Replica.propose`; the error of a
-   *   replica that cannot start on the backup. The group exists in that case.
+   * Creates a group from the backup of a group or of a stand-alone replica, given as a path or as bytes. The group serves, and
+   * replaces an existing one, only once its state machine has read the backup and a majority of its hosts have it. Fencing
+   * tokens and versions keep rising.
+   * @throws GraftError `GROUP_EXISTS`; `TOO_MANY_GROUPS`; `UPGRADE_NEEDED`; `UNSAFE_CHANGE` without such a majority; as
+   *   `restoreSnapshot` and `Replica.propose`; the error of a replica that cannot start on the backup. Nothing is replaced
+   *   then, except perhaps after `OUTCOME_UNKNOWN` or an abort.
    */
   async restore(name: string, file: string | Uint8Array, options: RestoreGroupOptions = {}): Promise<void> {
     this.#check('restore', options, RESTORE_OPTIONS);

@@ -15,30 +15,30 @@ export class StrangerWatch {
   readonly #catalogue: Catalogue;
   readonly #beats: Beats;
   readonly #clock: Clock;
+  readonly #timeoutMs: number;
   /** Since when each has been suspect; `Infinity` once it has been reported. */
   readonly #sinceMs = new Map<NodeId, number>();
 
-  constructor(catalogue: Catalogue, beats: Beats, clock: Clock) {
+  constructor(catalogue: Catalogue, beats: Beats, clock: Clock, electionTimeoutMaxMs: number) {
+    this.#timeoutMs = PATIENCE * electionTimeoutMaxMs;
     this.#catalogue = catalogue;
     this.#beats = beats;
     this.#clock = clock;
   }
 
-  /** Call it periodically. */
+  /** Call it with each beat. */
   check(): void {
-    const { hosts, shell } = this.#catalogue;
-    const { heartbeats, leader, settings } = shell.group.elector;
+    const { hosts, control } = this.#catalogue;
     for (const { id } of hosts) {
-      const isHeard = id !== settings.id && (heartbeats === undefined ? id === leader : !heartbeats.isSilent(id));
-      if (!isHeard || this.#beats.epochFor(id) !== undefined) {
+      if (!control.isInContactWith(id) || this.#beats.epochFor(id) !== undefined) {
         this.#sinceMs.delete(id);
         continue;
       }
       const nowMs = this.#clock.nowMs();
       const sinceMs = this.#sinceMs.get(id) ?? nowMs;
-      const isDue = nowMs - sinceMs >= PATIENCE * settings.timings.electionTimeoutMaxMs;
+      const isDue = nowMs - sinceMs >= this.#timeoutMs;
       this.#sinceMs.set(id, isDue ? Number.POSITIVE_INFINITY : sinceMs);
-      if (isDue) shell.reporter.report(notAHost(id));
+      if (isDue) control.report(notAHost(id));
     }
   }
 }

@@ -91,6 +91,8 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   #onFailure: ((error: GraftError) => void) | undefined;
   /** The term of the leadership that was announced to listeners, until its end is announced. */
   #announcedTerm: Term | undefined;
+  /** The latest change of state while the election is hidden. */
+  #withheldChange: StateChange | undefined;
 
   /** @param publisher given if the node runs in a worker thread. */
   protected constructor(
@@ -223,6 +225,21 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     this.tracer.sent(sending);
   }
 
+  /** Hides the election from the user until {@link disclose}. Call it before the first input. */
+  protected withhold(): void {
+    this.#view.isWithheld = true;
+  }
+
+  /** Announces the state that the election has reached meanwhile. Call it between two steps. */
+  protected disclose(): void {
+    const { leader, term } = this.elector;
+    const change = this.#withheldChange;
+    this.#view.isWithheld = false;
+    this.#withheldChange = undefined;
+    if (change !== undefined && change.to !== 'FOLLOWER') this.#onStateChange({ ...change, from: 'FOLLOWER' });
+    if (leader !== undefined && leader === this.elector.leader) this.reporter.leaderChange({ leader, term });
+  }
+
   /** Reports a change or an error of the election to the user, and starts or stops the leader's work. */
   protected announce(effect: Exclude<Effect, Persist | Sending>): void {
     switch (effect.kind) {
@@ -232,10 +249,11 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
       case 'leaderChange':
         this.#leaderWatch.noteLeader(effect.leader);
         this.eligibility.noteLeader(effect.leader);
-        this.reporter.leaderChange(effect);
+        if (!this.#view.isWithheld) this.reporter.leaderChange(effect);
         return;
       case 'stateChange':
-        this.#onStateChange(effect);
+        if (this.#view.isWithheld) this.#withheldChange = effect;
+        else this.#onStateChange(effect);
         return;
       default:
         effect satisfies never;

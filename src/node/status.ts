@@ -87,6 +87,8 @@ type StatusSource = Pick<
 
 /** Computes a node's state from the clock and the end of the lease, rather than from the last event (rule 8, lease). */
 export class StatusView {
+  /** While true, the node appears as a follower that knows no leader. */
+  isWithheld = false;
   readonly #elector: StatusSource;
   readonly #startedAtMs: number;
   #closed = false;
@@ -106,18 +108,18 @@ export class StatusView {
   }
 
   isLeader(at: Instant): boolean {
-    return this.#leaseLeftMs(at) > 0;
+    return !this.isWithheld && this.#leaseLeftMs(at) > 0;
   }
 
   state(at: Instant): State {
     if (this.#closed) return 'CLOSED';
     const { state } = this.#elector;
-    return state === 'LEADER' && !this.isLeader(at) ? 'FOLLOWER' : state;
+    return this.isWithheld || (state === 'LEADER' && !this.isLeader(at)) ? 'FOLLOWER' : state;
   }
 
   leader(at: Instant): NodeId | undefined {
     const { leader, settings } = this.#elector;
-    return this.#closed || (leader === settings.id && !this.isLeader(at)) ? undefined : leader;
+    return this.#closed || this.isWithheld || (leader === settings.id && !this.isLeader(at)) ? undefined : leader;
   }
 
   status(at: Instant, { work, errors, delay, measured, location }: NodeActivity): NodeStatus {

@@ -1,32 +1,13 @@
-import type { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
 import type { CoverPort } from '../core/election/cover-port.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../core/raft/raft-io.js';
-import type { Shell } from '../node/shell.js';
 import type { NodeStatus } from '../node/status.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Administered } from './admin.js';
-import type { Backups } from './backups.js';
 import { ownLimits, type ReplicaLimits } from './limits.js';
-import type { ReplicaMembers } from './members.js';
 import type { ReplicaConditions, ReplicaPolicy } from './policy.js';
-import type { SnapshotTaker } from './snapshots.js';
+import type { ReplicaControl } from './replica-control.js';
 
 // The seam between a replica and a `ReplicaHost` (docs/internals/groups.md, rule G1, ordinary replicas).
-
-/** A running replica, as its host sees it. */
-export interface HostedReplica extends Shell<RaftEffect, PostedRaftInput> {
-  readonly group: RaftGroup;
-  readonly members: ReplicaMembers;
-  readonly backups: Backups;
-  readonly snapshotTaker: SnapshotTaker;
-  /** Whether it has begun to take messages. */
-  readonly hasJoined: boolean;
-  /** Whether a proposal or a read waits for the leader. */
-  readonly hasCallers: boolean;
-  /** The error that has ended it. */
-  readonly failure: GraftError | undefined;
-}
 
 /** The options with which the user's `start` function starts a replica, as far as a host checks them. */
 export type StartedOptions = Readonly<
@@ -42,12 +23,16 @@ export interface ReplicaEnvironment extends ReplicaConditions {
   /** Called before anything is opened. @throws GraftError `INVALID_OPTION`. */
   checkOptions(options: StartedOptions): void;
   /** Called once, before the first input. */
-  attach(replica: HostedReplica): void;
+  attach(replica: ReplicaControl): void;
   /**
    * Called after the core has handled an input.
    * @returns false to suspend the replica's deadlines. It then responds to messages, and retries nothing (rule G11).
    */
   stepped(): boolean;
+  /** Called after an entry or a snapshot has been applied. */
+  applied(): void;
+  /** Whether the replica, as leader, may add a member with this id now. */
+  admits(id: NodeId): boolean;
   /** Called when a proposal or a read begins. */
   called(): void;
   /** Additional fields for the replica's status. */
@@ -80,6 +65,8 @@ export function standaloneEnvironment(clock: Pick<Clock, 'afterPendingInput'>): 
     checkOptions: () => undefined,
     attach: () => undefined,
     stepped: () => true,
+    applied: () => undefined,
+    admits: () => true,
     called: () => undefined,
     status: () => ({}),
     administered: (own) => own,

@@ -3,6 +3,7 @@ import { describe, type NodeId, parseNodeId } from '../base/names.js';
 import { checkOptions, invalidOption, type OptionTable, oneOf } from '../base/options.js';
 import type { ReplicaMember } from '../base/states.js';
 import { type ChangeAnswer, type ChangeRequest, isFinal, type MemberChange } from '../core/membership/messages.js';
+import type { MemberStep } from '../core/membership/replica-view.js';
 import { MAX_MEMBERS } from '../core/membership/roster.js';
 import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import { RESEND_AFTER_MS } from '../core/raft/raft-state.js';
@@ -58,6 +59,8 @@ export interface MemberRequestsDeps extends RequestDeps {
 
 /** A call that waits for its final answer. */
 interface Call {
+  /** Whether it ends if the leader has another version. */
+  readonly isConditional: boolean;
   /** The version of the configuration on which its request is based. */
   version: number;
   latest: ChangeAnswer | undefined;
@@ -132,12 +135,18 @@ export class MemberRequests implements ReplicaMembers {
     await this.#send({ action: 'remove', ids: ids.map((id) => parseNodeId(id)), ...NO_DETAILS }, {});
   }
 
+  /** Unlike the other calls, this one is not repeated for a newer configuration, in which the step may be wrong. */
+  async applyStep({ action, id, version }: MemberStep, signal: AbortSignal): Promise<void> {
+    await this.#send({ action, ids: [id], ...NO_DETAILS }, { signal }, version);
+  }
+
   receive(answer: ChangeAnswer): void {
     const call = answer.origin === this.#deps.origin ? this.#calls.get(answer.serial) : undefined;
     if (call === undefined) return;
     const { outcome, version } = answer;
     call.latest = answer;
-    if (outcome === 'stale' && version !== call.version) {
+    if (outcome === 'stale' && call.isConditional) this.#requests.settle(answer, answer);
+    else if (outcome === 'stale' && version !== call.version) {
       call.version = version;
       this.#requests.retryAll();
     } else if (outcome !== 'stale' && isFinal(outcome)) this.#requests.settle(answer, answer);
@@ -153,12 +162,13 @@ export class MemberRequests implements ReplicaMembers {
     this.#requests.close();
   }
 
-  async #send(change: MemberChange, { signal }: Waiting): Promise<ChangeAnswer> {
+  async #send(change: MemberChange, { signal }: Waiting, onlyVersion?: number): Promise<ChangeAnswer> {
     const { group, timeoutMs } = this.#deps;
     const from = group.elector.settings.id;
     if (this.#isClosed)
       throw new GraftError('NODE_CLOSED', `members.${change.action} was called on replica ${from}, which is closed`);
-    const call: Call = { version: group.replicator?.configuration.newest?.version ?? 0, latest: undefined };
+    const version = onlyVersion ?? group.replicator?.configuration.newest?.version ?? 0;
+    const call: Call = { version, isConditional: onlyVersion !== undefined, latest: undefined };
     let serial = 0;
     let answer: ChangeAnswer;
     try {

@@ -29,6 +29,7 @@ import { Proposals } from './proposals.js';
 import { quarantineError } from './quarantine.js';
 import { Reads } from './reads.js';
 import { ReplicaChannel } from './replica-channel.js';
+import { ReplicaControl } from './replica-control.js';
 import { type LogContent, type LogListener, ReplicaLog, toGraftError } from './replica-log.js';
 import { ReplicatedState } from './replicated-state.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
@@ -62,11 +63,12 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly members: MemberRequests;
   readonly group: RaftGroup;
   readonly environment: ReplicaEnvironment;
+  readonly control: ReplicaControl;
   readonly #peers: ReplicaPeers;
   readonly #drainTimeoutMs: number;
   readonly #log: ReplicaLog;
   readonly #channel: ReplicaChannel;
-  readonly #restoring: Pick<SnapshotDeps, 'clock' | 'queue' | 'state'>;
+  readonly #restoring: Pick<SnapshotDeps, 'clock' | 'queue'> & { readonly state: ReplicatedState<Command, Result> };
   readonly #comparison: ReplicaComparison;
   readonly #snapshotSender: SnapshotSender;
   readonly #snapshotReceiver: SnapshotReceiver;
@@ -152,7 +154,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       incarnation,
       location: ownLocation(clock),
       log: content,
-      membership: options.membership,
+      membership: options.membership && { ...options.membership, gate: environment },
       covers: environment.covers,
       stoppedAtMs: environment.stoppedAtMs,
     });
@@ -185,6 +187,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       onApplied: (index) => {
         this.#comparison.applied(index);
         this.proposals.entryApplied(index);
+        environment.applied();
       },
     });
     const deps = {
@@ -239,7 +242,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       this.#failure ??= error;
     });
     this.#restore(content);
-    environment.attach(this);
+    if (environment.isWithheld) this.withhold();
+    this.control = new ReplicaControl(this, clock);
+    environment.attach(this.control);
   }
 
   get hasJoined(): boolean {
@@ -252,6 +257,16 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
 
   get failure(): GraftError | undefined {
     return this.#failure;
+  }
+
+  get machineVersion(): number {
+    return this.#restoring.state.machineVersion;
+  }
+
+  /** Serves the local callers and listeners that were held back. */
+  release(): void {
+    this.disclose();
+    this.reads.leaderChanged();
   }
 
   override status(): NodeStatus {

@@ -12,9 +12,10 @@ import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
 import { SNAPSHOT_OPTIONS, type SnapshotOptions } from './backups.js';
 import type { DiskSpace } from './disk-space.js';
-import { EnvironmentDriver } from './environment.js';
+import { EnvironmentDriver, type ReplicaEnvironment } from './environment.js';
 import type { ReplicaMembers } from './members.js';
 import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
+import type { ReplicaControl } from './replica-control.js';
 import { ReplicaShell } from './replica-shell.js';
 import { type BasicMachine, describeRefused, type StateMachine, toBytes } from './state-machine.js';
 
@@ -58,15 +59,16 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
   }
 
   /**
-   * Returns the public face of a shell that has already joined.
+   * Starts a replica whose driver does not carry its environment.
    * @internal
    */
-  static over<Command, Result, Machine extends StateMachine<Command, Result>>(
+  static async startIn<Command, Result, Machine extends StateMachine<Command, Result>>(
     settings: ReplicaSettings<Command, Result>,
     machine: Machine,
-    shell: ReplicaShell<Command, Result>,
-  ): Replica<Command, Result, Machine> {
-    return new Replica(settings, machine, shell);
+    environment: ReplicaEnvironment,
+  ): Promise<{ readonly replica: Replica<Command, Result, Machine>; readonly control: ReplicaControl }> {
+    const shell = await ReplicaShell.start(settings, environment);
+    return { replica: new Replica(settings, machine, shell), control: shell.control };
   }
 
   /**

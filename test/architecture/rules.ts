@@ -49,7 +49,8 @@ const isLibrary = (path: string) => inSource(path) && !inFolder('src/testing')(p
 
 const isPure = (path: string) => inFolder('src/base')(path) || inFolder('src/core')(path);
 const POOLS = /^src\/(?:pool|core\/pool|wire\/pool|storage\/journal)\b/;
-const REPLICAS = /^src\/(?:replica|core\/raft|core\/replication|wire\/replica|storage\/(?:segments|shared))\b/;
+const REPLICAS =
+  /^src\/(?:replica|host|core\/host|core\/raft|core\/replication|wire\/replica|storage\/(?:segments|shared))\b/;
 const CORE_CLASSES = ['Elector', 'Replicator', 'RaftGroup', 'VoterRules', 'MemberRules'];
 const isUserSide = ({ path }: SourceFile) => inFolder('src/thread/user')(path);
 

@@ -1,11 +1,11 @@
 // The safety rules of a host, outside its covers (docs/internals/groups.md). Each story is told twice: with the rule all is
 // well, and without it the harm appears.
 import { afterEach, expect, test, vi } from 'vitest';
+import { CopyRules } from '../../src/core/host/copy-rules.js';
+import { RemovalRules } from '../../src/core/host/removal-rules.js';
 import { Catalogue } from '../../src/host/catalogue.js';
 import { CatalogueMachine } from '../../src/host/catalogue-machine.js';
-import { HostMembers } from '../../src/host/host-members.js';
 import { ReplicatedMap } from '../../src/host/index.js';
-import { LocalGroups } from '../../src/host/local-groups.js';
 import { seededRng } from '../../src/testing/index.js';
 import { publishedIn } from '../../src/testing/network/memory-channel.js';
 import { encodeBundle } from '../../src/wire/host/codec.js';
@@ -31,7 +31,7 @@ withAndWithout(
     hosts.network.isolate('c');
     await hosts.clock.advance(1_500);
     await hosts.settle(hosts.host('a').peek('g0').set('k', 'acknowledged'));
-    if (isMutant) vi.spyOn(LocalGroups.prototype, 'mayTakeSeat').mockReturnValue(true);
+    if (isMutant) vi.spyOn(CopyRules.prototype, 'mayFound').mockReturnValue(true);
     // While c is cut off, only the mutant's refill can end.
     const refilled = await hosts.settle(hosts.host('a').refill('g0').catch(codeOf));
     expect(refilled).toBe(isMutant ? undefined : 'OUTCOME_UNKNOWN');
@@ -171,7 +171,7 @@ withAndWithout(
   'G18, a host is removed only when its groups are confirmed to have let it go',
   { well: 1, harm: 'NO_LEADER' },
   async (isMutant) => {
-    if (isMutant) vi.spyOn(HostMembers.prototype, 'isConfirmedForAll').mockReturnValue(true);
+    if (isMutant) vi.spyOn(RemovalRules.prototype, 'mayRemove').mockReturnValue(true);
     const hosts = await Hosts.start(QUICK);
     await hosts.handTo('a');
     const map = await hosts.settle(hosts.host('b').open('x', { voters: ['b', 'c'] }));

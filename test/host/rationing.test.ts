@@ -1,9 +1,11 @@
 // A host lets only so many groups campaign at once (docs/internals/groups.md, rule G11, rationing).
+
 import { afterEach, expect, test, vi } from 'vitest';
 import { GroupDriver } from '../../src/host/group-driver.js';
 import { HostPace } from '../../src/host/pace.js';
 import { runsAll } from '../support/rounds.js';
 import { Hosts, startKeepingDriver } from './hosts.js';
+import { shellOf } from './shells.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -56,7 +58,7 @@ test('a group goes first if a caller waits for it, even on a host that is not it
   for (const name of names) await hosts.handTo('a', name);
   await hosts.untilResting();
   const name = names.at(-1);
-  const caller = ['b', 'c'].find((id) => !hosts.host(id).peek(name).driver.environment.replica.elector.isHeir);
+  const caller = ['b', 'c'].find((id) => !shellOf(hosts.host(id).peek(name).driver).elector.isHeir);
   hosts.kill('a');
   const written = hosts.host(caller).peek(name).set('k', 1);
   await hosts.until(() => hosts.leadersOf(name).length > 0);
@@ -74,7 +76,7 @@ test('groups without a quorum starve no others, even while callers wait for them
   await hosts.handTo('a', name);
   await hosts.untilResting();
   // With this, only b can lead, and it needs one of the slots for which the others compete.
-  hosts.host('c').peek(name).driver.environment.replica.eligibility.setAvailable(false);
+  shellOf(hosts.host('c').peek(name).driver).eligibility.setAvailable(false);
   hosts.kill('a');
   for (let waitedMs = 0; hosts.leadersOf(name).length === 0; waitedMs += 200) {
     expect(waitedMs).toBeLessThan(6_000);

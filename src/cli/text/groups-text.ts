@@ -11,6 +11,7 @@ const PROBLEM_TEXT: Readonly<Record<GroupProblem, string>> = {
   noLeader: 'without a leader',
   catchingUp: 'catching up',
   voterSilent: 'with a silent voter',
+  underReplicated: 'under-replicated',
 };
 
 /** Counts the groups in the catalogue, and those that these nodes lead. Returns undefined unless the nodes are hosts. */

@@ -57,7 +57,6 @@ export interface Retirement {
 }
 
 export type GroupId = Pick<Listing, 'name' | 'number'>;
-export type GroupReport = GroupId & Report;
 type Placed = Pick<Listing, 'name' | 'voters'>;
 export type Restored = GroupId & Placed & Pick<Listing, 'firstTerm'> & { readonly replace: boolean };
 
@@ -85,7 +84,7 @@ export type CatalogueCommand =
   /** Only in the entry of a recovery, which leaves the host `id` alone (rule G19, backup and recovery). */
   | { readonly op: 'recover'; readonly id: NodeId; readonly lost: readonly GroupNumber[] }
   // The remaining commands need version 2.
-  | { readonly op: 'report'; readonly reports: readonly GroupReport[] }
+  | ({ readonly op: 'report'; readonly report: Report } & GroupId)
   | ({ readonly op: 'stage' } & Restored)
   | ({ readonly op: 'commit' } & GroupId)
   /** `revision` is the one that the proposer saw. If it has changed, so has the situation that the proposer checked. */

@@ -8,7 +8,6 @@ import {
   type CatalogueHead,
   type CatalogueResult,
   type GroupId,
-  type GroupReport,
   type Listing,
   type Report,
   type Reservation,
@@ -16,7 +15,7 @@ import {
   type Retirement,
 } from './catalogue-records.js';
 
-type Command<Op extends CatalogueCommand['op']> = CatalogueCommand & { readonly op: Op };
+type Command<Op extends CatalogueCommand['op']> = Extract<CatalogueCommand, { readonly op: Op }>;
 
 /** How many terms a group may use while the log's time does not advance, as it does after a wall clock was set back. */
 const SPARE_TERMS = 1_000;
@@ -122,8 +121,7 @@ export class CatalogueState {
         if (this.reservations.get(command.name)?.number !== command.number) return undefined;
         return this.#drop(this.reservations, command.name);
       case 'report':
-        for (const report of command.reports) this.#report(report);
-        return undefined;
+        return this.#report(command);
       case 'refill':
         return this.#refill(command);
       case 'emptied':
@@ -174,12 +172,12 @@ export class CatalogueState {
     });
   }
 
-  #report({ name, number, ...report }: GroupReport): void {
+  #report({ name, number, report }: Command<'report'>): undefined {
     const listing = this.listings.get(name);
     if (listing?.number === number && isNewerReport(report, listing.report)) this.#put({ ...listing, report });
   }
 
-  #refill({ name, number, id, revision }: Command<'refill'>): Listing {
+  #refill({ name, number, id, revision }: Command<'refill' | 'emptied'>): Listing {
     const listing = this.listings.get(name);
     if (listing?.number !== number) throw unknownGroup(name);
     if (listing.refilling === id) return listing;
@@ -190,7 +188,7 @@ export class CatalogueState {
     return this.#put({ ...listing, refilling: id, revision: this.index });
   }
 
-  #emptied({ name, number, id, revision }: Command<'emptied'>): undefined {
+  #emptied({ name, number, id, revision }: Command<'refill' | 'emptied'>): undefined {
     const listing = this.listings.get(name);
     if (listing?.number !== number || listing.refilling !== id || revision !== this.revisionOf(listing)) return;
     this.#put({ ...listing, refilling: undefined });

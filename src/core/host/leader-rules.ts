@@ -59,7 +59,7 @@ export class LeaderRules {
     const report = { members: view.members, version: view.version, revision: catalogue.revisionOf(listing) };
     if (!isUpgraded || !this.mayReport(view) || !isNewerReport(report, listing.report)) return undefined;
     const members = view.members.map(({ id, role }) => ({ id, role }));
-    return { kind: 'propose', command: { op: 'report', reports: [{ name, number, ...report, members }] } };
+    return { kind: 'propose', command: { op: 'report', name, number, report: { ...report, members } } };
   }
 
   /** Hosts that are missing ask to join by themselves, and only need the read that {@link admits} requires. */

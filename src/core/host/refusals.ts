@@ -94,7 +94,7 @@ export function obstacleOf(facts: HostFacts, name: string): string {
 }
 
 /** The voters by the newest configuration that this host knows, or else by the target. */
-function knownVoters(facts: HostFacts, listing: Listing): readonly NodeId[] {
+export function knownVoters(facts: HostFacts, listing: Listing): readonly NodeId[] {
   const view = facts.viewOf(listing.number);
   const newest = (view?.version ?? 0) > (listing.report?.version ?? 0) ? view : listing.report;
   return newest === undefined ? targetVoters(targetOf(facts, listing)) : votersAmong(newest.members);

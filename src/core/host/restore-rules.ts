@@ -41,9 +41,8 @@ export class RestoreRules {
     const [voters, wanted] = [votersAmong(view.members), targetVoters(targetOf(this.facts, reservation))];
     const missing = wanted.filter((id) => !voters.includes(id));
     if (!this.isReplicated(wanted, missing)) return undefined;
-    return missing.some((id) => isReachable(this.facts, id)) && !step.isDue(restore.majorityAtMs)
-      ? undefined
-      : 'commit';
+    const isComplete = !view.isStarting && missing.every((id) => !isReachable(this.facts, id));
+    return isComplete || step.isDue(restore.majorityAtMs) ? 'commit' : undefined;
   }
 
   /** A reservation that is not pending stops no group, so it can wait for its host to return. */

@@ -20,6 +20,8 @@ export interface ReplicaView {
   readonly isRemoved: boolean;
   /** Whether its state machine has restored the snapshot and applied the entries with which it was started. */
   readonly hasApplied: boolean;
+  /** Whether the program is still setting it up, and may yet fail to. False while the program waits for a read or proposal. */
+  readonly isStarting?: boolean;
   /** Set while it holds the lease and has committed an entry of its term. No older entry can commit after that. */
   readonly leaderTerm: Term | undefined;
   /** Set while it leads and sleeps, if its designated successor has a higher priority (rule G13, balance). */

@@ -16,6 +16,8 @@ export interface MembershipOptions {
   readonly address: string | undefined;
   /** Whether hellos reach only the nodes whose addresses are known, as over HTTP and gRPC. */
   readonly needsAddresses?: boolean | undefined;
+  /** Decides whether this replica, as leader, may add a new id now. Default: it always may. */
+  readonly gate?: { admits(id: NodeId): boolean } | undefined;
 }
 
 export type AdmissionEffect =
@@ -66,6 +68,10 @@ export class Admission {
     this.#options = options;
     this.#incarnation = incarnation;
     this.#isAddressListed = options.address === undefined;
+  }
+
+  get gate(): MembershipOptions['gate'] {
+    return this.#options.gate;
   }
 
   get isRemoved(): boolean {

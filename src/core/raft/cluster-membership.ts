@@ -277,7 +277,7 @@ export class ClusterMembership {
     const list = replicator?.configuration.saved;
     if (heartbeats === undefined || replicator === undefined || list === undefined || !elector.isLeader(at))
       return undefined;
-    return { elector, heartbeats, replicator, list, nowMs: at.nowMs };
+    return { elector, heartbeats, replicator, list, nowMs: at.nowMs, gate: this.#admission?.gate };
   }
 
   #changesOf({ elector: { term } }: LeaderView): MemberChanges | undefined {

@@ -6,6 +6,7 @@ import type { ChangeOutcome } from '../membership/messages.js';
 import { rosterOf } from '../membership/roster.js';
 import type { SeatList } from '../membership/seats.js';
 import type { Replicator } from '../replication/replicator.js';
+import type { MembershipOptions } from './admission.js';
 
 /** A leader at the instant of an input. */
 export interface LeaderView {
@@ -15,6 +16,7 @@ export interface LeaderView {
   /** Its newest committed configuration. */
   readonly list: SeatList;
   readonly nowMs: number;
+  readonly gate?: MembershipOptions['gate'];
 }
 
 /** Why a configuration cannot be appended now. */

@@ -245,7 +245,7 @@ export class MemberChanges {
     const listed = findMember(roster, id);
     const address = notice.address ?? listed?.address;
     if (listed === undefined) {
-      if (this.#verdictOn(notice, hello, view) !== 'pending') return undefined;
+      if (this.#verdictOn(notice, hello, view) !== 'pending' || view.gate?.admits(id) === false) return undefined;
       return { id, storageId, role: hello.role === 'learner' ? 'learner' : 'staging', address };
     }
     // Format 1 has no addresses, and replaces a directory by rule 22.

@@ -176,7 +176,15 @@ const readGroups = objectWith<GroupsStatus>({
   leading: count,
   resting: count,
   queued: count,
-  problems: objectWith({ failed: count, starting: count, noLeader: count, catchingUp: count, voterSilent: count }),
+  problems: objectWith({
+    failed: count,
+    starting: count,
+    noLeader: count,
+    catchingUp: count,
+    voterSilent: count,
+    // Release 0.3 does not send it.
+    underReplicated: (value) => count(value ?? 0),
+  }),
   // A newer version may report a problem that is unknown here.
   unhealthy: (value) =>
     Array.isArray(value)

@@ -14,8 +14,8 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'a deleted copy takes its seat again',
     rule: 'G3',
-    replaces: { module: 'src/host/local-groups', className: 'LocalGroups' },
-    by: { module: `${HERE}/local-groups`, className: 'IgnoresTheMark' },
+    replaces: { module: 'src/core/host/copy-rules', className: 'CopyRules' },
+    by: { module: `${HERE}/copy-rules`, className: 'IgnoresTheMark' },
     breaks: ['a seat is taken once'],
     isSoughtIn: has('refill'),
     withinSeeds: 30,
@@ -41,8 +41,8 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'a host leaves before its groups let it',
     rule: 'G18',
-    replaces: { module: 'src/host/host-members', className: 'HostMembers' },
-    by: { module: `${HERE}/host-members`, className: 'RemovesUnconfirmed' },
+    replaces: { module: 'src/core/host/removal-rules', className: 'RemovalRules' },
+    by: { module: `${HERE}/removal-rules`, className: 'RemovesUnconfirmed' },
     breaks: ['all rest after healing'],
     isSoughtIn: has('removeHost'),
     likelySeed: 154,

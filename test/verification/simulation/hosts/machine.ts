@@ -16,6 +16,7 @@ import type { EngineEvent } from '../../../../src/testing/engine/simulation.js';
 import { SimulatedHostStorage } from '../../../../src/testing/index.js';
 import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
 import { derivedRng } from '../../../../src/testing/random.js';
+import { shellOf } from '../../../host/shells.js';
 import type { HostReports } from './invariants.js';
 import type { HostFault, HostPlan } from './plan.js';
 
@@ -135,7 +136,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
       handler: { asyncError: (error) => this.reportError(process, error) },
       start: async (options, name) => {
         const map = await ReplicatedMap.start<string>({ ...options, maxBytes: MAP_BYTES });
-        const { replica } = options.rpc.environment;
+        const replica = shellOf(options.rpc);
         const handle = { name, number: numbers.get(options.storage), map, replica, machine: this, process };
         this.#world.onReplica(handle);
         return handle;

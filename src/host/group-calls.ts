@@ -1,0 +1,173 @@
+import { GraftError } from '../base/errors.js';
+import { describe, type NodeId } from '../base/names.js';
+import type { Listing } from '../core/host/catalogue-records.js';
+import { unknownGroup } from '../core/host/catalogue-state.js';
+import { obstacleOf, refillRefusal, upgradeRefusal } from '../core/host/refusals.js';
+import { within } from '../runtime/timeouts.js';
+import { type GroupCopy, notReady } from './group-copy.js';
+import { assertOpen, confirmReachability, type HostParts, lastingRefusal, settlingMs } from './host-parts.js';
+import { notHere } from './local-groups.js';
+import { type MoveOptions, type OpenOptions, parsePlacement } from './options.js';
+
+/** The calls of a `ReplicaHost` that find, create, remove and refill a group (docs/internals/groups.md, rules G2 and G24). */
+export class GroupCalls<Group> {
+  readonly #host: HostParts<Group>;
+
+  constructor(host: HostParts<Group>) {
+    this.#host = host;
+  }
+
+  /** @throws GraftError `UNKNOWN_MEMBER` unless all of `voters` are hosts. */
+  async checkHosts(options: MoveOptions): Promise<readonly NodeId[] | undefined> {
+    const { catalogue } = this.#host;
+    const voters = parsePlacement(options);
+    if (voters !== undefined || !catalogue.isCurrent) await catalogue.read({ signal: options.signal });
+    catalogue.seatsFor(voters);
+    return voters;
+  }
+
+  /** See `ReplicaHost.open`. If a restore or a refill replaces the copy meanwhile, it returns the new one. */
+  async open(name: string, options: OpenOptions): Promise<Group> {
+    const { signal } = options;
+    for (let copy = await this.find(name, options); ; copy = await this.#untilCreated(name, signal)) {
+      const handle = await copy.tryOpen(signal);
+      if (handle !== undefined) return handle;
+      if (!this.#host.isOpen || !this.#host.catalogue.machine.listings.has(name)) return await copy.open(signal);
+    }
+  }
+
+  /** Returns this host's copy of the group that has this name now. */
+  async find(name: string, options: OpenOptions): Promise<GroupCopy<Group>> {
+    const { catalogue, settings } = this.#host;
+    const { signal, create } = options;
+    parsePlacement(options);
+    if (!create || !catalogue.isCurrent || catalogue.machine.listings.has(name)) {
+      const survivor = await this.#readCatalogue(name, signal);
+      if (survivor !== undefined) return survivor;
+    }
+    // The command creates nothing while a restore is pending, so it is repeated if that is abandoned.
+    while (create && !catalogue.machine.listings.has(name)) {
+      const voters = await this.checkHosts(options);
+      const seats = catalogue.seatsFor(voters);
+      await catalogue.propose({ op: 'create', name, seats, voters, limit: settings.maxGroups }, { signal });
+      if (catalogue.machine.pendingOf(name) === undefined) break;
+      await this.#until(name, () => catalogue.machine.pendingOf(name) === undefined, signal);
+    }
+    return await this.#untilCreated(name, signal);
+  }
+
+  /** See `ReplicaHost.remove`. */
+  async remove(name: string, signal: AbortSignal | undefined): Promise<boolean> {
+    const { catalogue, groups, reconciler } = this.#host;
+    const removed = await catalogue.propose({ op: 'remove', name }, { signal });
+    const copy = removed && groups.copies.get(removed.number);
+    await reconciler.until(name, () => copy?.phase === undefined || copy.storeFailure !== undefined, { signal });
+    if (copy?.storeFailure !== undefined) throw copy.storeFailure;
+    return removed !== undefined;
+  }
+
+  /** See `ReplicaHost.refill`. */
+  async refill(name: string, signal: AbortSignal | undefined): Promise<void> {
+    const host = this.#host;
+    const { catalogue, facts, id } = host;
+    const old = await this.find(name, { signal });
+    const { number } = old;
+    let revision = 0;
+    const check = (): GraftError | undefined => {
+      const listing = this.#listingOf(old);
+      if (listing === undefined) return unknownGroup(name);
+      revision = catalogue.machine.revisionOf(listing);
+      return upgradeRefusal(facts, 'refill()') ?? refillRefusal(facts, listing);
+    };
+    await Promise.all([catalogue.read({ signal }), confirmReachability(host, { signal })]);
+    const refusal = await lastingRefusal(host, check, { signal });
+    if (refusal !== undefined) throw refusal;
+    await catalogue.propose({ op: 'refill', name, number, id, revision }, { signal });
+    await this.#untilRefilled(host.groups.copies.get(number) ?? old, signal);
+  }
+
+  async #untilRefilled(old: GroupCopy<Group>, signal: AbortSignal | undefined): Promise<void> {
+    const { catalogue, facts, groups, id, reconciler, settings } = this.#host;
+    const { name, number } = old;
+    const { timeoutMs } = settings.catalogue;
+    let failure: unknown;
+    const hasEnded = (): boolean => {
+      const [listing, copy] = [this.#listingOf(old), groups.copies.get(number)];
+      // There is no new copy if the group has been removed or moved away meanwhile.
+      if (listing === undefined || !catalogue.placementOf(listing).has(id)) return true;
+      if (copy !== old) failure = copy?.failure;
+      else if (listing.refilling !== id && old.phase !== 'deleting') failure = refillCancelled(name);
+      const role = copy === old ? undefined : copy?.replica?.view().role;
+      return failure !== undefined || role === 'voter' || role === 'learner';
+    };
+    const isInTime = await reconciler.until(name, hasEnded, { signal, timeoutMs });
+    if (failure !== undefined) throw failure;
+    if (isInTime) return;
+    const text = `the refill of group ${describe(name)} has not ended within ${timeoutMs} ms: the group ${obstacleOf(facts, name)}`;
+    throw new GraftError(
+      'OUTCOME_UNKNOWN',
+      `${text}. It goes on, and deletes the old copy only once the group can spare it`,
+    );
+  }
+
+  #listingOf({ name, number }: GroupCopy<Group>): Listing | undefined {
+    const listing = this.#host.catalogue.machine.listings.get(name);
+    return listing?.number === number ? listing : undefined;
+  }
+
+  async #untilCreated(name: string, signal: AbortSignal | undefined): Promise<GroupCopy<Group>> {
+    for (;;) {
+      const found = this.#lookUp(name);
+      if (found === undefined) await this.#until(name, () => this.#lookUp(name) !== undefined, signal);
+      else if ('error' in found) throw found.error;
+      else return found;
+    }
+  }
+
+  /** Returns undefined while the copy is being restored, created or replaced. */
+  #lookUp(name: string): GroupCopy<Group> | { readonly error: unknown } | undefined {
+    const { catalogue, groups, id } = this.#host;
+    if (catalogue.machine.pendingOf(name) !== undefined) return undefined;
+    const listing = catalogue.machine.listings.get(name);
+    if (listing === undefined) return { error: unknownGroup(name) };
+    const copy = groups.copies.get(listing.number);
+    if (copy?.handle !== undefined) return copy;
+    const phase = copy?.phase ?? 'deleting';
+    const placement = catalogue.placementOf(listing);
+    const isLeaving = phase === 'stopping' || phase === 'stopped' || phase === 'deleting';
+    if (!placement.has(id) && isLeaving) return { error: notHere(name, placement.keys()) };
+    if (copy?.storeFailure !== undefined) return { error: copy.storeFailure };
+    return phase === 'creating' || phase === 'deleting' ? undefined : copy;
+  }
+
+  /** @throws GraftError `BUSY` after `timeoutMs`; `NODE_CLOSED`. */
+  async #until(name: string, condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
+    const { timeoutMs } = this.#host.settings.catalogue;
+    if (await this.#host.reconciler.until(name, condition, { signal, timeoutMs })) return;
+    assertOpen(this.#host, 'open');
+    throw notReady(name, timeoutMs);
+  }
+
+  /**
+   * Waits until the catalogue is current. If it has no leader for long, a group that has one is returned instead, so
+   * that groups stay usable without it (rule G2, catalogue).
+   */
+  async #readCatalogue(name: string, signal: AbortSignal | undefined): Promise<GroupCopy<Group> | undefined> {
+    const { catalogue, groups, clock, reconciler, settings } = this.#host;
+    const reading = catalogue.read({ signal });
+    const ended = reading.catch(() => undefined);
+    if (!(await within(clock, settlingMs(settings), ended))) {
+      const readEnded = new AbortController();
+      void ended.then(() => readEnded.abort());
+      const hasLeader = (): boolean => groups.get(name)?.replica?.hasLeader === true;
+      if (await reconciler.until(name, hasLeader, readEnded).catch(() => false)) return groups.get(name);
+    }
+    await reading;
+    return undefined;
+  }
+}
+
+function refillCancelled(name: string): GraftError {
+  const text = `the refill of group ${describe(name)} was cancelled by a move or by the removal of a host`;
+  return new GraftError('BUSY', `${text}. Nothing was deleted: refill it again if that is still needed`);
+}

@@ -1,0 +1,53 @@
+import { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
+import type { Clock } from '../runtime/clock.js';
+import type { Waiting } from '../runtime/timeouts.js';
+import type { Catalogue } from './catalogue.js';
+import type { LiveFacts } from './live-facts.js';
+import type { LocalGroups } from './local-groups.js';
+import type { HostSettings } from './options.js';
+import type { Reconciler } from './reconciler.js';
+
+/** The parts of a host that its calls work on. A call checks the facts, proposes a command, and waits for a condition. */
+export interface HostParts<Group> {
+  readonly id: NodeId;
+  readonly settings: HostSettings;
+  readonly clock: Clock;
+  readonly catalogue: Catalogue;
+  readonly facts: LiveFacts;
+  readonly reconciler: Reconciler;
+  readonly groups: LocalGroups<Group>;
+  readonly isOpen: boolean;
+}
+
+/** @throws GraftError `NODE_CLOSED`. */
+export function assertOpen({ id, isOpen }: Pick<HostParts<unknown>, 'id' | 'isOpen'>, call: string): void {
+  if (!isOpen) throw new GraftError('NODE_CLOSED', `${call} was called on host ${id}, which is closed or closing`);
+}
+
+/** The time in which a leader is elected, and hosts notice each other's start or death. */
+export function settlingMs({ catalogue }: HostSettings): number {
+  return 2 * catalogue.settings.timings.electionTimeoutMaxMs;
+}
+
+/** Waits until a host that was stopped just before this call no longer counts as reachable. */
+export async function confirmReachability<Group>(host: HostParts<Group>, { signal }: Waiting = {}): Promise<void> {
+  const sinceMs = host.clock.nowMs();
+  await host.reconciler.until(undefined, () => host.facts.isConfirmedSince(sinceMs), {
+    signal,
+    timeoutMs: settlingMs(host.settings),
+  });
+}
+
+/** Returns the result of `refusal` unless that passes soon, as it does if a host has only just been started. */
+export async function lastingRefusal<Group>(
+  host: HostParts<Group>,
+  refusal: () => GraftError | undefined,
+  { signal }: Waiting = {},
+): Promise<GraftError | undefined> {
+  await host.reconciler.until(undefined, () => refusal() === undefined, {
+    signal,
+    timeoutMs: settlingMs(host.settings),
+  });
+  return refusal();
+}

@@ -1,0 +1,255 @@
+import type { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
+import type { GroupProblem } from '../base/states.js';
+import { memberAt } from '../core/membership/configuration.js';
+import type { MemberStep, ReplicaView } from '../core/membership/replica-view.js';
+import type { SeatList } from '../core/membership/seats.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import type { PostedRaftInput, RaftEffect } from '../core/raft/raft-io.js';
+import type { LogIndex } from '../core/replication/log.js';
+import type { Shell } from '../node/shell.js';
+import { type Clock, instantOf } from '../runtime/clock.js';
+import type { Backups } from './backups.js';
+import type { MemberRequests } from './members.js';
+import type { SnapshotTaker } from './snapshots.js';
+
+/** The parts of a `ReplicaShell` that its control uses. */
+interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
+  readonly group: RaftGroup;
+  readonly members: MemberRequests;
+  readonly backups: Backups;
+  readonly snapshotTaker: SnapshotTaker;
+  readonly queue: { readonly applied: LogIndex };
+  readonly machineVersion: number;
+  readonly hasJoined: boolean;
+  readonly hasCallers: boolean;
+  readonly failure: GraftError | undefined;
+  release(): void;
+}
+
+/**
+ * All that the owner of a `ReplicaEnvironment` can see of a replica and do to it (docs/internals/groups.md, rule G1). Unlike
+ * the public API, it shows the election of a withheld replica as it is.
+ */
+export class ReplicaControl {
+  // Not a `#` field, so that simulations can check the state of the replica.
+  private readonly shell: ControlledShell;
+  readonly #clock: Clock;
+  readonly #lastIndexAtStart: LogIndex;
+  /** What {@link takeChange} saw last. */
+  #seenList: unknown;
+  #seenSleep: unknown;
+  #seenFlags = 0;
+
+  constructor(shell: ControlledShell, clock: Clock) {
+    this.shell = shell;
+    this.#clock = clock;
+    this.#lastIndexAtStart = shell.group.replicator?.position.index ?? 0;
+  }
+
+  // ---------------------------------------------------------------- state
+
+  view(): ReplicaView {
+    const { group } = this.shell;
+    const { saved, own, isChanging = false } = group.replicator?.configuration ?? {};
+    const { heartbeats, heir, priority, term } = group.elector;
+    const isHeirBetter =
+      heir !== undefined && heartbeats?.sleep !== undefined && (heartbeats.peer(heir)?.priority ?? 0) > priority;
+    return {
+      members: saved?.roster?.members ?? [],
+      version: saved?.version ?? 0,
+      role: saved && own && memberAt(saved, own)?.role,
+      isChanging,
+      isRemoved: group.isRemoved,
+      hasApplied: this.#hasApplied,
+      leaderTerm: this.isLeader && group.replicator?.readIndex !== undefined ? term : undefined,
+      betterLeader: isHeirBetter ? heir : undefined,
+    };
+  }
+
+  /** Whether the view, or the knowledge of a leader, may have changed since the last call. It is cheap enough for every step. */
+  takeChange(): boolean {
+    const { elector, replicator, isRemoved, isHeld } = this.shell.group;
+    const list = replicator?.configuration.saved;
+    const sleep = elector.heartbeats?.sleep;
+    const flags =
+      Number(elector.leader !== undefined) |
+      (Number(replicator?.readIndex !== undefined) << 1) |
+      (Number(replicator?.configuration.isChanging) << 2) |
+      (Number(isRemoved) << 3) |
+      (Number(isHeld) << 4) |
+      (Number(this.#hasApplied) << 5) |
+      (this.shell.machineVersion << 6);
+    if (list === this.#seenList && sleep === this.#seenSleep && flags === this.#seenFlags) return false;
+    this.#seenList = list;
+    this.#seenSleep = sleep;
+    this.#seenFlags = flags;
+    return true;
+  }
+
+  get #hasApplied(): boolean {
+    return this.shell.queue.applied >= this.#lastIndexAtStart;
+  }
+
+  /** Whether it has begun to take messages. */
+  get hasJoined(): boolean {
+    return this.shell.hasJoined;
+  }
+
+  get isOpen(): boolean {
+    return this.shell.isOpen;
+  }
+
+  /** The error that has ended it. */
+  get failure(): GraftError | undefined {
+    return this.shell.failure;
+  }
+
+  /** Whether a proposal or a read waits for the leader. */
+  get hasCallers(): boolean {
+    return this.shell.hasCallers;
+  }
+
+  /** Whether the program has called `lead()`. */
+  get hasWork(): boolean {
+    return this.shell.eligibility.work !== 'none';
+  }
+
+  get hasLeader(): boolean {
+    const { leader, heartbeats } = this.shell.elector;
+    return leader !== undefined || heartbeats !== undefined;
+  }
+
+  /** Whether it holds the lease. */
+  get isLeader(): boolean {
+    return this.shell.elector.isLeader(instantOf(this.#clock));
+  }
+
+  /** Whether it has the role of leader. The lease may have expired since its last step. */
+  get isElected(): boolean {
+    return this.shell.elector.state === 'LEADER';
+  }
+
+  get isSuccessor(): boolean {
+    return this.shell.elector.isHeir;
+  }
+
+  /** Whether covers stand in for its heartbeats or its election timer (rule G8, idle groups). */
+  get isResting(): boolean {
+    return this.shell.elector.isResting;
+  }
+
+  /** Whether it was recovered beside a working cluster (rule 43, recovery). */
+  get isHeld(): boolean {
+    return this.shell.group.isHeld;
+  }
+
+  /** Whether its log has not caught up since it was created. */
+  get isFilling(): boolean {
+    const configuration = this.shell.group.replicator?.configuration;
+    return configuration !== undefined && !configuration.isVoter && configuration.ownMember?.role !== 'learner';
+  }
+
+  /** The voters, if it is one of them. */
+  get electorate(): readonly NodeId[] | undefined {
+    const { elector, replicator } = this.shell.group;
+    return replicator?.configuration.isVoter ? elector.electorate.voters : undefined;
+  }
+
+  /** The newest committed configuration. Undefined while the log is closed after a failure. */
+  get committed(): SeatList | undefined {
+    const saved = this.shell.group.replicator?.configuration.saved;
+    return saved?.isInForce ? saved : undefined;
+  }
+
+  get clusterId(): number {
+    return this.shell.group.clusterId;
+  }
+
+  get machineVersion(): number {
+    return this.shell.machineVersion;
+  }
+
+  get problem(): GroupProblem | undefined {
+    const { elector, isSettled } = this.shell.group;
+    const { heartbeats, electorate, settings, leader } = elector;
+    if (leader === undefined) return 'noLeader';
+    if (heartbeats === undefined) return isSettled ? undefined : 'catchingUp';
+    return electorate.voters?.some((id) => id !== settings.id && heartbeats.isSilent(id)) ? 'voterSilent' : undefined;
+  }
+
+  /** Whether another member sends this replica heartbeats, or responds to them. */
+  isInContactWith(id: NodeId): boolean {
+    const { heartbeats, leader, settings } = this.shell.elector;
+    return id !== settings.id && (heartbeats === undefined ? id === leader : !heartbeats.isSilent(id));
+  }
+
+  get backups(): Pick<Backups, 'create'> {
+    return this.shell.backups;
+  }
+
+  // ---------------------------------------------------------------- commands
+
+  campaign(): void {
+    this.shell.loop.post({ kind: 'campaign' });
+  }
+
+  /** Handles the deadlines that the environment has suspended. */
+  resume(): void {
+    this.shell.loop.post({ kind: 'deadline' });
+  }
+
+  coversChanged(): void {
+    this.shell.loop.post({ kind: 'covers' });
+  }
+
+  /** Call it when `isWithheld` of the environment has become false. */
+  release(): void {
+    this.shell.release();
+  }
+
+  /** Also resolves, without a change, if the configuration has another version. @throws GraftError as `ReplicaMembers`. */
+  changeMember(step: MemberStep, signal: AbortSignal): Promise<void> {
+    return this.shell.members.applyStep(step, signal);
+  }
+
+  /** @throws GraftError `NO_HEIR`, `NO_SUCCESSOR`. */
+  async transfer(to: NodeId): Promise<void> {
+    await this.shell.transfer(this.shell.term, to);
+  }
+
+  /** Gives up leadership, and never campaigns again. The replica goes on voting. */
+  stopLeading(): void {
+    this.shell.eligibility.setAvailable(false);
+  }
+
+  /** Stops the work under `lead()` for good, and waits up to `drainTimeoutMs` for it. */
+  drainWork(reason: string): Promise<void> {
+    return this.shell.leaderTasks.stop(reason, undefined);
+  }
+
+  /** Like {@link stopLeading}, but only if a successor is reachable, and it waits for the transfer. */
+  async handOver(isReachable: (id: NodeId) => boolean): Promise<void> {
+    const { elector, leadershipTransfer, term } = this.shell;
+    if (elector.heirs().some(isReachable)) await leadershipTransfer.stepDown(term, () => this.stopLeading());
+  }
+
+  /** Closes the election without a transfer, where no successor could take over. Work under `lead()` is aborted. */
+  endElection(): void {
+    this.shell.loop.post({ kind: 'close' });
+  }
+
+  /** Replaces the log by a snapshot, in the background. */
+  compact(): void {
+    this.shell.snapshotTaker.takeSoon({ keepsEntries: false });
+  }
+
+  /** Delivers an error to the replica's handler. Errors of one `source` are delivered once a second. */
+  report(error: GraftError, source?: string): void {
+    this.shell.reporter.report(error, source);
+  }
+
+  close(): Promise<void> {
+    return this.shell.close();
+  }
+}

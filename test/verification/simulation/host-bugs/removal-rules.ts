@@ -1,0 +1,8 @@
+import { RemovalRules } from '../../../../src/core/host/removal-rules.js';
+
+/** Without rule G18: a host leaves the catalogue while groups still need its vote. */
+export class RemovesUnconfirmed extends RemovalRules {
+  protected override mayRemove(): boolean {
+    return true;
+  }
+}
