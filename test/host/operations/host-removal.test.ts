@@ -1,0 +1,105 @@
+// Removing a host is refused, finishes, or names the groups in the way (docs/internals/groups.md).
+import { expect, test } from 'vitest';
+import { Hosts } from '../hosts.js';
+import {
+  eventually,
+  expectPlan,
+  FAILOVER_MS,
+  FIVE_HOSTS,
+  outcomeOf,
+  problemsOf,
+  untilHealthy,
+  untilPlaced,
+  votingHosts,
+  write,
+} from './scenarios.js';
+
+const remove = (hosts, ...ids) => hosts.settle(outcomeOf(hosts.host('a').members.remove(...ids)));
+
+/** Five hosts, with the group `everywhere` on all of them and `tenant` on some. */
+async function withTenantOn(voters) {
+  const hosts = await Hosts.start({ timeoutMs: 5_000 }, FIVE_HOSTS);
+  await write(hosts, 'a', 'everywhere', 'gold');
+  await write(hosts, voters[0], 'tenant', 'gold', { voters });
+  await hosts.untilResting();
+  return hosts;
+}
+
+test('a group that has lost hosts is underReplicated, also after a restart, until it is moved', async () => {
+  const hosts = await withTenantOn(['a', 'b', 'c']);
+  for (const id of ['b', 'c']) {
+    expect(await remove(hosts, id)).toBe('ok');
+    hosts.kill(id);
+    await hosts.untilResting();
+    expect(problemsOf(hosts)).toEqual(['tenant: underReplicated']);
+  }
+  hosts.kill('a');
+  await hosts.start('a');
+  await expectPlan(hosts, 'tenant', 'gold', ['a']);
+  expect(hosts.host('a').status().problems.underReplicated).toBe(1);
+  await hosts.settle(hosts.host('d').move('tenant', { voters: hosts.ids }));
+  await untilPlaced(hosts, 'tenant', hosts.ids);
+  await untilHealthy(hosts);
+});
+
+test.each([
+  [FAILOVER_MS, 'a'],
+  [0, 'a'],
+  [0, 'b'],
+  [0, 'c'],
+])('removing b is refused %i ms after c has died, with the catalogue led by %s', async (delayMs, leader) => {
+  const hosts = await Hosts.start();
+  await write(hosts, 'a', 'old', 'gold');
+  await hosts.handTo(leader);
+  await hosts.untilResting();
+  hosts.kill('c');
+  await hosts.clock.advance(delayMs);
+  expect(await remove(hosts, 'b')).toBe('UNSAFE_CHANGE');
+  expect(hosts.host('a').status().retiring).toEqual([]);
+  for (const name of ['old', 'new']) {
+    await write(hosts, 'b', name, 'silver');
+    expect(hosts.membersOf(name)).toEqual(['a', 'b', 'c']);
+  }
+  expect(await remove(hosts, 'c')).toBe('ok');
+});
+
+test.each([FAILOVER_MS, 0])(
+  "a removal that would take one group's quorum is refused %i ms after a host has died",
+  async (delayMs) => {
+    const hosts = await withTenantOn(['c', 'd', 'e']);
+    hosts.kill('e');
+    await hosts.clock.advance(delayMs);
+    const refusal = { code: 'UNSAFE_CHANGE', message: expect.stringContaining('"tenant"') };
+    await expect(hosts.settle(hosts.host('a').members.remove('d'))).rejects.toMatchObject(refusal);
+    expect(hosts.host('a').status().retiring).toEqual([]);
+    await expectPlan(hosts, 'tenant', 'gold', ['c', 'd']);
+  },
+);
+
+test('a group without a quorum is named, and the removal of its dead hosts ends once it is removed', async () => {
+  const hosts = await withTenantOn(['c', 'd', 'e']);
+  for (const id of ['d', 'e']) hosts.kill(id);
+  await hosts.clock.advance(FAILOVER_MS);
+  const error = await hosts.settle(hosts.host('a').members.remove('d', 'e')).catch((thrown) => thrown);
+  expect(error.code).toBe('OUTCOME_UNKNOWN');
+  expect(error.message).toContain('"tenant"');
+  expect(error.message).not.toContain('"everywhere"');
+  await hosts.settle(hosts.host('a').remove('tenant'));
+  await eventually(hosts, () => hosts.host('a').status().retiring.length === 0);
+  expect(votingHosts(hosts, 'a')).toEqual(['a', 'b', 'c']);
+});
+
+test('add() cancels a removal, and gives the host back to a group that has already dropped it', async () => {
+  const hosts = await withTenantOn(['a', 'b', 'e']);
+  await write(hosts, 'd', 'obstacle', 'gold', { voters: ['d', 'e'] });
+  hosts.kill('e');
+  await hosts.clock.advance(FAILOVER_MS);
+  expect(await remove(hosts, 'e')).toBe('OUTCOME_UNKNOWN');
+  expect(hosts.membersOf('tenant')).toEqual(['a', 'b']);
+  await hosts.settle(hosts.host('a').members.add('e'));
+  await hosts.start('e');
+  await untilPlaced(hosts, 'tenant', ['a', 'b', 'e']);
+  await untilPlaced(hosts, 'obstacle', ['d', 'e']);
+  await untilPlaced(hosts, 'everywhere', FIVE_HOSTS);
+  await untilHealthy(hosts);
+});
