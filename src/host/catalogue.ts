@@ -24,7 +24,7 @@ export interface CatalogueListener {
 /** The codes of a read that has timed out without a leader. */
 const NOT_YET: ReadonlySet<string> = new Set(['NO_LEADER', 'NO_ANSWER']);
 /** The restores that are committed within this time share a snapshot. */
-const SNAPSHOT_DELAY_MS = 1_000;
+const SNAPSHOT_INTERVAL_MS = 1_000;
 
 /**
  * This host's replica of the catalogue (docs/internals/groups.md, rule G2, catalogue). Its members are the hosts, and
@@ -39,6 +39,7 @@ export class Catalogue {
   isCurrent = false;
   readonly #clock: Clock;
   #list: SeatList | undefined;
+  #nextSnapshotAtMs = Number.NEGATIVE_INFINITY;
   #snapshot: Timer | undefined;
 
   /** Rejects as `Replica.start` does. */
@@ -112,10 +113,15 @@ export class Catalogue {
   #onChange(command: CatalogueCommand | undefined): void {
     if (command !== undefined && 'name' in command) this.listener?.changed(command.name);
     else this.listener?.allChanged();
-    if ((command?.op !== 'commit' && command?.op !== 'publish') || !this.control.isOpen) return;
-    // A restored copy starts only if the catalogue lists it, and after a restart without a quorum that has only its snapshot.
-    this.#snapshot ??= this.#clock.setTimer(SNAPSHOT_DELAY_MS, () => {
+    if (command?.op === 'commit' || command?.op === 'publish') this.#requestSnapshot();
+  }
+
+  /** A restored copy starts only if the catalogue lists it, and after a restart without a quorum that has only its snapshot. */
+  #requestSnapshot(): void {
+    if (!this.control.isOpen) return;
+    this.#snapshot ??= this.#clock.setTimer(Math.max(0, this.#nextSnapshotAtMs - this.#clock.nowMs()), () => {
       this.#snapshot = undefined;
+      this.#nextSnapshotAtMs = this.#clock.nowMs() + SNAPSHOT_INTERVAL_MS;
       this.replica.takeSnapshot().catch(() => undefined);
     });
   }

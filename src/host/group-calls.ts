@@ -8,6 +8,7 @@ import { type GroupCopy, notReady } from './group-copy.js';
 import { assertOpen, confirmReachability, type HostParts, lastingRefusal, settlingMs } from './host-parts.js';
 import { notHere } from './local-groups.js';
 import { type MoveOptions, type OpenOptions, parsePlacement } from './options.js';
+import type { WaitLimits } from './reconciler.js';
 
 /** The calls of a `ReplicaHost` that find, create, remove and refill a group (docs/internals/groups.md, rules G2 and G24). */
 export class GroupCalls<Group> {
@@ -66,12 +67,23 @@ export class GroupCalls<Group> {
     return removed !== undefined;
   }
 
-  /** See `ReplicaHost.refill`. */
+  /** See `ReplicaHost.refill`. A move or the removal of a host cancels a refill, which is then checked and begun again. */
   async refill(name: string, signal: AbortSignal | undefined): Promise<void> {
-    const host = this.#host;
-    const { catalogue, facts, id } = host;
+    const { catalogue, clock, settings } = this.#host;
     const old = await this.find(name, { signal });
-    const { number } = old;
+    await Promise.all([catalogue.read({ signal }), confirmReachability(this.#host, { signal })]);
+    const endsAtMs = clock.nowMs() + settings.catalogue.timeoutMs;
+    while (clock.nowMs() < endsAtMs) {
+      await this.#markForRefill(old, signal);
+      if (await this.#untilRefilled(old, { signal, timeoutMs: endsAtMs - clock.nowMs() })) return;
+    }
+    throw refillCancelled(name);
+  }
+
+  /** Does nothing if another change of the target comes between the check and the command. */
+  async #markForRefill(old: GroupCopy<Group>, signal: AbortSignal | undefined): Promise<void> {
+    const { catalogue, facts, id } = this.#host;
+    const { name, number } = old;
     let revision = 0;
     const check = (): GraftError | undefined => {
       const listing = this.#listingOf(old);
@@ -79,35 +91,37 @@ export class GroupCalls<Group> {
       revision = catalogue.machine.revisionOf(listing);
       return upgradeRefusal(facts, 'refill()') ?? refillRefusal(facts, listing);
     };
-    await Promise.all([catalogue.read({ signal }), confirmReachability(host, { signal })]);
-    const refusal = await lastingRefusal(host, check, { signal });
+    const refusal = await lastingRefusal(this.#host, check, { signal });
+    if (old.isDeleted) return;
     if (refusal !== undefined) throw refusal;
-    await catalogue.propose({ op: 'refill', name, number, id, revision }, { signal });
-    await this.#untilRefilled(host.groups.copies.get(number) ?? old, signal);
+    await catalogue.propose({ op: 'refill', name, number, id, revision }, { signal }).catch((error: unknown) => {
+      if (!(error instanceof GraftError && error.code === 'UNSAFE_CHANGE')) throw error;
+    });
   }
 
-  async #untilRefilled(old: GroupCopy<Group>, signal: AbortSignal | undefined): Promise<void> {
+  /** @returns false if the old copy stays, because the catalogue does not have it marked. */
+  async #untilRefilled(old: GroupCopy<Group>, limits: WaitLimits): Promise<boolean> {
     const { catalogue, facts, groups, id, reconciler, settings } = this.#host;
     const { name, number } = old;
-    const { timeoutMs } = settings.catalogue;
+    let isCancelled = false;
     let failure: unknown;
     const hasEnded = (): boolean => {
       const [listing, copy] = [this.#listingOf(old), groups.copies.get(number)];
       // There is no new copy if the group has been removed or moved away meanwhile.
       if (listing === undefined || !catalogue.placementOf(listing).has(id)) return true;
-      if (copy !== old) failure = copy?.failure;
-      else if (listing.refilling !== id && old.phase !== 'deleting') failure = refillCancelled(name);
-      const role = copy === old ? undefined : copy?.replica?.view().role;
+      if (listing.refilling === id) return false;
+      isCancelled = !old.isDeleted;
+      if (copy === old) return isCancelled;
+      failure = copy?.phase === 'failed' ? copy.failure : undefined;
+      const role = copy?.replica?.view().role;
       return failure !== undefined || role === 'voter' || role === 'learner';
     };
-    const isInTime = await reconciler.until(name, hasEnded, { signal, timeoutMs });
+    const isInTime = await reconciler.until(name, hasEnded, limits);
     if (failure !== undefined) throw failure;
-    if (isInTime) return;
-    const text = `the refill of group ${describe(name)} has not ended within ${timeoutMs} ms: the group ${obstacleOf(facts, name)}`;
-    throw new GraftError(
-      'OUTCOME_UNKNOWN',
-      `${text}. It goes on, and deletes the old copy only once the group can spare it`,
-    );
+    if (isInTime) return !isCancelled;
+    const text = `the refill of group ${describe(name)} has not ended within ${settings.catalogue.timeoutMs} ms`;
+    const advice = 'The refill goes on, and deletes the old copy only once the group can spare it';
+    throw new GraftError('OUTCOME_UNKNOWN', `${text}: the group ${obstacleOf(facts, name)}. ${advice}`);
   }
 
   #listingOf({ name, number }: GroupCopy<Group>): Listing | undefined {

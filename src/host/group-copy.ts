@@ -2,7 +2,7 @@ import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import { type Advice, advise } from '../base/remedies.js';
 import type { CopyLabel, CopyPhase, Retry, StartEffect } from '../core/host/host-io.js';
-import type { ReplicaView } from '../core/membership/replica-view.js';
+import type { MembershipView } from '../core/membership/membership-view.js';
 import { CLOSE_TIMEOUT_MS } from '../node/shell.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
@@ -25,7 +25,11 @@ export interface CopyContext<Group> extends RunContext {
   readonly options: Pick<GroupOptions, 'cluster' | 'id'> & Partial<GroupOptions>;
   /** The state machines that its replicas have had. */
   readonly usedMachines: WeakSet<object>;
-  readonly stops: { lastStopMs(name: string): number; noteStop(name: string): void };
+  readonly groups: {
+    readonly copies: ReadonlyMap<GroupNumber, unknown>;
+    lastStopMs(name: string): number;
+    noteStop(name: string): void;
+  };
   start(options: GroupOptions, name: string): Promise<Group>;
   report(name: string, error: GraftError): void;
 }
@@ -75,8 +79,15 @@ export class GroupCopy<Group> implements HostTask, RunListener {
 
   /** Undefined once it is deleted. */
   get phase(): CopyPhase['kind'] | undefined {
+    // After a refill, another copy has this number.
+    if (this.#context.groups.copies.get(this.number) !== this) return undefined;
     const copies = this.#context.reconciler.core.names.get(this.name)?.copies;
     return copies?.find(({ number }) => number === this.number)?.phase.kind;
+  }
+
+  /** Whether it is deleted, or certain to be. */
+  get isDeleted(): boolean {
+    return (this.phase ?? 'deleting') === 'deleting';
   }
 
   /** The user's object, while the replica serves. */
@@ -90,7 +101,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   }
 
   /** Also during `start`, which may be waiting for a leader or for a member. */
-  get view(): ReplicaView | undefined {
+  get view(): MembershipView | undefined {
     const replica = this.run?.replica;
     if (!replica?.isOpen || !replica.hasJoined) return undefined;
     return { ...replica.view(), isStarting: this.#handle === undefined && !replica.hasCallers };
@@ -107,11 +118,10 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   async tryOpen(signal: AbortSignal | undefined): Promise<Group | undefined> {
     const { reconciler, timeoutMs } = this.#context;
     while (this.handle === undefined && !reconciler.isStopped) {
-      if (this.phase === 'deleting' || this.phase === undefined) return undefined;
+      if (this.isDeleted) return undefined;
       reconciler.post({ kind: 'opened', name: this.name });
       this.prioritize(RANK.awaited);
-      const isDecided = (): boolean =>
-        this.handle !== undefined || this.phase === 'failed' || this.phase === 'deleting';
+      const isDecided = (): boolean => this.handle !== undefined || this.phase === 'failed' || this.isDeleted;
       const isInTime = await reconciler.until(this.name, isDecided, { signal, timeoutMs });
       if (this.phase === 'failed') throw this.failure;
       // A start may take any time.
@@ -152,7 +162,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
 
   start(effect: StartEffect): void {
     const context = this.#context;
-    const run = new GroupRun(context, this, context.stops.lastStopMs(this.name));
+    const run = new GroupRun(context, this, context.groups.lastStopMs(this.name));
     const aborts = new AbortController();
     run.isWithheld = effect.isWithheld;
     this.run = run;
@@ -221,7 +231,9 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     const cause = advise(thrown, groupAdvice(this.name));
     const text = `it could not be started: ${causeText(cause)}`;
     const reported = cause instanceof GraftError ? cause : new GraftError('HANDLER_FAILED', text, { cause });
-    this.#context.report(this.name, reported);
+    // The retries of thousands of groups would repeat it for ever.
+    if (this.failure === undefined || causeText(this.failure) !== causeText(cause))
+      this.#context.report(this.name, reported);
     return cause ?? reported;
   }
 
@@ -243,7 +255,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
 
   async onClosing(run: GroupRun): Promise<void> {
     const { name, number } = this;
-    this.#context.stops.noteStop(name);
+    this.#context.groups.noteStop(name);
     this.#releaseSlot();
     const startFailure = await this.#starting?.ended;
     await run.replica?.close();

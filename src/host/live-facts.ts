@@ -3,7 +3,7 @@ import type { Beats } from '../core/covers/beats.js';
 import { CATALOGUE_VERSION } from '../core/host/catalogue-records.js';
 import type { CatalogueState } from '../core/host/catalogue-state.js';
 import type { HostFacts } from '../core/host/host-io.js';
-import type { ReplicaView } from '../core/membership/replica-view.js';
+import type { MembershipView } from '../core/membership/membership-view.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Catalogue } from './catalogue.js';
 
@@ -48,7 +48,7 @@ export class LiveFacts implements HostFacts {
     return this.#sources.catalogue.list?.version ?? 0;
   }
 
-  viewOf(number: GroupNumber): ReplicaView | undefined {
+  viewOf(number: GroupNumber): MembershipView | undefined {
     return this.#sources.viewOf(number);
   }
 

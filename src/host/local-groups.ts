@@ -8,7 +8,7 @@ import { type CopyContext, GroupCopy } from './group-copy.js';
 import type { CopyEffect } from './reconciler.js';
 
 /** What {@link LocalGroups} needs besides what it gives to its copies. */
-export interface LocalGroupsOptions<Group> extends Omit<CopyContext<Group>, 'stops'> {
+export interface LocalGroupsOptions<Group> extends Omit<CopyContext<Group>, 'groups'> {
   readonly rng: Rng;
   /** The longest startup wait of a replica. */
   readonly waitMs: number;
@@ -25,7 +25,7 @@ export class LocalGroups<Group> implements CopyStoreListener {
   readonly #openedAtMs: number;
 
   constructor(options: LocalGroupsOptions<Group>) {
-    this.#context = { ...options, stops: this };
+    this.#context = { ...options, groups: this };
     this.#store = new CopyStore(options, this);
     this.#openedAtMs = options.clock.nowMs();
   }

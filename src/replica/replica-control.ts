@@ -2,7 +2,7 @@ import type { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { GroupProblem } from '../base/states.js';
 import { memberAt } from '../core/membership/configuration.js';
-import type { MemberStep, ReplicaView } from '../core/membership/replica-view.js';
+import type { MemberStep, MembershipView } from '../core/membership/membership-view.js';
 import type { SeatList } from '../core/membership/seats.js';
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { PostedRaftInput, RaftEffect } from '../core/raft/raft-io.js';
@@ -49,7 +49,7 @@ export class ReplicaControl {
 
   // ---------------------------------------------------------------- state
 
-  view(): ReplicaView {
+  view(): MembershipView {
     const { group } = this.shell;
     const { saved, own, isChanging = false } = group.replicator?.configuration ?? {};
     const { heartbeats, heir, priority, term } = group.elector;

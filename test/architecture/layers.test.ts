@@ -1,4 +1,5 @@
 // The layers of src/ (docs/internals/architecture.md): no import runs upward or sideways, and there are no cycles.
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { readSource, readSources, type SourceFile } from './source-file.js';
 
@@ -76,6 +77,19 @@ const files = readSources();
 
 test('every file is in a layer, and imports only what its layer may', () => {
   expect(files.flatMap(forbiddenImports)).toEqual([]);
+});
+
+test('the host reaches the inside of a replica only through its control', () => {
+  const inside =
+    /^src\/(?:replica\/replica-shell|core\/(?:election\/elector|raft\/raft-group|replication\/replicator))\.ts$/;
+  const reaching = files
+    .filter(({ path }) => layerOf(path) === 'host')
+    .filter(
+      (file) =>
+        importsOf(file).some((target) => inside.test(target)) ||
+        /\.(?:shell|loop|elector|replicator)\b/.test(readFileSync(file.path, 'utf8')),
+    );
+  expect(reaching.map(({ path }) => path)).toEqual([]);
 });
 
 test('every layer exists', () => {

@@ -146,7 +146,7 @@ describe('restore', () => {
     await hosts.clock.advance(200);
     const all = Promise.all(['x', 'y', 'z'].map((name) => hosts.host('a').restore(name, backup)));
     await hosts.clock.advance(50);
-    expect(hosts.host('a').status().listed).toBe(3);
+    expect(hosts.host('a').status().local).toBe(3);
     await hosts.settle(all);
     expect(await hosts.get('a', 'z', 'name')).toBe('g0');
   });

@@ -91,11 +91,15 @@ test('a copy whose deletion has failed runs again when its group is moved back',
 });
 
 test('refill() keeps the only copy of a group whose members have not followed a move yet', async () => {
-  const hosts = await Hosts.start();
+  let isReady = false;
+  const start = (options) =>
+    isReady || options.id === 'a' ? ReplicatedMap.start(options) : Promise.reject(new Error('later'));
+  const hosts = await Hosts.start({ start });
   const map = await hosts.settle(hosts.host('a').open('x', { voters: ['a'] }));
   await hosts.settle(map.set('k', 1));
   await hosts.settle(hosts.host('a').move('x'));
   await expect(hosts.settle(hosts.host('a').refill('x'))).rejects.toMatchObject({ code: 'UNSAFE_CHANGE' });
+  isReady = true;
   expect(await hosts.get('b', 'x', 'k')).toBe(1);
 });
 

@@ -1,7 +1,9 @@
 // The safety rules of a host, outside its covers (docs/internals/groups.md). Each story is told twice: with the rule all is
 // well, and without it the harm appears.
+
 import { afterEach, expect, test, vi } from 'vitest';
 import { CopyRules } from '../../src/core/host/copy-rules.js';
+import { LeaderRules } from '../../src/core/host/leader-rules.js';
 import { RemovalRules } from '../../src/core/host/removal-rules.js';
 import { Catalogue } from '../../src/host/catalogue.js';
 import { CatalogueMachine } from '../../src/host/catalogue-machine.js';
@@ -31,12 +33,17 @@ withAndWithout(
     hosts.network.isolate('c');
     await hosts.clock.advance(1_500);
     await hosts.settle(hosts.host('a').peek('g0').set('k', 'acknowledged'));
-    if (isMutant) vi.spyOn(CopyRules.prototype, 'mayFound').mockReturnValue(true);
-    // While c is cut off, only the mutant's refill can end.
-    const refilled = await hosts.settle(hosts.host('a').refill('g0').catch(codeOf));
-    expect(refilled).toBe(isMutant ? undefined : 'OUTCOME_UNKNOWN');
+    await hosts.settle(hosts.host('a').move('g0', { voters: ['b'] }));
+    await hosts.until(() => hosts.host('a').status().local === 0);
+    // The only copy with the write is down, and c still has the first configuration.
     hosts.kill('b');
+    await hosts.start('b', { start: () => Promise.reject(new Error('down')) });
+    await hosts.clock.advance(2_000);
+    await hosts.settle(hosts.host('a').names());
+    if (isMutant) vi.spyOn(CopyRules.prototype, 'mayFound').mockReturnValue(true);
+    await hosts.settle(hosts.host('a').move('g0'));
     hosts.network.heal();
+    await hosts.clock.advance(2_000);
     return (await hosts.settle(hosts.host('c').peek('g0').get('k').catch(codeOf))) ?? 'the write is lost';
   },
 );
@@ -120,23 +127,18 @@ withAndWithout(
   'G17, a leader reads the catalogue before it changes the members',
   { well: 'c stays', harm: 'c is removed' },
   async (isMutant) => {
-    const hosts = await Hosts.start(QUICK);
+    const hosts = await Hosts.start(QUICK, ['a', 'b', 'c', 'd']);
     await hosts.handTo('a');
-    await hosts.settle(
-      hosts
-        .host('b')
-        .open('x', { voters: ['b'] })
-        .then((map) => map.set('k', 1)),
-    );
-    if (isMutant)
-      vi.spyOn(Catalogue.prototype, 'read').mockImplementation(async function () {
-        return this.machine;
-      });
-    // The group's leader does not hear of the move, but its new member reaches it.
+    const map = await hosts.settle(hosts.host('b').open('x', { voters: ['b', 'd'] }));
+    await hosts.settle(map.set('k', 1));
+    await hosts.handTo('d', 'x');
+    if (isMutant) vi.spyOn(LeaderRules.prototype, 'hasReadInTerm').mockReturnValue(true);
+    // The group's next leader does not learn of the move.
     hosts.cut('a', 'b');
-    await hosts.settle(hosts.host('a').move('x', { voters: ['b', 'c'] }));
-    const hasC = () => hosts.membersOf('x', 'b').length === 2;
+    await hosts.settle(hosts.host('a').move('x', { voters: ['b', 'c', 'd'] }));
+    const hasC = () => hosts.membersOf('x', 'b').includes('c');
     await hosts.until(hasC);
+    await hosts.handTo('b', 'x');
     const endMs = hosts.clock.nowMs() + 1_500;
     await hosts.until(() => !hasC() || hosts.clock.nowMs() >= endMs);
     return hasC() ? 'c stays' : 'c is removed';
@@ -156,12 +158,8 @@ withAndWithout(
     );
     hosts.kill('c');
     await hosts.clock.advance(1_500);
+    if (isMutant) vi.spyOn(LeaderRules.prototype, 'maySpare').mockReturnValue(true);
     await hosts.settle(hosts.host('a').move('x', { voters: ['a', 'c'] }));
-    // Only a host that is leaving the cluster may go before its replacement has come. The mutant takes each for one.
-    const { placementOf } = Catalogue.prototype;
-    vi.spyOn(Catalogue.prototype, 'placementOf').mockImplementation(function (listing) {
-      return isMutant && listing.name === undefined ? new Map() : placementOf.call(this, listing);
-    });
     await hosts.clock.advance(1_500);
     return hosts.membersOf('x', 'a');
   },

@@ -1,6 +1,6 @@
 import type { GroupNumber } from '../../base/names.js';
 import type { Listing, Reservation } from './catalogue-records.js';
-import type { Copy, CopyPhase, HostFacts, HostRequest, HostStep, NameEvent, NameState, Retry } from './host-io.js';
+import type { CopyPhase, HostFacts, HostRequest, HostStep, LocalCopy, NameEvent, NameState, Retry } from './host-io.js';
 import { targetOf } from './target.js';
 
 /** The backoff after a replica has failed. One that has run for the longest backoff begins again at the first. */
@@ -28,7 +28,7 @@ export class CopyRules {
   // ---------------------------------------------------------------- events
 
   /** Starts a queued copy, unless it has become unwanted while it waited. */
-  onSlot(state: NameState, copy: Copy, step: HostStep): void {
+  onSlot(state: NameState, copy: LocalCopy, step: HostStep): void {
     if (copy.phase.kind !== 'queued' || !this.#shouldRun(state, copy)) return;
     const { number } = copy;
     const role = this.#targetRole(state, number);
@@ -39,7 +39,7 @@ export class CopyRules {
     step.effects.push({ kind: 'start', number, role: role ?? 'learner', rejoin, isWithheld });
   }
 
-  onClosed(copy: Copy, { isRemoved, retry }: Extract<NameEvent, { kind: 'closed' }>, { nowMs }: HostStep): void {
+  onClosed(copy: LocalCopy, { isRemoved, retry }: Extract<NameEvent, { kind: 'closed' }>, { nowMs }: HostStep): void {
     const { phase } = copy;
     if (retry === undefined || (phase.kind === 'running' && nowMs - phase.sinceMs >= MAX_BACKOFF_MS)) copy.failures = 0;
     if (retry === undefined) {
@@ -100,7 +100,7 @@ export class CopyRules {
     step.effects.push({ kind: 'create', number, label: { name, turn, ...(isRestored && { isRestored }) }, founding });
   }
 
-  #supervise(state: NameState, copy: Copy, phase: Extract<CopyPhase, { kind: 'running' }>, step: HostStep): void {
+  #supervise(state: NameState, copy: LocalCopy, phase: Extract<CopyPhase, { kind: 'running' }>, step: HostStep): void {
     const { number } = copy;
     const view = this.facts.viewOf(number);
     const rejoins = phase.rejoins && view?.role === undefined;
@@ -116,7 +116,7 @@ export class CopyRules {
     if (rejoins !== phase.rejoins || isWithheld !== phase.isWithheld) copy.phase = { ...phase, rejoins, isWithheld };
   }
 
-  #deleteOrQueue(state: NameState, copy: Copy, step: HostStep): void {
+  #deleteOrQueue(state: NameState, copy: LocalCopy, step: HostStep): void {
     const { number, phase } = copy;
     if (this.facts.isCurrent && this.mayDelete(state, copy)) {
       copy.phase = { kind: 'deleting' };
@@ -127,7 +127,7 @@ export class CopyRules {
     }
   }
 
-  #shouldRun(state: NameState, copy: Copy): boolean {
+  #shouldRun(state: NameState, copy: LocalCopy): boolean {
     const { number } = copy;
     if (number !== this.activeNumber(state) || this.waitsForPredecessor(state, copy)) return false;
     return !this.#isRemovedForGood(state, copy) && !(this.facts.isCurrent && this.isGivenUp(state, number));
@@ -140,7 +140,7 @@ export class CopyRules {
     return isCurrent && group !== undefined ? targetOf(this.facts, group).get(id) : undefined;
   }
 
-  #isRemovedForGood(state: NameState, { number, phase }: Copy): boolean {
+  #isRemovedForGood(state: NameState, { number, phase }: LocalCopy): boolean {
     return phase.kind === 'stopped' && phase.isRemoved && this.#targetRole(state, number) === undefined;
   }
 
@@ -159,7 +159,7 @@ export class CopyRules {
   }
 
   /** Rule G3: a host must not vote in two groups of one name at once. */
-  protected waitsForPredecessor({ copies }: NameState, copy: Copy): boolean {
+  protected waitsForPredecessor({ copies }: NameState, copy: LocalCopy): boolean {
     return copies.some(
       (other) => other !== copy && (other.phase.kind === 'running' || other.phase.kind === 'stopping'),
     );
@@ -185,7 +185,7 @@ export class CopyRules {
   }
 
   /** Rule G24. The copy has no replica. */
-  protected mayDelete(state: NameState, copy: Copy): boolean {
+  protected mayDelete(state: NameState, copy: LocalCopy): boolean {
     if (this.isGone(state, copy.number) || this.#isRemovedForGood(state, copy)) return true;
     return this.isGivenUp(state, copy.number) && this.hasReadSinceStop(state, copy.number);
   }
@@ -214,7 +214,7 @@ export class CopyRules {
   }
 }
 
-function isAtRest({ phase }: Copy): boolean {
+function isAtRest({ phase }: LocalCopy): boolean {
   return phase.kind === 'stopped' || phase.kind === 'failed';
 }
 

@@ -1,5 +1,5 @@
 import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { MemberStep, ReplicaView } from '../membership/replica-view.js';
+import type { MemberStep, MembershipView } from '../membership/membership-view.js';
 import type { RosterMember, StorageId } from '../membership/seats.js';
 import type { CatalogueCommand, Listing } from './catalogue-records.js';
 import type { CatalogueState } from './catalogue-state.js';
@@ -24,7 +24,7 @@ export interface HostFacts {
   /** Since when a host has answered no beats. Undefined if it is reachable, or is this one. */
   silentSinceMs(id: NodeId): number | undefined;
   /** The local replica of a group, while it is open. */
-  viewOf(number: GroupNumber): ReplicaView | undefined;
+  viewOf(number: GroupNumber): MembershipView | undefined;
 }
 
 export interface HostCoreOptions {
@@ -64,7 +64,7 @@ export type CopyPhase =
   | { readonly kind: 'deleting' };
 
 /** A group's data on this host. */
-export interface Copy {
+export interface LocalCopy {
   readonly number: GroupNumber;
   readonly isRestored: boolean;
   phase: CopyPhase;
@@ -98,7 +98,7 @@ export interface Requester {
 export interface NameState extends Requester {
   readonly name: string;
   /** There are several while a group is being re-created or restored. At most one has a replica. */
-  copies: readonly Copy[];
+  copies: readonly LocalCopy[];
   /** The occasion of the last completed read. */
   readAfter: string | undefined;
   /** The number of local calls that are restoring this name. */
@@ -117,7 +117,7 @@ export type RequestEvent =
 export type NameEvent =
   | RequestEvent
   /** The copies that are on the disk when the process starts. */
-  | { readonly kind: 'found'; readonly copies: readonly Pick<Copy, 'number' | 'isRestored'>[] }
+  | { readonly kind: 'found'; readonly copies: readonly Pick<LocalCopy, 'number' | 'isRestored'>[] }
   /** A caller needs the replica now. */
   | { readonly kind: 'opened' }
   /** `filling`: a restore begins to write a copy, and posts `created` however that ends. `slot`: a queued copy may start. */

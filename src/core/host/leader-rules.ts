@@ -1,5 +1,5 @@
 import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { MemberRole, MemberStep, ReplicaView } from '../membership/replica-view.js';
+import type { MemberRole, MemberStep, MembershipView } from '../membership/membership-view.js';
 import type { Listing, Reservation } from './catalogue-records.js';
 import { isNewerReport } from './catalogue-state.js';
 import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
@@ -49,11 +49,11 @@ export class LeaderRules {
     return isCurrent && group?.number === number ? group : undefined;
   }
 
-  #read(state: NameState, number: GroupNumber, view: ReplicaView): HostRequest | undefined {
+  #read(state: NameState, number: GroupNumber, view: MembershipView): HostRequest | undefined {
     return this.hasReadInTerm(state, number, view) ? undefined : { kind: 'read', occasion: electionOf(number, view) };
   }
 
-  #report(listing: Listing, view: ReplicaView): HostRequest | undefined {
+  #report(listing: Listing, view: MembershipView): HostRequest | undefined {
     const { catalogue, isUpgraded } = this.facts;
     const { name, number } = listing;
     const report = { members: view.members, version: view.version, revision: catalogue.revisionOf(listing) };
@@ -63,7 +63,7 @@ export class LeaderRules {
   }
 
   /** Hosts that are missing ask to join by themselves, and only need the read that {@link admits} requires. */
-  #follow(state: NameState, listing: Listing, view: ReplicaView): HostRequest | undefined {
+  #follow(state: NameState, listing: Listing, view: MembershipView): HostRequest | undefined {
     const { number } = listing;
     const target = targetOf(this.facts, listing);
     const step = this.#nextStep(listing, target, view);
@@ -72,7 +72,7 @@ export class LeaderRules {
     return this.#read(state, number, view) ?? (step && { kind: 'changeMember', number, step });
   }
 
-  #nextStep(listing: Listing, target: Target, { members, version }: ReplicaView): MemberStep | undefined {
+  #nextStep(listing: Listing, target: Target, { members, version }: MembershipView): MemberStep | undefined {
     const { facts } = this;
     const learner = members.find(({ id, role }) => role === 'learner' && target.get(id) === 'voter');
     if (learner !== undefined) return { action: 'promote', id: learner.id, version };
@@ -102,7 +102,7 @@ export class LeaderRules {
   }
 
   /** Rule G20: a configuration in flight may add a host that the report would lack. */
-  protected mayReport({ isChanging }: ReplicaView): boolean {
+  protected mayReport({ isChanging }: MembershipView): boolean {
     return !isChanging;
   }
 
@@ -110,11 +110,11 @@ export class LeaderRules {
    * Rule G17: a new leader's catalogue may be behind that of its predecessor. It would admit a host that has been reported as
    * gone, or remove one that has just joined.
    */
-  protected hasReadInTerm({ readAfter }: NameState, number: GroupNumber, view: ReplicaView): boolean {
+  protected hasReadInTerm({ readAfter }: NameState, number: GroupNumber, view: MembershipView): boolean {
     return readAfter === electionOf(number, view);
   }
 }
 
-function electionOf(number: GroupNumber, { leaderTerm }: ReplicaView): string {
+function electionOf(number: GroupNumber, { leaderTerm }: MembershipView): string {
   return `term ${leaderTerm} of ${number}`;
 }

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
-import type { ReplicaView } from '../membership/replica-view.js';
+import type { MembershipView } from '../membership/membership-view.js';
 import type { Reservation } from './catalogue-records.js';
 import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
 import { isReachable, targetOf, targetVoters, votersAmong } from './target.js';
@@ -57,7 +57,7 @@ export class RestoreRules {
   // ---------------------------------------------------------------- the conditions
 
   /** Rule G27: the backup may be intact, and belong to another kind of state machine. */
-  protected isReadable({ hasApplied }: ReplicaView): boolean {
+  protected isReadable({ hasApplied }: MembershipView): boolean {
     return hasApplied;
   }
 

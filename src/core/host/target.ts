@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
-import type { MemberRole } from '../membership/replica-view.js';
+import type { MemberRole } from '../membership/membership-view.js';
 import { RESERVED } from '../membership/roster.js';
 import type { Listing } from './catalogue-records.js';
 import type { HostFacts } from './host-io.js';

@@ -196,7 +196,7 @@ test('a replica that catches up has its lag, and its share of the snapshot that 
 });
 
 test('the groups of hosts are counted, and the unhealthy ones named', () => {
-  const none = { failed: 0, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0 };
+  const none = { failed: 0, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0, underReplicated: 0 };
   const healthy = {
     ...{ listed: 900, maxGroups: 5_000, local: 900, leading: 400, resting: 800, queued: 0, diskBytes: 1 },
     ...{ problems: none, unhealthy: [], retiring: [parseNodeId('c')] },

@@ -34,7 +34,7 @@ describe('a response', () => {
   });
 
   test('of a host has its groups, without unknown problems or control characters', () => {
-    const problems = { failed: 1, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0 };
+    const problems = { failed: 1, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0, underReplicated: 0 };
     const counts = { listed: 3, maxGroups: 9, local: 3, leading: 1, resting: 2, queued: 0, diskBytes: 4_096 };
     const failed = { name: 'x\u202e', problem: 'failed', code: 'LOG_CORRUPT' };
     const groups = { ...counts, problems, retiring: ['c'], unhealthy: [failed, { name: 'y', problem: 'newer' }] };

@@ -8,7 +8,7 @@ export interface MemberRole {
 }
 
 /** A replica's place in its cluster at one instant, for code that manages the cluster's members. */
-export interface ReplicaView {
+export interface MembershipView {
   /** The newest configuration that it knows to be committed. Empty, with version 0, if it has none. */
   readonly members: readonly MemberRole[];
   readonly version: number;
