@@ -156,7 +156,7 @@ export class Hosts {
   /** Makes a host the leader of a group, or else of the catalogue. */
   async handTo(to, name) {
     const electionOf = (id) => (name === undefined ? this.host(id).election : this.electionOf(id, name));
-    const from = this.ids.find((id) => electionOf(id).isLeader());
+    const from = name === undefined ? this.ids.find((id) => electionOf(id).isLeader()) : this.leadersOf(name)[0];
     if (from === to) return;
     // The leader must have heard from its successor.
     await this.clock.advance(10);

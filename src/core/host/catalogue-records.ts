@@ -10,7 +10,7 @@ import type { ReplicaSeat } from '../membership/seats.js';
 export const CATALOGUE_VERSION = 2;
 
 /** Where a group is, according to its leader. */
-export interface MemberReport {
+export interface GroupReport {
   /** The committed configuration, and its version. */
   readonly members: readonly MemberRole[];
   readonly version: number;
@@ -35,7 +35,7 @@ export interface Listing {
   readonly policy?: readonly NodeId[] | undefined;
   /** The index of the last command that may have taken a host out of its target. See `CatalogueState.revisionOf`. */
   readonly revision?: number | undefined;
-  readonly report?: MemberReport | undefined;
+  readonly report?: GroupReport | undefined;
   /** The host that is out of the target until it has deleted its copy (rule G24, deleting a copy). */
   readonly refilling?: NodeId | undefined;
 }
@@ -84,7 +84,7 @@ export type CatalogueCommand =
   /** Only in the entry of a recovery, which leaves the host `id` alone (rule G19, backup and recovery). */
   | { readonly op: 'recover'; readonly id: NodeId; readonly lost: readonly GroupNumber[] }
   // The remaining commands need version 2.
-  | ({ readonly op: 'report'; readonly report: MemberReport } & GroupId)
+  | ({ readonly op: 'report'; readonly report: GroupReport } & GroupId)
   | ({ readonly op: 'stage' } & Restored)
   | ({ readonly op: 'commit' } & GroupId)
   /** `revision` is the one that the proposer saw. If it has changed, so has the situation that the proposer checked. */

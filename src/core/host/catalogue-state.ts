@@ -8,8 +8,8 @@ import {
   type CatalogueHead,
   type CatalogueResult,
   type GroupId,
+  type GroupReport,
   type Listing,
-  type MemberReport,
   type Reservation,
   type Restored,
   type Retirement,
@@ -375,7 +375,7 @@ export function restoreOvertaken(name: string): GraftError {
 }
 
 /** Reports of successive leaders can arrive in any order. */
-export function isNewerReport({ version, revision }: MemberReport, known: MemberReport | undefined): boolean {
+export function isNewerReport({ version, revision }: GroupReport, known: GroupReport | undefined): boolean {
   if (known === undefined) return true;
   return (
     version >= known.version && revision >= known.revision && (version > known.version || revision > known.revision)

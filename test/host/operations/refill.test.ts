@@ -20,10 +20,17 @@ async function withTenant(voters = undefined) {
   return { hosts, gate, refill: (id) => outcomeOf(hosts.host(id).refill('tenant')) };
 }
 
-test('of refills on all hosts at once, one succeeds and the others are refused', async () => {
+test('refills on all hosts at once take turns, so two copies always have the data', async () => {
   const { hosts, refill } = await withTenant();
-  const outcomes = await hosts.settle(Promise.all(hosts.ids.map(refill)));
-  expect(outcomes.sort()).toEqual(['UNSAFE_CHANGE', 'UNSAFE_CHANGE', 'ok']);
+  const outcomes = [];
+  let fewest = 3;
+  await expectPlan(hosts, 'tenant', 'gold');
+  for (const id of hosts.ids) void refill(id).then((outcome) => outcomes.push(outcome));
+  await hosts.until(() => {
+    fewest = Math.min(fewest, hosts.ids.filter((id) => hosts.host(id).peek('tenant')?.peek('plan') === 'gold').length);
+    return outcomes.length === 3;
+  });
+  expect({ outcomes, fewest }).toEqual({ outcomes: ['ok', 'ok', 'ok'], fewest: 2 });
   await expectPlan(hosts, 'tenant', 'gold');
 });
 
