@@ -3,13 +3,13 @@ import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import type { SnapshotStream } from '../base/backups.js';
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import { describe, isNodeId, type NodeId } from '../base/names.js';
 import { invalidOption } from '../base/options.js';
 import { MAX_MEMBERS } from '../core/membership/roster.js';
 import { hashOf } from '../replica/recovering-log.js';
 import { verifySnapshot } from '../replica/recovery.js';
-import { logFailure, unlessMissing } from '../storage/files/file-system.js';
+import { errnoOf, logFailure, unlessMissing } from '../storage/files/file-system.js';
 import { makeDirectory, syncDirectory } from '../storage/files/node-file-system.js';
 import {
   arrayOf,
@@ -47,10 +47,27 @@ export interface HostBackup {
   readonly groups: readonly SavedGroup[];
   /** The groups that the backup lacks. Back up those with the code `NOT_HERE` on one of their hosts. */
   readonly missing: readonly GroupFailure[];
+  /**
+   * Set if it was taken with `stale: true`. It may then lack writes, placements and whole groups that the host did not know
+   * of, and that `missing` and `incomplete` therefore cannot name. A manifest of release 0.3 does not tell.
+   */
+  readonly isStale?: true | undefined;
+  /** In a stale backup, the saved groups that are known to be behind. */
+  readonly incomplete?:
+    | readonly {
+        readonly name: string;
+        /** How many later entries the host had in its log. They may be acknowledged writes. */
+        readonly unappliedEntries: number;
+        /** Whether the host's replica was still catching up after it was created, and so may lack any amount. */
+        readonly isFilling: boolean;
+      }[]
+    | undefined;
 }
 
-/** What `ReplicaHost.restoreAll` has done. */
-export interface HostRestore extends Pick<HostBackup, 'missing'> {
+export type IncompleteGroup = NonNullable<HostBackup['incomplete']>[number];
+
+/** What `ReplicaHost.restoreAll` has done, and what its backup lacked. */
+export interface HostRestore extends Pick<HostBackup, 'missing' | 'isStale' | 'incomplete'> {
   readonly restored: readonly string[];
   /** The groups that were left alone, since they exist and `replace` was not given. */
   readonly existing: readonly string[];
@@ -73,10 +90,17 @@ const readGroup = objectWith<SavedGroup>({
   sha256: text,
   voters: optional(arrayOf(matching(isNodeId), MAX_MEMBERS)),
 });
+const readIncomplete = objectWith<IncompleteGroup>({
+  name,
+  unappliedEntries: count,
+  isFilling: memberOf([true, false]),
+});
 const readManifest = objectWith<HostBackup & { readonly version: number }>({
   version: memberOf([MANIFEST_VERSION]),
   groups: arrayOf(readGroup, Number.POSITIVE_INFINITY),
   missing: arrayOf(objectWith<GroupFailure>({ name, code: text, message: text }), Number.POSITIVE_INFINITY),
+  isStale: optional(memberOf([true])),
+  incomplete: optional(arrayOf(readIncomplete, Number.POSITIVE_INFINITY)),
 });
 
 /** The files of a backup of all groups (docs/reference/formats.md). The manifest comes last, so only a whole one has it. */
@@ -84,6 +108,7 @@ export class BackupDirectory {
   readonly #path: string;
   /** The files that this object has created. */
   readonly #written = new Set<string>();
+  #isNew = false;
 
   /** @throws GraftError `INVALID_OPTION`. */
   constructor(directory: string) {
@@ -97,6 +122,7 @@ export class BackupDirectory {
 
   /** @throws GraftError `DIRECTORY_NOT_EMPTY`, `LOG_WRITE_FAILED`. */
   async create(): Promise<void> {
+    this.#isNew = (await unlessMissing(stat(this.#path)).catch(this.#unwritable)) === undefined;
     await makeDirectory(this.#path).catch(this.#unwritable);
     const names = await readdir(this.#path).catch(this.#unwritable);
     // The root of a volume has that folder.
@@ -110,16 +136,31 @@ export class BackupDirectory {
     return { file, bytes: stream.bytes, sha256: await this.#write(file, stream) };
   }
 
-  /** Makes the backup complete and durable. @throws GraftError `LOG_WRITE_FAILED`. */
+  /** Makes the backup complete and durable. @throws GraftError `LOG_WRITE_FAILED`. The groups' files are kept then. */
   async finish(backup: HostBackup): Promise<void> {
     const temporary = `${MANIFEST}.part`;
-    await this.#write(temporary, [
-      Buffer.from(`${JSON.stringify({ version: MANIFEST_VERSION, ...backup }, null, 1)}\n`),
-    ]);
-    await syncDirectory(this.#path).catch(this.#unwritable);
-    this.#written.add(MANIFEST);
-    await rename(this.pathOf(temporary), this.pathOf(MANIFEST)).catch(this.#unwritable);
-    for (const path of [this.#path, dirname(this.#path)]) await syncDirectory(path).catch(this.#unwritable);
+    const manifest = Buffer.from(`${JSON.stringify({ version: MANIFEST_VERSION, ...backup }, null, 1)}\n`);
+    const failures: unknown[] = [];
+    try {
+      await this.#write(temporary, [manifest]);
+      // A restore verifies every file, so a manifest that outlasts one of them does no harm.
+      await syncDirectory(this.#path).catch((error: unknown) => failures.push(error));
+      await rename(this.pathOf(temporary), this.pathOf(MANIFEST));
+    } catch (error) {
+      const cause = error instanceof GraftError ? error.cause : error;
+      throw this.#kept(`has no ${MANIFEST}, so only restore() can read its files`, cause);
+    }
+    await syncDirectory(this.#path).catch((error: unknown) => failures.push(error));
+    await syncDirectory(dirname(this.#path)).catch((error: unknown) => {
+      // The parent of a mount point may be read-only, and a service may be allowed to enter a parent but not to open it.
+      if (this.#isNew && errnoOf(error) !== 'EACCES') failures.push(error);
+    });
+    if (failures.length > 0) throw this.#kept('is whole, but may not survive a power cut', failures[0]);
+  }
+
+  #kept(problem: string, cause: unknown): GraftError {
+    const text = `backup ${this.#path} ${problem}: ${causeText(cause)}. It was kept. Take another in a new directory`;
+    return new GraftError('LOG_WRITE_FAILED', text, { cause });
   }
 
   /** Removes what was written, so that the call can be repeated. Never rejects. */
@@ -134,11 +175,11 @@ export class BackupDirectory {
     if (bytes === undefined) throw this.#corrupt(`it has no ${MANIFEST}, so host.backup() has not finished it`);
     const manifest = readManifest(parseJsonObject(bytes));
     if (manifest === INVALID) throw this.#corrupt(`its ${MANIFEST} is damaged, or is from a later release`);
-    const { groups, missing } = manifest;
+    const { groups, missing, isStale, incomplete } = manifest;
     if (new Set(groups.map((group) => group.name)).size < groups.length) {
       throw this.#corrupt(`its ${MANIFEST} lists a group twice`);
     }
-    return { groups, missing };
+    return { groups, missing, ...(isStale && { isStale }), ...(incomplete && { incomplete }) };
   }
 
   /** Checks a file against its checksum and the manifest. @throws GraftError `BACKUP_CORRUPT`, `LOG_READ_FAILED`. */

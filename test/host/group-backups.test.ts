@@ -2,24 +2,12 @@
 import { copyFile, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { setTimeout } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Replica, ReplicatedMap, verifySnapshot } from '../../src/host/index.js';
 import { HostPace } from '../../src/host/pace.js';
 import { scratchDirectory } from '../storage/scratch.js';
 import { Hosts } from './hosts.js';
-
-/** Like `Hosts.settle`, but gives real files as long as they need. */
-async function settle(hosts, promise) {
-  let isSettled = false;
-  const done = () => (isSettled = true);
-  promise.then(done, done);
-  while (!isSettled) {
-    await hosts.clock.advance(20);
-    await setTimeout(1);
-  }
-  return await promise;
-}
+import { settle } from './real-files.js';
 
 async function backedUp(count = 3) {
   const hosts = await Hosts.start();
