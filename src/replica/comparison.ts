@@ -8,14 +8,12 @@ import type { Checksum, Comparison } from '../core/replication/messages.js';
 import type { Clock, Timer } from '../runtime/clock.js';
 import type { ApplyQueue } from './apply-queue.js';
 import { type MachineVersionDeps, MachineVersions } from './machine-versions.js';
-import type { ReplicaConditions } from './policy.js';
 import type { ReplicaChannel } from './replica-channel.js';
 
 export interface ComparisonDeps extends MachineVersionDeps {
   readonly clock: Pick<Clock, 'setTimer'>;
   readonly channel: Pick<ReplicaChannel, 'send'>;
   readonly reporter: { report(error: GraftError): void };
-  readonly environment: ReplicaConditions;
   /** This replica differs from a majority, and must close. */
   readonly onFailure: (error: GraftError, verdict: Quarantine) => void;
 }
@@ -72,9 +70,12 @@ export class ReplicaComparison {
     return this.#divergedAt === undefined ? known : { ...known, divergedAtIndex: this.#divergedAt };
   }
 
-  /** Whether the first command of a cluster has to wait, for one round at most, so that it gets the members' version. */
+  /** Whether the first command of a cluster has to wait, so that it gets the members' version. */
   get awaitsVersions(): boolean {
-    if (!this.#isOpeningRound || this.#deps.state.hasCommands) return false;
+    const { environment, state } = this.#deps;
+    if (state.hasCommands) return false;
+    if (environment.hostVersions !== undefined) return this.#versions.isDeciding;
+    if (!this.#isOpeningRound) return false;
     return this.#peers.some((peer) => this.#round?.answers.has(peer) !== true && this.#isReachable(peer));
   }
 
@@ -143,6 +144,7 @@ export class ReplicaComparison {
 
   close(): void {
     this.#isClosed = true;
+    this.#versions.close();
     this.#timer?.cancel();
   }
 
@@ -154,6 +156,7 @@ export class ReplicaComparison {
     const { environment, group } = this.#deps;
     if (environment.policy.comparesLazily && group.elector.leader === undefined) return false;
     if (this.#isEnabled && this.#applied > this.#verified) return true;
+    if (this.#versions.isDeciding) return true;
     return this.#versions.couldRaise && this.#peers.every((peer) => this.#isReachable(peer));
   }
 
@@ -177,9 +180,10 @@ export class ReplicaComparison {
 
   #schedule(): void {
     if (this.#timer !== undefined || this.#isClosed || this.#isReplaying || !this.#isDue) return;
-    this.#timer = this.#deps.clock.setTimer(this.#round === undefined ? FIRST_ROUND_MS : ROUND_MS, () =>
-      this.#onTimer(),
-    );
+    this.#timer = this.#deps.clock.setTimer(this.#round === undefined ? FIRST_ROUND_MS : ROUND_MS, () => {
+      if (this.#round !== undefined) this.#versions.roundEnded(this.#round.answers);
+      this.#onTimer();
+    });
   }
 
   #onTimer(): void {

@@ -5,10 +5,13 @@ import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import type { Comparison } from '../core/replication/messages.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { encodeMachineVersion } from '../wire/replica/codec.js';
+import type { VersionedGroup } from './host-versions.js';
+import type { ReplicaConditions } from './policy.js';
 import type { ReplicatedState } from './replicated-state.js';
 
 export interface MachineVersionDeps {
   readonly group: RaftGroup;
+  readonly environment: ReplicaConditions;
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
   readonly queue: { readonly applied: number };
   readonly state: Pick<
@@ -24,17 +27,47 @@ export interface MachineVersionDeps {
   >;
 }
 
+type Answers = ReadonlyMap<NodeId, Comparison>;
+
+/** For how many rounds a new group waits until the other groups of a restarted host know their versions. */
+const MAX_PRECEDENT_ROUNDS = 3;
+
 /**
  * Raises the version of the state machine, on the leader (docs/internals/replication.md, rule 46, machine versions). It
  * learns the versions of the members from the rounds of a `ReplicaComparison`.
  */
-export class MachineVersions {
+export class MachineVersions implements VersionedGroup {
   readonly #deps: MachineVersionDeps;
   /** The entry that this replica has last appended to raise the version. */
   #raised: { readonly term: Term; readonly version: number } | undefined;
+  /** The last term in which this replica has decided on a version, which may be the one in effect. */
+  #decidedIn: Term | undefined;
+  #endedRounds = 0;
+  /** The oldest code that a member has reported. Falling silent afterwards does not upgrade it. */
+  #lowestReported: number;
+  readonly #lastIndexAtStart: number;
 
   constructor(deps: MachineVersionDeps) {
     this.#deps = deps;
+    this.#lowestReported = deps.state.codeVersion;
+    this.#lastIndexAtStart = deps.group.replicator?.position.index ?? 0;
+    if (!this.#isMap && deps.state.declaredVersion > 1) deps.environment.hostVersions?.groups.add(this);
+  }
+
+  get state(): MachineVersionDeps['state'] {
+    return this.#deps.state;
+  }
+
+  get isReplaying(): boolean {
+    const { group, queue } = this.#deps;
+    return queue.applied < Math.min(this.#lastIndexAtStart, group.replicator?.position.index ?? Infinity);
+  }
+
+  /** Whether this replica leads a host's group, and has yet to decide on a version that needs only a majority. */
+  get isDeciding(): boolean {
+    const { environment, group, state } = this.#deps;
+    if (environment.hostVersions === undefined || !this.couldRaise) return false;
+    return this.#decidedIn !== group.elector.term && (this.#isMap || !state.hasCommands);
   }
 
   /** Whether this replica leads, and its code is newer than the version in effect. */
@@ -46,11 +79,58 @@ export class MachineVersions {
   }
 
   /** @param answers those of one round. An older answer may come from a process that has been rolled back since. */
-  raiseIfCommon(answers: ReadonlyMap<NodeId, Comparison>): void {
-    const { group, loop, state } = this.#deps;
-    if (!this.couldRaise || group.isTransferring) return;
+  raiseIfCommon(answers: Answers): void {
+    const { environment, group } = this.#deps;
+    if (!this.couldRaise) return;
+    const silent = group.replicator?.configuration.peers.filter((peer) => !answers.has(peer)) ?? [];
+    for (const { machineVersion } of answers.values()) {
+      this.#lowestReported = Math.min(this.#lowestReported, machineVersion);
+    }
+    if (silent.length === 0 || !this.isDeciding) this.#raiseTo(this.commonVersion(answers));
+    else if (this.#isMap || !silent.some((peer) => environment.isReachable(peer))) this.#raiseWithoutSilent(answers);
+  }
+
+  /** Stops waiting for members whose host seems to be up: it may just have died, or their replica may have failed. */
+  roundEnded(answers: Answers): void {
+    if (!this.isDeciding) return;
+    this.#endedRounds += 1;
+    this.#raiseWithoutSilent(answers);
+  }
+
+  close(): void {
+    this.#deps.environment.hostVersions?.groups.delete(this);
+  }
+
+  /** Only the library's map has a founding version. */
+  get #isMap(): boolean {
+    return this.state.codeVersion > this.state.declaredVersion;
+  }
+
+  #raiseWithoutSilent(answers: Answers): void {
+    const assumed = this.#assumedVersion(answers);
+    if (assumed !== undefined) this.#raiseTo(this.commonVersion(answers, Math.min(assumed, this.#lowestReported)));
+  }
+
+  /** The version that a silent member of a host's group is taken to have; undefined if it is too early to tell. */
+  #assumedVersion(answers: Answers): number | undefined {
+    const { environment, group, state } = this.#deps;
+    const { hostVersions } = environment;
+    if (hostVersions === undefined) return undefined;
+    // The rest of the log may have the version already.
+    if (this.#isMap) return this.#isBlank || !this.isReplaying ? hostVersions.mapVersion : undefined;
+    const { electorate, settings } = group.elector;
+    if (!this.#isBlank || !electorate.isQuorum([settings.id, ...answers.keys()])) return undefined;
+    const { version, isFinal } = hostVersions.precedentFor(state.declaredVersion);
+    return isFinal || this.#endedRounds >= MAX_PRECEDENT_ROUNDS ? version : undefined;
+  }
+
+  #raiseTo(common: number): void {
+    const { environment, group, loop, state } = this.#deps;
+    if (group.isTransferring) return;
     const { term } = group.elector;
-    const version = Math.min(this.commonVersion(answers), this.#isBlank ? state.codeVersion : state.declaredVersion);
+    this.#decidedIn = term;
+    const founding = (this.#isMap ? environment.hostVersions?.mapVersion : undefined) ?? state.codeVersion;
+    const version = Math.min(common, this.#isBlank ? founding : state.declaredVersion);
     if (version <= Math.max(state.machineVersion, this.#raised?.term === term ? this.#raised.version : 1)) return;
     const before = group.replicator?.position.index ?? 0;
     loop.post({ kind: 'propose', payloads: [encodeMachineVersion(version)] });
@@ -67,11 +147,11 @@ export class MachineVersions {
     return isWhole && unapplied.every(({ payload }) => payload.length === 0);
   }
 
-  /** The version that all members have. One that is silent may run release 03c27d7, and counts as version 1. */
-  protected commonVersion(answers: ReadonlyMap<NodeId, Comparison>): number {
+  /** The version that all members have. By default a silent one counts as version 1, since it may run release 03c27d7. */
+  protected commonVersion(answers: Answers, ofSilent = 1): number {
     const { group, state } = this.#deps;
     const peers = group.replicator?.configuration.peers;
     if (peers === undefined) return 1;
-    return Math.min(state.codeVersion, ...peers.map((peer) => answers.get(peer)?.machineVersion ?? 1));
+    return Math.min(state.codeVersion, ...peers.map((peer) => answers.get(peer)?.machineVersion ?? ofSilent));
   }
 }

@@ -1,4 +1,5 @@
 import type { NodeId } from '../base/names.js';
+import type { HostVersions } from './host-versions.js';
 
 /** The behaviour that differs between a replica on its own and one of thousands. */
 export interface ReplicaPolicy {
@@ -20,6 +21,8 @@ export interface ReplicaConditions {
    * it is false, it stays false.
    */
   readonly isWithheld: boolean;
+  /** Shared by the groups of a host. Without it, a machine version needs a response from every member. */
+  readonly hostVersions?: HostVersions | undefined;
   /** False if that member's process is known to be down. */
   isReachable(id: NodeId): boolean;
 }
