@@ -8,8 +8,17 @@ import { SnapshotTransfer, type TransferStep } from '../core/replication/snapsho
 import type { Timer } from '../runtime/clock.js';
 import type { SnapshotReader } from '../storage/segments/log-storage.js';
 import { StateDigest } from '../storage/segments/snapshot-format.js';
+import type { ReplicaConditions } from './policy.js';
 import { toGraftError } from './replica-log.js';
 import type { CatchingUp, SnapshotDeps } from './snapshots.js';
+import type { TransferPermit } from './transfer-permits.js';
+
+export interface SenderDeps extends SnapshotDeps {
+  readonly environment: Pick<ReplicaConditions, 'isReachable'>;
+}
+
+/** A transfer gives up its permit after this long without a response. It is over twice the longest interval of probes. */
+const PAUSE_AFTER_MS = 5_000;
 
 /** A snapshot on its way to one follower. */
 interface OutgoingSnapshot {
@@ -18,8 +27,9 @@ interface OutgoingSnapshot {
   readonly snapshot: SnapshotReader;
   readonly parts: PartReader;
   readonly transfer: SnapshotTransfer;
-  /** Lets another group of the host send its snapshot. */
-  readonly release: (() => void) | undefined;
+  /** Undefined while the follower is silent. Unless it is held, the transfer is paused, and only probes. */
+  permit: TransferPermit | undefined;
+  respondedAtMs: number;
   /** Undefined while a part is being read. */
   timer: Timer | undefined;
 }
@@ -33,32 +43,42 @@ interface Recipient {
 
 /** Sends snapshots in parts that fit into a message. The follower requests each part, so a slow one is never flooded. */
 export class SnapshotSender implements CatchingUp {
-  readonly #deps: SnapshotDeps;
+  readonly #deps: SenderDeps;
+  /** The transfers that wait for a permit, or for the snapshot to open. */
+  readonly #beginning = new Map<NodeId, TransferPermit>();
   readonly #outgoing = new Map<NodeId, OutgoingSnapshot>();
   readonly #recipients = new Map<NodeId, Recipient>();
   readonly #onUnreadable: (error: GraftError) => void;
   #isClosed = false;
 
-  constructor(deps: SnapshotDeps, onUnreadable = (error: GraftError): void => deps.reporter.report(error)) {
+  constructor(deps: SenderDeps, onUnreadable = (error: GraftError): void => deps.reporter.report(error)) {
     this.#onUnreadable = onUnreadable;
     this.#deps = deps;
   }
 
   /** Sends the newest snapshot. The result is posted as the input `snapshotSent`. */
   async begin(to: NodeId): Promise<void> {
-    const { clock, group, log, loop, limits } = this.#deps;
+    const { clock, environment, group, log, limits } = this.#deps;
     const { term } = group.elector;
     this.#cancel(to);
-    const release = limits.sending.tryAcquire() ?? (await limits.sending.acquire());
-    const snapshot = await log.snapshots.open().catch((cause) => this.#report(cause));
-    // In a later term, another transfer may have begun meanwhile.
-    const isObsolete = this.#isClosed || term !== group.elector.term;
-    if (isObsolete || snapshot === undefined) release?.();
-    if (isObsolete) return await snapshot?.close();
-    if (snapshot === undefined) return loop.post({ kind: 'snapshotSent', to, index: undefined });
-    this.#cancel(to);
-    const transfer = new SnapshotTransfer(snapshot.bytes, RESEND_AFTER_MS, clock.nowMs());
-    const outgoing = { to, term, snapshot, parts: new PartReader(snapshot), transfer, release, timer: undefined };
+    const permit = limits.sending.request(to, 'beginning');
+    const mustWait = !permit.isHeld;
+    this.#beginning.set(to, permit);
+    if (mustWait) await permit.settled;
+    const isUseful = permit.isHeld && environment.isReachable(to) && (!mustWait || this.#isAwaitedBy(to));
+    const snapshot = await (isUseful ? log.snapshots.open().catch((cause) => this.#report(cause)) : undefined);
+    // Another transfer to that follower may have begun meanwhile.
+    if (this.#beginning.get(to) !== permit) return await snapshot?.close();
+    if (this.#isClosed || term !== group.elector.term) {
+      this.#cancel(to);
+      return await snapshot?.close();
+    }
+    if (snapshot === undefined) return this.#finish(to, undefined);
+    this.#beginning.delete(to);
+    const respondedAtMs = clock.nowMs();
+    const transfer = new SnapshotTransfer(snapshot.bytes, RESEND_AFTER_MS, respondedAtMs);
+    const parts = new PartReader(snapshot);
+    const outgoing = { to, term, snapshot, parts, transfer, permit, respondedAtMs, timer: undefined };
     this.#outgoing.set(to, outgoing);
     // The first part has no data, and only probes whether the follower is reachable.
     this.#send(outgoing, 0, new Uint8Array());
@@ -68,7 +88,14 @@ export class SnapshotSender implements CatchingUp {
     const outgoing = this.#outgoing.get(voter);
     // While a part is being read, all responses are late ones.
     if (outgoing?.term !== term || outgoing.snapshot.index !== lastIndex || outgoing.timer === undefined) return;
-    const step = outgoing.transfer.onProgress(offset, this.#deps.clock.nowMs());
+    const { clock, limits } = this.#deps;
+    outgoing.respondedAtMs = clock.nowMs();
+    if (offset < outgoing.snapshot.bytes) {
+      outgoing.permit ??= limits.sending.request(voter, 'resuming');
+      // The response to a later probe continues the transfer.
+      if (!outgoing.permit.isHeld) return;
+    }
+    const step = outgoing.transfer.onProgress(offset, clock.nowMs());
     if (step !== undefined) void this.#perform(outgoing, step);
   }
 
@@ -98,7 +125,23 @@ export class SnapshotSender implements CatchingUp {
 
   close(): void {
     this.#isClosed = true;
-    for (const to of [...this.#outgoing.keys()]) this.#cancel(to);
+    for (const to of [...this.#beginning.keys(), ...this.#outgoing.keys()]) this.#cancel(to);
+  }
+
+  /** Whether this replica still leads, and that member still responds. Each futile transfer would hold a permit for a second. */
+  #isAwaitedBy(to: NodeId): boolean {
+    const { elector, replicator } = this.#deps.group;
+    return replicator?.configuration.peers.includes(to) === true && elector.heartbeats?.isSilent(to) === false;
+  }
+
+  /** A silent follower may be dead, or busy installing. Starting over could send it newer snapshots for ever, so this only pauses. */
+  #onTimeout(outgoing: OutgoingSnapshot): void {
+    const { clock, environment } = this.#deps;
+    if (!environment.isReachable(outgoing.to) || clock.nowMs() - outgoing.respondedAtMs >= PAUSE_AFTER_MS) {
+      outgoing.permit?.release();
+      outgoing.permit = undefined;
+    }
+    void this.#perform(outgoing, outgoing.transfer.onTimeout(clock.nowMs()));
   }
 
   async #perform(outgoing: OutgoingSnapshot, step: TransferStep): Promise<void> {
@@ -124,8 +167,7 @@ export class SnapshotSender implements CatchingUp {
   #send(outgoing: OutgoingSnapshot, offset: number, data: Uint8Array): void {
     const { channel, clock, group } = this.#deps;
     const { to, term, snapshot, parts, transfer } = outgoing;
-    const onTimeout = (): void => void this.#perform(outgoing, transfer.onTimeout(clock.nowMs()));
-    outgoing.timer = clock.setTimer(transfer.timeoutMs, onTimeout);
+    outgoing.timer = clock.setTimer(transfer.timeoutMs, () => this.#onTimeout(outgoing));
     const last = { term: snapshot.term, index: snapshot.index };
     const leader = group.elector.settings.id;
     const length = snapshot.bytes;
@@ -140,10 +182,12 @@ export class SnapshotSender implements CatchingUp {
   }
 
   #cancel(to: NodeId): void {
+    this.#beginning.get(to)?.release();
+    this.#beginning.delete(to);
     const outgoing = this.#outgoing.get(to);
     this.#outgoing.delete(to);
     outgoing?.timer?.cancel();
-    outgoing?.release?.();
+    outgoing?.permit?.release();
     void outgoing?.snapshot.close();
   }
 

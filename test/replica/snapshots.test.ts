@@ -26,6 +26,7 @@ const HEADER = encodeStateHeader({ timeMs: 0, commandIndex: 0, recentProposals: 
 function depsOf(id: typeof A, clock: SimulatedClock) {
   return {
     clock,
+    environment: { isReachable: () => true },
     limits: ownLimits(clock),
     group: {
       elector: { term: 2, settings: { id } },
