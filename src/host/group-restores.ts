@@ -68,7 +68,7 @@ export class GroupRestores<Group> {
   async restoreAll(path: string, { replace = false, signal, onProgress }: RestoreAllOptions): Promise<HostRestore> {
     const { catalogue } = this.#host;
     const directory = new BackupDirectory(path);
-    const { groups, missing } = await directory.read();
+    const { groups, ...gaps } = await directory.read();
     await forEachAtOnce(groups, FILES_AT_ONCE, async (group) => {
       this.#checkRunning('restoreAll', signal);
       await directory.verify(group);
@@ -90,7 +90,7 @@ export class GroupRestores<Group> {
       onProgress?.({ name, groups: restored.length + existing.length + failed.length, totalGroups: groups.length });
     });
     for (const names of [restored, existing, unpinned]) names.sort();
-    return { restored, existing, failed: failed.sort(byName), unpinned, missing };
+    return { restored, existing, failed: failed.sort(byName), unpinned, ...gaps };
   }
 
   /**

@@ -3,6 +3,7 @@ import { preferenceOrder } from '../core/covers/group-covers.js';
 import type { CoverPort } from '../core/election/cover-port.js';
 import type { Administered } from '../replica/admin.js';
 import type { StartedOptions } from '../replica/environment.js';
+import type { HostVersions } from '../replica/host-versions.js';
 import type { ReplicaPolicy } from '../replica/policy.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
 import type { Clock, Timer } from '../runtime/clock.js';
@@ -26,6 +27,7 @@ export interface RunContext {
   readonly clock: Clock;
   readonly links: HostLinks;
   readonly limits: HostLimits;
+  readonly hostVersions: HostVersions;
   /** The groups without a leader. */
   readonly elections: RationedQueue<GroupRun>;
   /** Starts, catch-ups, and changes that wake a leader. */
@@ -115,6 +117,10 @@ export class GroupRun implements DriverOwner {
 
   administered(own: Administered): Administered {
     return own;
+  }
+
+  get hostVersions(): HostVersions {
+    return this.#context.hostVersions;
   }
 
   get limits(): HostLimits {

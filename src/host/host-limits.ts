@@ -1,4 +1,5 @@
 import { APPLY_TURN_MS, type ReplicaLimits } from '../replica/limits.js';
+import { TransferPermits } from '../replica/transfer-permits.js';
 import type { Clock } from '../runtime/clock.js';
 import { Permits } from '../runtime/concurrency.js';
 
@@ -16,7 +17,7 @@ export class HostLimits implements ReplicaLimits {
   readonly unapplied = { bytes: 0 };
   readonly turns: ApplyTurns;
   readonly taking = new Permits(MAX_SNAPSHOTS);
-  readonly sending = new Permits(MAX_SNAPSHOTS);
+  readonly sending = new TransferPermits(MAX_SNAPSHOTS);
 
   constructor(clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>) {
     this.turns = new ApplyTurns(clock);

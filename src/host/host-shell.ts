@@ -3,6 +3,7 @@ import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import type { GroupsStatus } from '../base/states.js';
 import type { HostRequest } from '../core/host/host-io.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/environment.js';
+import { HostVersions } from '../replica/host-versions.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
 import { drawStorageId } from '../replica/replica-log.js';
 import type { Clock } from '../runtime/clock.js';
@@ -165,6 +166,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.groups = new LocalGroups({
       ...{ id, clock, rng, log, catalogue, links, start, elections: this.#elections, work: this.#work },
       limits: new HostLimits(clock),
+      hostVersions: new HostVersions(() => this.facts.isUpgraded),
       usedMachines: new WeakSet(),
       options: { ...forGroups, clock: clock.watchDelay === undefined ? clock : groupClock },
       reconciler,

@@ -150,7 +150,9 @@ export class ReplicaHost<Group> implements AsyncDisposable {
   /**
    * Backs up all groups of this host into an empty directory, which is made if it is missing. Each group is consistent by
    * itself, but there is no common instant. **Check `missing`**, which names the groups that are elsewhere or have failed.
-   * @throws GraftError `DIRECTORY_NOT_EMPTY`; `LOG_WRITE_FAILED`; as `Replica.read`. Its files are removed then.
+   * With `stale`, check `incomplete` too.
+   * @throws GraftError `DIRECTORY_NOT_EMPTY`; `LOG_WRITE_FAILED`; as `Replica.read`. Its files are removed then, unless all
+   *   groups were written or the host has closed.
    */
   async backup(directory: string, options: BackupOptions = {}): Promise<HostBackup> {
     this.#check('backup', options, BACKUP_OPTIONS);

@@ -1,5 +1,6 @@
 import type { Clock } from '../runtime/clock.js';
 import { Permits } from '../runtime/concurrency.js';
+import { TransferPermits } from './transfer-permits.js';
 
 /** How long entries are applied before the event loop gets a turn. */
 export const APPLY_TURN_MS = 5;
@@ -21,7 +22,7 @@ export interface ReplicaLimits {
   /** The permits to write a snapshot. */
   readonly taking: Permits;
   /** The permits to send a snapshot. */
-  readonly sending: Permits;
+  readonly sending: TransferPermits;
 }
 
 /** Creates the limits of a replica that shares nothing. */
@@ -34,6 +35,6 @@ export function ownLimits(clock: Pick<Clock, 'afterPendingInput'>): ReplicaLimit
         apply(endsAtMs) ? undefined : new Promise((resolve) => clock.afterPendingInput(resolve)),
     },
     taking: new Permits(Number.POSITIVE_INFINITY),
-    sending: new Permits(Number.POSITIVE_INFINITY),
+    sending: new TransferPermits(Number.POSITIVE_INFINITY),
   };
 }

@@ -8,6 +8,7 @@ import { RemovalRules } from '../../src/core/host/removal-rules.js';
 import { Catalogue } from '../../src/host/catalogue.js';
 import { CatalogueMachine } from '../../src/host/catalogue-machine.js';
 import { ReplicatedMap } from '../../src/host/index.js';
+import { LiveFacts } from '../../src/host/live-facts.js';
 import { seededRng } from '../../src/testing/index.js';
 import { publishedIn } from '../../src/testing/network/memory-channel.js';
 import { encodeBundle } from '../../src/wire/host/codec.js';
@@ -127,6 +128,8 @@ withAndWithout(
   'G17, a leader reads the catalogue before it changes the members',
   { well: 'c stays', harm: 'c is removed' },
   async (isMutant) => {
+    // Once there are reports, this leader would first wait for its own. The model checker shows the harm in that case.
+    vi.spyOn(LiveFacts.prototype, 'isUpgraded', 'get').mockReturnValue(false);
     const hosts = await Hosts.start(QUICK, ['a', 'b', 'c', 'd']);
     await hosts.handTo('a');
     const map = await hosts.settle(hosts.host('b').open('x', { voters: ['b', 'd'] }));
