@@ -32,7 +32,7 @@ export class Stuck extends Error {}
 
 /** The processes of the hosts, and what an operator does to them. It knows which groups should exist. */
 export class HostCluster implements AsyncDisposable {
-  /** Every creation and removal so far. */
+  /** Every creation, restore and removal so far. */
   readonly changes: GroupChange[] = [];
   readonly #options: HostClusterOptions;
   readonly #cleanup = new Cleanup();
@@ -90,6 +90,19 @@ export class HostCluster implements AsyncDisposable {
     for (const group of groups) this.#existing.delete(group);
   }
 
+  /** Writes a backup for each group. It needs room for one more group below `maxGroups`. */
+  async prepareBackups(groups: readonly number[], host: string): Promise<void> {
+    await this.ask(host, { action: 'prepareBackups', groups: restoredValues(groups), directory: this.#scratch });
+  }
+
+  /** Replaces groups with their backups. Each has a value of its own, so it is judged as a group that was created again. */
+  async restore(groups: readonly number[], host: string): Promise<void> {
+    const values = restoredValues(groups);
+    await this.#change(values, () =>
+      this.ask(host, { action: 'restoreGroups', groups: values, directory: this.#scratch }),
+    );
+  }
+
   /** Waits until each of these hosts reports that state for all groups. */
   async until(action: 'awaitLeaders' | 'awaitHealth', hosts: readonly string[]): Promise<void> {
     await Promise.all(hosts.map((id) => this.ask(id, { action, groups: [...this.#existing], hosts })));
@@ -138,4 +151,8 @@ export class HostCluster implements AsyncDisposable {
     const plan = { program: 'hosts/host-member', settings } as const;
     return new MemberLife(name, { plan, env: process.env, stderr: `${file}.stderr` });
   }
+}
+
+function restoredValues(groups: readonly number[]): readonly (readonly [number, string])[] {
+  return groups.map((group) => [group, `${nameOf(group)}.restored`]);
 }

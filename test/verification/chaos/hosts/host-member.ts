@@ -1,4 +1,6 @@
 // A ReplicaHost with some clients, in a process of its own.
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { ReplicaHost } from '../../../../src/host/index.js';
 import { nowUs } from '../../processes/clock.js';
 import type { MemberAnswer } from '../member-life.js';
@@ -9,6 +11,8 @@ import { CREATED, type HostRequest, nameOf } from './requests.js';
 
 /** How many groups an operator's request works on at a time. */
 const AT_ONCE = 64;
+/** A temporary group, from which the backups are taken. */
+const SOURCE = 'source';
 const SAMPLE_LEASES_EVERY_MS = 20;
 /** The leases of all groups are sampled less often if there are many. */
 const LEASES_PER_MS = 10;
@@ -60,6 +64,25 @@ async function carryOut(host: MapHost, clients: GroupClients, request: HostReque
       return await forEach(request.groups, (group) => host.remove(nameOf(group)));
     case 'readGroups':
       return await forEach(request.groups, (group) => clients.use(group, 'read'));
+    case 'refillGroups':
+      return await forEach(request.groups, (group) => host.refill(nameOf(group)));
+    case 'moveGroups':
+      return await forEach(request.groups, (group) => host.move(nameOf(group), { voters: request.voters }));
+    case 'prepareBackups':
+      for (const [, value] of request.groups) {
+        await (await host.open(SOURCE)).set(CREATED, value);
+        await writeFile(join(request.directory, value), await host.snapshot(SOURCE));
+      }
+      await host.remove(SOURCE);
+      return undefined;
+    case 'restoreGroups':
+      return await forEach(request.groups, async ([group, value]) => {
+        // Repeating a restore that has taken effect would discard acknowledged writes.
+        if ((await (await host.open(nameOf(group), { create: false })).get(CREATED)) === value) return;
+        await host.restore(nameOf(group), join(request.directory, value), { replace: true });
+      });
+    case 'awaitLocal':
+      return host.status().local === request.count ? undefined : JSON.stringify(host.status());
     case 'removeHost':
       if (host.members.peek().some(({ id }) => id === request.host)) await host.members.remove(request.host);
       return undefined;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ChaosProcess } from '../chaos-process.js';
 
-test('three hosts keep 40 groups through removal, kills, a pause, a lost disk and a replaced host', async () => {
+test('three hosts keep 40 groups through removal, refill, move, restore, kills, a pause, a lost disk and a replaced host', async () => {
   await using chaos = await ChaosProcess.start(['--hosts', '--groups', '40', '--seed', '1']);
   expect(await chaos.end(), chaos.output).toBe(0);
   const { violations, counts } = await chaos.report();

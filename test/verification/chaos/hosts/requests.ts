@@ -2,7 +2,16 @@
 export type HostRequest =
   /** Creates each group, and writes the value to its key {@link CREATED}. */
   | { readonly action: 'createGroups'; readonly groups: readonly (readonly [group: number, value: string])[] }
-  | { readonly action: 'removeGroups' | 'readGroups'; readonly groups: readonly number[] }
+  /** Writes a backup for each group that has only that key, or replaces each group with its backup. */
+  | {
+      readonly action: 'prepareBackups' | 'restoreGroups';
+      readonly groups: readonly (readonly [group: number, value: string])[];
+      readonly directory: string;
+    }
+  | { readonly action: 'removeGroups' | 'readGroups' | 'refillGroups'; readonly groups: readonly number[] }
+  | { readonly action: 'moveGroups'; readonly groups: readonly number[]; readonly voters?: readonly string[] }
+  /** The answer has a `result` unless the host has exactly so many local replicas. */
+  | { readonly action: 'awaitLocal'; readonly count: number }
   | { readonly action: 'removeHost'; readonly host: string }
   /** The answer has a `result` unless each group is led by one of the hosts, or is healthy and has just those voters. */
   | {

@@ -10,6 +10,8 @@ import { type HostsVerdict, judgeHosts, type PlayedStep } from './verdict.js';
 
 /** The time for which the clients work undisturbed at the end of each step. */
 const CALM_MS = 300;
+/** The seed chooses how long after the start of an operation its host is killed. */
+const KILL_AFTER_MS = [20, 80, 200, 500];
 const MOST_SHOWN = 10;
 
 interface Step {
@@ -68,11 +70,20 @@ function scheduleOf(cluster: HostCluster, { groups, seed }: { groups: number; se
     for (const id of ids) cluster.host(id).switchOn();
     await cluster.until('awaitHealth', FOUNDERS);
   };
+  const interrupt = async (id: string, operation: Promise<void>): Promise<void> => {
+    const kill = async (): Promise<void> => {
+      await sleep(KILL_AFTER_MS[seed % KILL_AFTER_MS.length]);
+      await cluster.host(id).switchOff();
+      cluster.host(id).switchOn();
+    };
+    await Promise.all([operation, kill()]);
+  };
   return [
     {
       what: `start, and create ${groups} groups`,
       async play() {
         await cluster.until('awaitHealth', FOUNDERS);
+        await cluster.prepareBackups(churned, wiped);
         await cluster.create(all, FOUNDERS);
         await cluster.until('awaitHealth', FOUNDERS);
       },
@@ -112,6 +123,33 @@ function scheduleOf(cluster: HostCluster, { groups, seed }: { groups: number; se
       async play() {
         await cluster.loseDisk(wiped);
         await restart(wiped);
+      },
+    },
+    {
+      what: `SIGKILL of ${killed}, while it refills ${churned.length} groups`,
+      victim: killed,
+      async play() {
+        await interrupt(killed, cluster.ask(killed, { action: 'refillGroups', groups: churned }));
+        await cluster.until('awaitHealth', FOUNDERS);
+      },
+    },
+    {
+      what: `SIGKILL of ${paused}, while ${churned.length} groups move off it, and again while they move back`,
+      victim: paused,
+      async play() {
+        const move = { action: 'moveGroups', groups: churned } as const;
+        await interrupt(paused, cluster.ask(killed, { ...move, voters: others(paused) }));
+        await cluster.ask(paused, { action: 'awaitLocal', count: groups - churned.length });
+        await interrupt(paused, cluster.ask(killed, move));
+        await cluster.until('awaitHealth', FOUNDERS);
+      },
+    },
+    {
+      what: `SIGKILL of ${wiped}, while it replaces ${churned.length} groups with backups`,
+      victim: wiped,
+      async play() {
+        await interrupt(wiped, cluster.restore(churned, wiped));
+        await cluster.until('awaitHealth', FOUNDERS);
       },
     },
     {
