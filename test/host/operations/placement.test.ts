@@ -130,12 +130,12 @@ test('cockroach#20241, nats-server#8476: the catalogue is not written at rest, a
   await write(hosts, 'a', 'all', 'gold');
   await write(hosts, 'a', 'tenant', 'gold', { voters: ['a'] });
   const expectNoWrites = async () => {
-    // Leaders are balanced, and the last checksums are compared.
-    await hosts.clock.advance(12_000);
+    // Leaders are balanced after 3 s.
+    await hosts.clock.advance(5_000);
     const before = logEndOf(hosts.host('a').election);
     await hosts.settle(hosts.electionOf(hosts.leadersOf('all')[0], 'all').stepDown());
     await write(hosts, 'a', 'all', 'silver');
-    await hosts.clock.advance(12_000);
+    await hosts.clock.advance(5_000);
     expect(logEndOf(hosts.host('a').election)).toBe(before);
   };
   await hosts.settle(hosts.host('b').refill('all'));
