@@ -271,15 +271,30 @@ test('an old host joins a map that is written to while an upgraded host restores
   await expectAgreement(hosts, 1);
 });
 
-test("a map with this release's version that is moved to an old host gets there after that host's upgrade", async () => {
+test('a map that is moved from upgraded hosts to an old one stays available, and arrives by the last upgrade', async () => {
   const { hosts } = await mixed('a');
   await write(hosts, 'a', 'newer', 'live', { voters: ['a', 'b'] });
   await hosts.settle(hosts.host('a').move('newer', { voters: ['c'] }));
   await hosts.clock.advance(FAILOVER_MS);
-  await expectPlan(hosts, 'newer', 'live', ['a', 'b']);
+  expect(await hosts.get(hosts.leadersOf('newer')[0], 'newer', 'plan')).toBe('live');
   await hosts.restartWith(CURRENT, 'c');
   await untilPlaced(hosts, 'newer', ['c']);
   await expectPlan(hosts, 'newer', 'live', ['c']);
+});
+
+test.each(['created', 'restored'])('an old host joins an empty map that was %s while it was down', async (how) => {
+  const { hosts } = await mixed('a');
+  const b = hosts.host('b');
+  await hosts.settle(b.open('empty'));
+  await hosts.clock.advance(COMPARISON_MS);
+  const backup = await backupOf(hosts, 'b', 'empty');
+  hosts.kill('c');
+  await hosts.settle(how === 'created' ? b.open('missed') : b.restore('missed', backup));
+  await hosts.clock.advance(COMPARISON_MS);
+  await write(hosts, 'b', 'missed', 'live');
+  await hosts.start('c');
+  await expectPlan(hosts, 'missed', 'live');
+  await expectAgreement(hosts, 1);
 });
 
 test('a host that is rolled back too late stops, and has lost nothing when it is upgraded again', async () => {
@@ -298,9 +313,14 @@ test('a host that is rolled back too late stops, and has lost nothing when it is
   await expectPlan(hosts, 'alone', 'saved', ['c']);
 });
 
-/** Resolves, with a function that resumes it, when the host's next write to a new file has been stalled. */
-function stallSnapshot(hosts, id) {
-  return new Promise((stalled) => {
-    hosts.beforeWrite.set(id, (step) => step === 'write' && hosts.beforeWrite.delete(id) && new Promise(stalled));
+/** Stalls the host when it writes the snapshot of a new group. Resolves then, with a function that resumes the write. */
+async function stallSnapshot(hosts, id) {
+  const { length } = await hosts.snapshotsOf(id);
+  return await new Promise((stalled) => {
+    hosts.beforeWrite.set(id, async (step) => {
+      if (step !== 'write' || (await hosts.snapshotsOf(id)).length <= length) return;
+      hosts.beforeWrite.delete(id);
+      await new Promise(stalled);
+    });
   });
 }
