@@ -1,5 +1,6 @@
 // Removing a host is refused, finishes, or names the groups in the way (docs/internals/groups.md).
 import { expect, test } from 'vitest';
+import { variants } from '../../support/rounds.js';
 import { Hosts } from '../hosts.js';
 import {
   eventually,
@@ -42,28 +43,26 @@ test('a group that has lost hosts is underReplicated, also after a restart, unti
   await untilHealthy(hosts);
 });
 
-test.each([
-  [FAILOVER_MS, 'a'],
-  [0, 'a'],
-  [0, 'b'],
-  [0, 'c'],
-])('removing b is refused %i ms after c has died, with the catalogue led by %s', async (delayMs, leader) => {
-  const hosts = await Hosts.start();
-  await write(hosts, 'a', 'old', 'gold');
-  await hosts.handTo(leader);
-  await hosts.untilResting();
-  hosts.kill('c');
-  await hosts.clock.advance(delayMs);
-  expect(await remove(hosts, 'b')).toBe('UNSAFE_CHANGE');
-  expect(hosts.host('a').status().retiring).toEqual([]);
-  for (const name of ['old', 'new']) {
-    await write(hosts, 'b', name, 'silver');
-    expect(hosts.membersOf(name)).toEqual(['a', 'b', 'c']);
-  }
-  expect(await remove(hosts, 'c')).toBe('ok');
-});
+test.each([[FAILOVER_MS, 'a'], ...variants(['a', 'b', 'c']).map((leader) => [0, leader])])(
+  'removing b is refused %i ms after c has died, with the catalogue led by %s',
+  async (delayMs, leader) => {
+    const hosts = await Hosts.start();
+    await write(hosts, 'a', 'old', 'gold');
+    await hosts.handTo(leader);
+    await hosts.untilResting();
+    hosts.kill('c');
+    await hosts.clock.advance(delayMs);
+    expect(await remove(hosts, 'b')).toBe('UNSAFE_CHANGE');
+    expect(hosts.host('a').status().retiring).toEqual([]);
+    for (const name of ['old', 'new']) {
+      await write(hosts, 'b', name, 'silver');
+      expect(hosts.membersOf(name)).toEqual(['a', 'b', 'c']);
+    }
+    expect(await remove(hosts, 'c')).toBe('ok');
+  },
+);
 
-test.each([FAILOVER_MS, 0])(
+test.each(variants([FAILOVER_MS, 0]))(
   "a removal that would take one group's quorum is refused %i ms after a host has died",
   async (delayMs) => {
     const hosts = await withTenantOn(['c', 'd', 'e']);

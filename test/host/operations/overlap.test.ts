@@ -98,7 +98,7 @@ async function expectNothingLost(hosts, acknowledged, restoreOutcome) {
 
 test('no acknowledged write is lost, and the removed host is in no group', async () => {
   const victims = [['c'], ['b'], [...STAYING, 'd'], ['a'], ['d']];
-  const stride = rounds({ quick: 6, all: 1 });
+  const stride = rounds({ quick: 9, all: 1 });
   let kills = 0;
   for (let step = 1; ; step += stride, kills++) {
     const ids = victims[kills % victims.length];

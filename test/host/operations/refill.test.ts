@@ -1,5 +1,6 @@
 // A local replica is deleted only when its group can spare it (docs/internals/groups.md).
 import { expect, test } from 'vitest';
+import { variants } from '../../support/rounds.js';
 import { Hosts } from '../hosts.js';
 import {
   expectPlan,
@@ -56,7 +57,7 @@ test('a refill is refused while a needed voter is down, and does not happen when
   expect(await hosts.settle(refill('b'))).toBe('ok');
 });
 
-test.each(['a', 'b', 'c'])(
+test.each(variants(['a', 'b', 'c']))(
   'a refill on b right after c has died keeps the quorum of a group led by %s',
   async (leader) => {
     const { hosts, refill } = await withTenant();
@@ -105,16 +106,19 @@ test('a refill on a host that is cut off deletes nothing', async () => {
   expect(hosts.host('b').peek('tenant').peek('plan')).toBe('gold');
 });
 
-test.each(['restarts', 'loses its disk'])('a refill whose host %s ends, and does not block the next', async (fault) => {
-  const { hosts, refill } = await withTenant();
-  void refill('c');
-  await hosts.until(() => hosts.host('c').peek('tenant') === undefined);
-  if (fault === 'restarts') hosts.kill('c');
-  else hosts.loseDisk('c');
-  await hosts.start('c');
-  await untilPlaced(hosts, 'tenant', hosts.ids);
-  await untilHealthy(hosts);
-  await hosts.untilResting();
-  expect(await hosts.settle(refill('b'))).toBe('ok');
-  await expectPlan(hosts, 'tenant', 'gold');
-});
+test.each(variants(['restarts', 'loses its disk']))(
+  'a refill whose host %s ends, and does not block the next',
+  async (fault) => {
+    const { hosts, refill } = await withTenant();
+    void refill('c');
+    await hosts.until(() => hosts.host('c').peek('tenant') === undefined);
+    if (fault === 'restarts') hosts.kill('c');
+    else hosts.loseDisk('c');
+    await hosts.start('c');
+    await untilPlaced(hosts, 'tenant', hosts.ids);
+    await untilHealthy(hosts);
+    await hosts.untilResting();
+    expect(await hosts.settle(refill('b'))).toBe('ok');
+    await expectPlan(hosts, 'tenant', 'gold');
+  },
+);

@@ -1,6 +1,7 @@
 // A restore replaces a group only once it is readable and replicated (docs/internals/groups.md).
 import { describe, expect, test } from 'vitest';
 import { Replica, ReplicatedMap } from '../../../src/host/index.js';
+import { variants } from '../../support/rounds.js';
 import { Hosts } from '../hosts.js';
 import {
   backupOf,
@@ -88,15 +89,18 @@ describe('a restore that fails leaves the live group', () => {
 });
 
 describe('a pending restore', () => {
-  test.each(['tenant', 'unused'])('of %s acknowledges no write that the loss of its host would lose', async (name) => {
-    const { hosts, backup } = await backedUp();
-    const c = hosts.host('c');
-    track(c.restore(name, backup, { replace: true }));
-    await hosts.until(() => c.peek(name)?.peek('plan') === 'saved');
-    await hosts.settle(c.peek(name).set('plan', 'paid'));
-    hosts.loseDisk('c');
-    await expectPlan(hosts, name, 'paid');
-  });
+  test.each(variants(['tenant', 'unused']))(
+    'of %s acknowledges no write that the loss of its host would lose',
+    async (name) => {
+      const { hosts, backup } = await backedUp();
+      const c = hosts.host('c');
+      track(c.restore(name, backup, { replace: true }));
+      await hosts.until(() => c.peek(name)?.peek('plan') === 'saved');
+      await hosts.settle(c.peek(name).set('plan', 'paid'));
+      hosts.loseDisk('c');
+      await expectPlan(hosts, name, 'paid');
+    },
+  );
 
   test('serves nothing through the object that start has made', async () => {
     const gate = new StartGate();
