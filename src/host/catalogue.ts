@@ -4,12 +4,13 @@ import type { CatalogueCommand, CatalogueResult } from '../core/host/catalogue-r
 import { type Placed, type Target, targetOf } from '../core/host/target.js';
 import { RESERVED } from '../core/membership/roster.js';
 import type { ReplicaSeat, RosterMember, SeatList } from '../core/membership/seats.js';
+import { CLOSE_TIMEOUT_MS } from '../node/shell.js';
 import type { ReplicaEnvironment } from '../replica/environment.js';
 import type { ReplicaSettings } from '../replica/options.js';
 import { Replica } from '../replica/replica.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
 import type { Clock, Timer } from '../runtime/clock.js';
-import type { Waiting } from '../runtime/timeouts.js';
+import { type Waiting, within } from '../runtime/timeouts.js';
 import type { CatalogueMachine } from './catalogue-machine.js';
 
 export type CatalogueSettings = ReplicaSettings<CatalogueCommand, CatalogueResult>;
@@ -105,9 +106,10 @@ export class Catalogue {
     return await this.replica.propose(command, waiting);
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    if (this.#snapshot !== undefined) await within(this.#clock, CLOSE_TIMEOUT_MS, this.#takeSnapshot());
     this.#snapshot?.cancel();
-    return this.replica.close();
+    await this.replica.close();
   }
 
   #onChange(command: CatalogueCommand | undefined): void {
@@ -119,11 +121,15 @@ export class Catalogue {
   /** A restored copy starts only if the catalogue lists it, and after a restart without a quorum that has only its snapshot. */
   #requestSnapshot(): void {
     if (!this.control.isOpen) return;
-    this.#snapshot ??= this.#clock.setTimer(Math.max(0, this.#nextSnapshotAtMs - this.#clock.nowMs()), () => {
-      this.#snapshot = undefined;
-      this.#nextSnapshotAtMs = this.#clock.nowMs() + SNAPSHOT_INTERVAL_MS;
-      this.replica.takeSnapshot().catch(() => undefined);
-    });
+    const delayMs = Math.max(0, this.#nextSnapshotAtMs - this.#clock.nowMs());
+    this.#snapshot ??= this.#clock.setTimer(delayMs, () => void this.#takeSnapshot());
+  }
+
+  async #takeSnapshot(): Promise<void> {
+    this.#snapshot?.cancel();
+    this.#snapshot = undefined;
+    this.#nextSnapshotAtMs = this.#clock.nowMs() + SNAPSHOT_INTERVAL_MS;
+    await this.replica.takeSnapshot().catch(() => this.#requestSnapshot());
   }
 
   placementOf(placed: Placed): Target {

@@ -207,6 +207,16 @@ describe('a restore succeeds', () => {
     await untilPlaced(hosts, 'tenant', ['a', 'b']);
   });
 
+  test("and the group starts without the catalogue's quorum, if its host was closed right after several restores", async () => {
+    const { hosts, backup } = await backedUp();
+    for (const name of ['first', 'second'])
+      await hosts.settle(hosts.host('c').restore(name, backup, { voters: ['c'] }));
+    await hosts.settle(hosts.host('c').close());
+    for (const id of hosts.ids) hosts.kill(id);
+    await hosts.start('c');
+    await expectPlan(hosts, 'second', 'saved');
+  });
+
   test("and the group starts after a power cut without the catalogue's quorum", async () => {
     const { hosts, restore } = await backedUp({}, FIVE_HOSTS);
     expect(await hosts.settle(restore({ voters: ['a', 'b', 'c'] }))).toBe('ok');
