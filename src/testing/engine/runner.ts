@@ -144,7 +144,7 @@ export class Playback<Fault> {
   }
 
   /** Starts all processes, injects the scheduled faults, heals the world, and begins the quiet phase. */
-  async injectFaults(): Promise<void> {
+  async injectFaults(beforeHealing?: () => Promise<void>): Promise<void> {
     const world = this.#world;
     world.startAll();
     for (const { atMs, ...fault } of world.plan.schedule) {
@@ -152,6 +152,7 @@ export class Playback<Fault> {
       world.strike(fault);
     }
     await this.#advanceTo(world.plan.quietAtMs);
+    if (beforeHealing !== undefined) await beforeHealing();
     world.heal();
     await this.wait(MAX_HEALING_MS, () => world.isHealed);
     world.beginQuiet();

@@ -61,7 +61,8 @@ const SCENARIO_FLAGS = [
 export function parseCommand(args: readonly string[]): Command {
   const values = parsed(args);
   const workers = whole('workers', values.workers, 1) ?? availableParallelism();
-  const worlds = SCENARIO_FLAGS.find((name) => values[name]) ?? 'nodes';
+  const flag = SCENARIO_FLAGS.find((name) => values[name]) ?? 'nodes';
+  const worlds = values.hosts && values.operator ? 'host-operator' : flag;
   if (values.help) return { worlds, kind: 'help' };
   if (values.ci) return { worlds, kind: 'ci', workers };
   if (values.bugs || values.bug !== undefined) return { worlds, kind: 'bugs', only: values.bug, workers };

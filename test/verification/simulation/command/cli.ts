@@ -17,7 +17,7 @@ ${COMMAND} --ci                 runs a fixed range of seeds, and a range derived
 --pools          simulates pools on voters instead of nodes
 --replicas       simulates the replicas of a map
 --operator       simulates replicas under a careless operator, with failing disks and wrong clocks
---hosts          simulates hosts with many groups
+--hosts          simulates hosts with many groups; with --operator, under a careless operator
 --jetstream      simulates the cores of pool members on JetStream, with a model of the bucket
 --election-core  simulates bare electors
 --pool-core      simulates the cores of pool voters and members

@@ -17,6 +17,7 @@ import { BUGS, type SoughtBug } from '../bugs/bugs.js';
 import { POOL_BUGS } from '../bugs/pool-bugs.js';
 import { coreScenario } from '../cores/core-world.js';
 import { HOST_BUGS } from '../host-bugs/host-bugs.js';
+import { HOST_OPERATOR_SCENARIO } from '../hosts/operator/scenario.js';
 import { HOST_SCENARIO } from '../hosts/scenario.js';
 import { POOL_SCENARIO } from '../pools/scenario.js';
 import { MAP_BUGS } from '../replica-bugs/map-bugs.js';
@@ -77,6 +78,11 @@ export const SCENARIOS = {
   replicas: entry('--replicas', MAP_SCENARIO, 10, [...REPLICA_BUGS, ...MAP_BUGS]),
   operator: { ...entry('--operator', OPERATOR_SCENARIO, 15), ciSeeds: [{ from: 1, count: 500 }], comparedSeeds: 10 },
   hosts: { ...entry('--hosts', HOST_SCENARIO, 15, HOST_BUGS), ciSeeds: [{ from: 1, count: 50 }], comparedSeeds: 4 },
+  'host-operator': {
+    ...entry('--hosts --operator', HOST_OPERATOR_SCENARIO, 5),
+    ciSeeds: [{ from: 1, count: 120 }],
+    comparedSeeds: 3,
+  },
   jetstream: entry('--jetstream', jetStream, 20),
   'election-core': entry('--election-core', electionCore, 20),
   'pool-core': entry('--pool-core', poolCore, 20),

@@ -19,11 +19,11 @@ const MAX_CLOCK_RATE = 1.05;
 export class HostClients {
   /** Set at the healing. No call begins after that. */
   isStopped = false;
+  readonly names: NameWatch;
   /** The number of calls that have not ended, by process. */
   readonly #pending = new Map<HostProcess, number>();
   readonly #world: HostReports;
   readonly #plan: HostPlan;
-  readonly #names: NameWatch;
   /** Each group has one key, which is its number, so a namesake or a restored group starts a history of its own. */
   readonly #history: RegisterOperation[] = [];
   #values = 0;
@@ -31,7 +31,7 @@ export class HostClients {
   constructor(world: HostReports, plan: HostPlan) {
     this.#world = world;
     this.#plan = plan;
-    this.#names = new NameWatch(world);
+    this.names = new NameWatch(world);
   }
 
   isCalling(process: HostProcess): boolean {
@@ -59,12 +59,12 @@ export class HostClients {
     const { name } = call;
     switch (call.kind) {
       case 'clients':
-        return await this.#work(await this.#open(host, name, { voters: call.voters }), call.forMs);
+        return await this.#work(await this.open(host, name, { voters: call.voters }), call.forMs);
       case 'remove':
-        return await this.#remove(host, name);
+        return await this.remove(host, name);
       case 'recreate':
-        await this.#remove(host, name);
-        return !this.isStopped && (await this.#work(await this.#open(host, name, {}), 0));
+        await this.remove(host, name);
+        return !this.isStopped && (await this.#work(await this.open(host, name, {}), 0));
       case 'move':
         return await host.move(name, { voters: call.voters });
       case 'refill':
@@ -84,11 +84,11 @@ export class HostClients {
   }
 
   /** Reads every group that a host has, and looks up every name that was ever used. */
-  async readAll(host: Host): Promise<void> {
+  async readAll(host: Host, read = (handle: Handle) => this.#read(handle)): Promise<void> {
     const listed = await host.names();
-    for (const name of this.#names.names) {
-      if (!listed.includes(name)) this.#names.lookUp(name)(undefined);
-      else if (host.peek(name) !== undefined) await this.#read(await this.#open(host, name, { create: false }));
+    for (const name of this.names.names) {
+      if (!listed.includes(name)) this.names.lookUp(name)(undefined);
+      else if (host.peek(name) !== undefined) await read(await this.open(host, name, { create: false }));
     }
   }
 
@@ -99,17 +99,18 @@ export class HostClients {
     this.#world.violate('linearizable', text);
   }
 
-  async #open(host: Host, name: string, options: OpenOptions): Promise<Handle> {
-    const [found, calledAtMs] = [this.#names.lookUp(name), this.#world.nowMs];
+  async open(host: Host, name: string, options: OpenOptions): Promise<Handle> {
+    const [found, calledAtMs] = [this.names.lookUp(name), this.#world.nowMs];
     const handle = await host.open(name, options);
+    this.#world.onOpened?.(handle);
     // After this time without the catalogue, `open` returns the local group, which may have been removed elsewhere.
     const patienceMs = (2 * this.#plan.timings.electionTimeoutMaxMs) / MAX_CLOCK_RATE;
     if (this.#world.nowMs - calledAtMs < patienceMs) found(handle.number);
     return handle;
   }
 
-  async #remove(host: Host, name: string): Promise<boolean> {
-    const removed = this.#names.remove(name);
+  async remove(host: Host, name: string): Promise<boolean> {
+    const removed = this.names.remove(name);
     const existed = await host.remove(name);
     removed();
     return existed;
@@ -120,7 +121,7 @@ export class HostClients {
     for await (const chunk of await host.snapshot(name)) chunks.push(chunk);
     await new Promise<void>((resolve) => process.clock.admit(resolve));
     if (this.isStopped) return false;
-    const replaced = this.#names.remove(name);
+    const replaced = this.names.remove(name);
     await host.restore(name, Buffer.concat(chunks), { replace: true });
     replaced();
     return true;

@@ -1,3 +1,5 @@
+import type { Handle } from './machine.js';
+
 /** Everything that has to hold in a world of hosts. docs/internals/verification.md says what each means. */
 export const HOST_INVARIANTS = {
   'leases never overlap': { kind: 'safety', source: 'rules G3 and G5 to G7' },
@@ -9,6 +11,11 @@ export const HOST_INVARIANTS = {
   'no group is revived': { kind: 'safety', source: 'rules G2 and G10' },
   'a seat is taken once': { kind: 'safety', source: 'rule G3' },
   'no impossible error': { kind: 'safety', source: 'rule 14' },
+  'no acknowledged write is lost': { kind: 'safety', source: 'rules G24 and G27' },
+  'a backup is complete': { kind: 'safety', source: 'rule G19' },
+  'a failed restore serves nothing': { kind: 'safety', source: 'rule G27' },
+  'a restored group is replicated': { kind: 'safety', source: 'rule G27' },
+  'a working group keeps its quorum': { kind: 'liveness', source: 'rules G23, G24 and G26' },
   'all rest after healing': { kind: 'liveness', source: 'rules G8, G11, G13, G17 and G18' },
   'close leaves no timer': { kind: 'liveness', source: 'rule G1' },
 } as const;
@@ -21,4 +28,6 @@ export interface HostReports {
   violate(invariant: HostInvariant, text: string): void;
   /** Records something for the trace and for coverage. */
   note(text: string): void;
+  /** `open` has returned this replica. */
+  onOpened?(handle: Handle): void;
 }

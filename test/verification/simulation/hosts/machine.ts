@@ -3,7 +3,7 @@ import type { GroupNumber } from '../../../../src/base/names.js';
 import { ReplicaHost, ReplicatedMap } from '../../../../src/host/index.js';
 import type { HostedReplica } from '../../../../src/replica/environment.js';
 import { timePassed } from '../../../../src/runtime/timeouts.js';
-import type { HostStorage } from '../../../../src/storage/shared/host-storage.js';
+import type { HostStorage, SharedLog } from '../../../../src/storage/shared/host-storage.js';
 import type { Passage } from '../../../../src/testing/disk/simulated-disk.js';
 import type { Note } from '../../../../src/testing/engine/coverage.js';
 import {
@@ -46,6 +46,8 @@ export type HostProcess = SimulatedProcess<HostProgram>;
 
 export interface MachineListener extends HostReports {
   isCalling(process: HostProcess): boolean;
+  /** Whether the world has provoked this error, although no fault of the network or a disk could. */
+  isProvoked(error: GraftError): boolean;
   onReplica(handle: Handle): void;
   /** A host has closed although nobody has called `close()`. */
   onClosedItself(machine: HostMachine): void;
@@ -60,13 +62,19 @@ const MAP_BYTES = 1_048_576;
 /** The timeout of calls, in election timeouts. */
 export const CALL_TIMEOUT = 4;
 
+/** What a failing `start` function throws. */
+export class StartFailure extends Error {}
+
 /** A machine that runs a `ReplicaHost`. */
 export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
   readonly rate: number;
   /** False for a spare or a removed host, which nothing starts and nobody waits for. */
   isInService: boolean;
+  /** The groups whose `start` function throws, before or after it has started the replica. */
+  readonly failingStarts = new Map<string, 'before' | 'after'>();
   readonly #world: MachineListener;
   readonly #storage: SimulatedHostStorage;
+  #log: SharedLog | undefined;
   #passage: Passage | undefined;
   /** The groups that have had a copy with the storage id of the current disk, and no longer have it. */
   readonly #vacated = new Set<GroupNumber>();
@@ -91,6 +99,11 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
 
   get host(): ReplicaHost<Handle> | undefined {
     return this.program?.host;
+  }
+
+  /** The groups that are on the disk, whether or not they run. */
+  get storedGroups(): readonly GroupNumber[] {
+    return this.#log?.copies().map(({ group }) => group) ?? [];
   }
 
   override get isReady(): boolean {
@@ -133,12 +146,19 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
       storage: this.#watchedStorage(numbers),
       timeoutMs: CALL_TIMEOUT * timings.electionTimeoutMinMs,
       drainTimeoutMs: timings.electionTimeoutMinMs,
-      handler: { asyncError: (error) => this.reportError(process, error) },
+      handler: {
+        asyncError: (error) =>
+          this.#world.isProvoked(error)
+            ? this.#world.note(`${this.id}: ${error.message}`)
+            : this.reportError(process, error),
+      },
       start: async (options, name) => {
+        this.#failStart(name, 'before');
         const map = await ReplicatedMap.start<string>({ ...options, maxBytes: MAP_BYTES });
         const replica = shellOf(options.rpc);
         const handle = { name, number: numbers.get(options.storage), map, replica, machine: this, process };
         this.#world.onReplica(handle);
+        this.#failStart(name, 'after');
         return handle;
       },
     });
@@ -154,6 +174,12 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
       if (clock.pending > 0) this.#world.violate('close leaves no timer', `${this.id} has left ${clock.pending}`);
     };
     process.program = { host, close };
+  }
+
+  #failStart(name: string, when: 'before' | 'after'): void {
+    if (this.failingStarts.get(name) !== when) return;
+    this.#world.note('a start function fails');
+    throw new StartFailure(`the start function of ${name} has failed`);
   }
 
   /** Notes the group of each view in `numbers`, and watches the copies that come and go. */
@@ -183,6 +209,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
         this.#vacated.add(group);
         this.#world.note('a copy is deleted');
       };
+      this.#log = log;
       return log;
     };
     return { open };

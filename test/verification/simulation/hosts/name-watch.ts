@@ -10,6 +10,8 @@ interface Knowledge {
   floor: GroupNumber;
   /** When each removal has returned; `Infinity` while it may still take effect. */
   readonly removals: { endedAtMs: number }[];
+  /** The restored groups that were allowed to replace an earlier one. */
+  readonly replacements: Set<GroupNumber>;
 }
 
 /** Checks, from the calls of clients alone, that a group exists from its creation until it is removed, and never again. */
@@ -32,7 +34,8 @@ export class NameWatch {
     const calledAtMs = this.#world.nowMs;
     return (found) => {
       if (found !== undefined && found < floor) this.#world.violate('no group is revived', `${name}#${found} is back`);
-      const isExplained = known.removals.some(({ endedAtMs }) => endedAtMs >= seenAtMs);
+      const isExplained =
+        known.replacements.has(found) || known.removals.some(({ endedAtMs }) => endedAtMs >= seenAtMs);
       if (newest > 0 && (found === undefined || found > newest) && !isExplained) {
         this.#world.violate('no group is lost', `${name}#${newest} is gone, and nobody has removed it`);
       }
@@ -55,8 +58,20 @@ export class NameWatch {
     };
   }
 
+  /**
+   * Call it before a restore, and call the result when the new group first serves. From then on that group must exist, and
+   * no earlier one. Unlike {@link remove}, a restore that never gets there explains no loss.
+   */
+  restore(name: string, { replace }: { readonly replace: boolean }): (restored: GroupNumber) => void {
+    const found = this.lookUp(name);
+    return (restored) => {
+      if (replace) this.#knowledgeOf(name).replacements.add(restored);
+      found(restored);
+    };
+  }
+
   #knowledgeOf(name: string): Knowledge {
-    const known = this.#names.get(name) ?? { newest: 0, seenAtMs: 0, floor: 0, removals: [] };
+    const known = this.#names.get(name) ?? { newest: 0, seenAtMs: 0, floor: 0, removals: [], replacements: new Set() };
     this.#names.set(name, known);
     return known;
   }

@@ -28,7 +28,7 @@ export type HostFault =
   | { readonly kind: 'addHost'; readonly whom: Whom }
   | { readonly kind: 'removeHost'; readonly whom: Whom; readonly by: Whom };
 
-export interface HostPlan extends PlanOf<HostFault> {
+export interface HostPlan<Fault = HostFault> extends PlanOf<Fault> {
   readonly machines: readonly { readonly id: string; readonly rate: number }[];
   /** The other machines are spares, which join at `addHost`. */
   readonly founders: readonly string[];
@@ -60,13 +60,13 @@ const IDS = ['a', 'b', 'c', 'd', 'e'];
 
 const DEFAULT_TIMINGS = { electionTimeoutMinMs: 500, electionTimeoutMaxMs: 1_000, heartbeatIntervalMs: 100 };
 /** With few beats for each lease, an idle phase costs little. */
-const SPARSE_TIMINGS = {
+export const SPARSE_TIMINGS = {
   electionTimeoutMinMs: 2_000,
   electionTimeoutMaxMs: 3_000,
   heartbeatIntervalMs: 800,
   requestIntervalMs: 600,
 };
-const MAX_CLOCK_DRIFT = 0.05;
+export const MAX_CLOCK_DRIFT = 0.05;
 /** The number of faults and calls in a world, with its weight. Most worlds are short, so that many can be run. */
 const INCIDENTS = { 5: 40, 9: 50, 25: 10 };
 

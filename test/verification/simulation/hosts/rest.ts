@@ -23,7 +23,9 @@ export function findUnrest(hosts: readonly Host[], expected: RestExpectation): s
     const { listed, local, resting, queued, unhealthy, retiring } = status;
     if (host.election.leader === undefined) return `the catalogue has no leader on ${host.id}`;
     if (votersOf(host) !== ids) return `the hosts are ${ids}, and ${host.id} lists ${votersOf(host)}`;
-    const isHealthy = resting === local && queued + unhealthy.length + retiring.length === 0;
+    // Only a move by the operator repairs a group that has lost one of its `voters`.
+    const problems = unhealthy.filter(({ problem }) => problem !== 'underReplicated');
+    const isHealthy = resting === local && queued + problems.length + retiring.length === 0;
     if (!isHealthy) return `${host.id} has the status ${JSON.stringify(status)}`;
     if (listed !== existing.length) return `${host.id} lists ${listed} groups, and ${existing.length} have copies`;
   }

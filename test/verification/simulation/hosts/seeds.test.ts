@@ -20,6 +20,7 @@ const SEEDS = [
   [4939, 'a copy that was closed while the disk stalled is started again'],
   [13677, 'a refill that meets a stalled disk is repeated'],
   [17354, 'a host that is still joining does not confirm a removal'],
+  [790000617, 'a reordered heartbeat does not hide a new priority from the leader'],
 ] as const;
 
 test.each(runsAll ? SEEDS : SEEDS.slice(0, 2))('seed %i: %s', { timeout: 120_000 }, async (seed) => {

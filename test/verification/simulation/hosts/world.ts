@@ -1,3 +1,4 @@
+import type { GraftError } from '../../../../src/base/errors.js';
 import type { EndOfFault } from '../../../../src/testing/engine/fault-injector.js';
 import type { Observers } from '../../../../src/testing/engine/monitor.js';
 import { Playback } from '../../../../src/testing/engine/runner.js';
@@ -30,10 +31,11 @@ const MAX_RECOVERY = 60;
 /** Real hosts with a few groups, under the faults and calls of a plan. */
 export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostView> implements MachineListener {
   readonly #machines: readonly HostMachine[];
+  protected readonly names = [...new Set(this.plan.schedule.flatMap((item) => ('name' in item ? [item.name] : [])))];
   readonly #leases = new LeaseWatch(this, this.plan);
-  readonly #clients = new HostClients(this, this.plan);
+  readonly clients = new HostClients(this, this.plan);
   /** The hosts whose removal was asked for. */
-  readonly #leaving = new Set<HostMachine>();
+  readonly leaving = new Set<HostMachine>();
   /** The founders that have been seen to count in the catalogue. Until all have, a lost disk may be a lost cluster. */
   readonly #founded = new Set<string>();
 
@@ -49,11 +51,11 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
    */
   async play(untilStep: number): Promise<void> {
     const playback = new Playback<HostFault>(this, untilStep);
-    await playback.injectFaults();
+    await playback.injectFaults(() => this.beforeHealing(playback));
     await this.#awaitRest(playback);
-    await this.settled(Promise.all(this.#serving.map(({ host }) => this.#clients.readAll(host))));
-    this.#clients.verify();
-    await this.settled(Promise.all(this.#serving.map((machine) => machine.close())));
+    await this.settled(Promise.all(this.serving.map(({ host }) => this.readAll(host))));
+    this.clients.verify();
+    await this.settled(Promise.all(this.serving.map((machine) => machine.close())));
     await this.endClosed();
   }
 
@@ -66,28 +68,43 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
   }
 
   override heal(): void {
-    this.#clients.isStopped = true;
+    this.clients.isStopped = true;
     super.heal();
   }
 
-  get #serving(): readonly HostMachine[] {
+  get serving(): readonly HostMachine[] {
     return this.#machines.filter(({ isInService }) => isInService);
+  }
+
+  /** Called after the last item of the schedule, while its faults are still in effect. */
+  protected async beforeHealing(_playback: Playback<HostFault>): Promise<void> {}
+
+  protected readAll(host: HostMachine['host']): Promise<void> {
+    return this.clients.readAll(host);
+  }
+
+  /** Says why the healed world is not at rest, or returns undefined. */
+  protected findProblem(): string | undefined {
+    const { names, serving } = this;
+    const hosts = serving.map(({ host }) => host);
+    if (serving.some(({ process }) => this.isCalling(process))) return 'a call has not ended';
+    if (hosts.includes(undefined)) return 'a host has not started';
+    const unrest = findUnrest(hosts, { names, everywhere: EVERYWHERE, balance: this.plan.balance });
+    if (unrest !== undefined) return unrest;
+    for (const { id, host, storedGroups } of serving) {
+      const leftover = storedGroups.find((number) => !names.some((name) => host.peek(name)?.number === number));
+      if (leftover !== undefined) return `${id} still stores group ${leftover}`;
+    }
+    return undefined;
   }
 
   /** No request is made here: the hosts must recover by themselves, and then send only beats and what the catalogue needs. */
   async #awaitRest(playback: Playback<HostFault>): Promise<void> {
     const { electionTimeoutMinMs: minMs } = this.plan.timings;
-    const names = [...new Set(this.plan.schedule.flatMap((item) => ('name' in item ? [item.name] : [])))];
-    const expected = { names, everywhere: EVERYWHERE, balance: this.plan.balance };
-    const findProblem = (): string | undefined => {
-      const hosts = this.#serving.map(({ host }) => host);
-      if (this.#serving.some(({ process }) => this.isCalling(process))) return 'a call has not ended';
-      return hosts.includes(undefined) ? 'a host has not started' : findUnrest(hosts, expected);
-    };
     let problem: string | undefined;
     while (this.nowMs < this.quietSinceMs + (CALL_TIMEOUT + MAX_RECOVERY) * minMs) {
       await playback.wait(minMs / 2);
-      problem = findProblem() ?? (await this.#findTraffic(playback, minMs)) ?? findProblem();
+      problem = this.findProblem() ?? (await this.#findTraffic(playback, minMs)) ?? this.findProblem();
       if (problem === undefined) return;
     }
     this.violate('all rest after healing', problem);
@@ -96,13 +113,15 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
 
   async #findTraffic(playback: Playback<HostFault>, forMs: number): Promise<string | undefined> {
     let traffic: string | undefined;
+    const commits = (): string => this.serving.map(({ host }) => host?.election.status().replica?.commitIndex).join();
+    const before = commits();
     const untap = this.network.tap((frame) => {
       const group = frame.kind === 'sent' ? bundleIn(frame)?.bundle.frames[0]?.group : undefined;
       if (group !== undefined) traffic = `${frame.from} sends ${frame.to} a message of group ${group}`;
     });
     await playback.wait(forMs, () => traffic !== undefined);
     untap();
-    return traffic;
+    return traffic ?? (commits() === before ? undefined : 'the catalogue is still being written');
   }
 
   // ---------------------------------------------------------------- MachineListener
@@ -116,7 +135,11 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
   }
 
   isCalling(process: HostProcess): boolean {
-    return this.#clients.isCalling(process);
+    return this.clients.isCalling(process);
+  }
+
+  isProvoked(_error: GraftError): boolean {
+    return false;
   }
 
   onReplica(handle: Handle): void {
@@ -124,7 +147,7 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
   }
 
   onClosedItself(machine: HostMachine): void {
-    if (this.#leaving.has(machine)) machine.retire();
+    if (this.leaving.has(machine)) machine.retire();
     else this.violate('no impossible error', `${machine.id} has closed by itself`);
   }
 
@@ -152,12 +175,12 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
     for (const { id, host } of this.#founded.size < this.plan.founders.length ? this.#machines : []) {
       if (this.plan.founders.includes(id) && host?.election.status().replica?.counts) this.#founded.add(id);
     }
-    if (fault.kind === 'loseDisk') return this.#loseDisk(this.#machine(fault.whom));
-    if (fault.kind === 'addHost') this.#addHost(this.#machine(fault.whom));
-    else if (fault.kind === 'removeHost') this.#removeHost(this.#machine(fault.whom), this.#machine(fault.by));
+    if (fault.kind === 'loseDisk') return this.#loseDisk(this.machine(fault.whom));
+    if (fault.kind === 'addHost') this.#addHost(this.machine(fault.whom));
+    else if (fault.kind === 'removeHost') this.#callRemoveHost(this.machine(fault.whom), this.machine(fault.by));
     else if ('name' in fault) this.#call(fault);
     else {
-      const target = fault.kind === 'wallJump' ? this.#machine(fault.whom) : undefined;
+      const target = fault.kind === 'wallJump' ? this.machine(fault.whom) : undefined;
       const end = this.injectCommon(fault);
       if (target !== undefined) this.#leases.onWallStep(target);
       return end;
@@ -165,16 +188,16 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
     return undefined;
   }
 
-  #machine(whom: string): HostMachine {
+  machine(whom: string): HostMachine {
     const { id } = this.find(whom);
     return this.#machines.find((machine) => machine.id === id);
   }
 
   #call(call: GroupCall): void {
-    const machine = call.kind === 'transfer' ? this.#leases.leaderOf(call.name)?.machine : this.#machine(call.whom);
+    const machine = call.kind === 'transfer' ? this.#leases.leaderOf(call.name)?.machine : this.machine(call.whom);
     const process = machine?.process;
     if (process === undefined) return;
-    const clients = this.#clients;
+    const clients = this.clients;
     clients.run(process, call.kind, (host) => clients.perform(call, host, process)).catch((cause) => this.abort(cause));
   }
 
@@ -190,15 +213,17 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
     machine.start();
   }
 
+  #callRemoveHost({ id, isInService }: HostMachine, { process }: HostMachine): void {
+    if (process === undefined || !isInService) return;
+    this.clients.run(process, 'removeHost', (host) => this.removeHost(host, id)).catch((cause) => this.abort(cause));
+  }
+
   /** The operator switches the host off as soon as the call has returned. */
-  #removeHost(machine: HostMachine, { process }: HostMachine): void {
-    if (process === undefined || !machine.isInService) return;
-    this.#leaving.add(machine);
-    const remove = async (host: NonNullable<HostMachine['host']>): Promise<void> => {
-      await host.members.remove(machine.id);
-      if (process.isAlive()) machine.retire();
-    };
-    this.#clients.run(process, 'removeHost', remove).catch((cause) => this.abort(cause));
+  async removeHost(by: HostMachine['host'], id: string): Promise<void> {
+    const machine = this.machine(id);
+    this.leaving.add(machine);
+    await by.members.remove(id);
+    if (this.machine(by.id).host === by) machine.retire();
   }
 }
 

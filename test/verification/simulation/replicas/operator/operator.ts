@@ -5,7 +5,7 @@ import { never } from '../../../../../src/testing/disk/write-faults.js';
 import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.js';
 import { PlanRandom, seededRng } from '../../../../../src/testing/random.js';
 import { REPLICA_CLUSTER_NAME } from '../../../../../src/testing/replicas/machine.js';
-import { type Action, type Call, isCall } from './plan.js';
+import { type Action, type Call, CLOCK_ERRORS_MS, isCall } from './plan.js';
 import type { Server } from './server.js';
 import { keysIn } from './volume.js';
 import type { OperatorWorld } from './world.js';
@@ -18,7 +18,6 @@ interface Recovery {
 }
 
 const DESTRUCTIVE: readonly Action['kind'][] = ['failDisk', 'vanish', 'refill', 'replaceMachine', 'restore', 'force'];
-const CLOCK_ERRORS_MS = [3_000, 7_200_000, 365 * 86_400_000];
 /** About the number of disk operations in a restore. */
 const RECOVERY_STEPS = 24;
 

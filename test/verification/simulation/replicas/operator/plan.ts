@@ -44,6 +44,10 @@ const ACCIDENTS = {
 };
 const COMMON = { crash: 5, restart: 3, crashAtWrite: 2, isolate: 5, freeze: 3, pause: 2, failWrites: 2, hangWrites: 2 };
 
+/** How the operator carries out a call or a procedure, with the weights. */
+export const MANNERS = { once: 6, twice: 2, interrupted: 1, 'interrupted and repeated': 1 };
+export const CLOCK_ERRORS_MS = [3_000, 7_200_000, 365 * 86_400_000];
+
 export type Call = keyof typeof CALLS;
 
 /** Something that the operator does, or that happens to a machine. Each kind uses the fields that apply to it. */
@@ -52,7 +56,7 @@ export interface Action {
   readonly whom: Whom;
   /** The replica that takes the call. */
   readonly via: Whom;
-  readonly manner: 'once' | 'twice' | 'interrupted' | 'interrupted and repeated';
+  readonly manner: keyof typeof MANNERS;
   readonly forMs: number;
   /** Seeds the choices that depend on the state, such as a file, so that shrinking does not change them. */
   readonly salt: number;
@@ -87,11 +91,7 @@ export function drawOperatorPlan(seed: number): OperatorPlan {
   );
   const started = machines.filter(({ startsAs }) => startsAs !== 'spare').map(({ id }) => id);
   const target = (): Whom => (random.chance(0.2) ? 'LEADER' : random.pick(random.chance(0.9) ? started : ids));
-  // Each world uses a random subset of the kinds, so that some worlds repeat and combine a few of them many times.
-  const all = Object.entries({ ...CALLS, ...PROCEDURES, ...ACCIDENTS, ...COMMON });
-  const share = random.between(0.15, 0.6);
-  const certain = random.pick(Object.keys({ ...CALLS, ...PROCEDURES }));
-  const weights = Object.fromEntries(all.filter(([kind]) => kind === certain || random.chance(share)));
+  const weights = drawKinds(random, { ...CALLS, ...PROCEDURES }, { ...ACCIDENTS, ...COMMON });
   const maxGapMs = random.between(700, 2_000);
   const firstMs = random.chance(0.1) ? random.upTo(FOUNDED_MS) : FOUNDED_MS + random.upTo(500);
   const schedule: OperatorPlan['schedule'][number][] = [];
@@ -113,12 +113,22 @@ export function drawOperatorPlan(seed: number): OperatorPlan {
   };
 }
 
+type Weights = Readonly<Record<string, number>>;
+
+/** Draws a subset with at least one operation, so that some worlds repeat and combine a few kinds many times. */
+export function drawKinds(random: PlanRandom, operations: Weights, faults: Weights): Weights {
+  const share = random.between(0.15, 0.6);
+  const certain = random.pick(Object.keys(operations));
+  const all = Object.entries({ ...operations, ...faults });
+  return Object.fromEntries(all.filter(([kind]) => kind === certain || random.chance(share)));
+}
+
 function drawFault(kind: string, target: () => Whom, random: PlanRandom): OperatorFault {
   const [whom, forMs] = [target(), random.upTo(3_000)];
   const how = random.pick(['kill', 'powerCut'] as const);
   const step = Math.floor(random.upTo(WRITE_STEPS));
   if (kind in COMMON) return { kind, whom, forMs, how, step, ways: 'both' } as CommonFault;
-  const manner = random.weighted({ once: 6, twice: 2, interrupted: 1, 'interrupted and repeated': 1 });
+  const manner = random.weighted(MANNERS);
   return { kind, whom, via: target(), manner, forMs, salt: Math.floor(random.upTo(2 ** 31)) } as Action;
 }
 

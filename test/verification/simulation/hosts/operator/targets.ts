@@ -1,0 +1,52 @@
+import type { HostReports } from '../invariants.js';
+import type { HostMachine } from '../machine.js';
+
+/** A placement that a call has asked for. */
+interface Request {
+  readonly name: string;
+  readonly voters: readonly string[] | undefined;
+  /** `Infinity` while the call may still take effect. */
+  endedAtMs: number;
+}
+
+/** Derives from the operator's calls alone where each group may end up. */
+export class Targets {
+  readonly #world: HostReports;
+  readonly #requests = new Set<Request>();
+
+  constructor(world: HostReports) {
+    this.#world = world;
+  }
+
+  /** Call it before the request, and call the result when that can no longer take effect. */
+  request(name: string, voters: Request['voters']): (outcome: 'applied' | 'perhaps applied' | 'refused') => void {
+    const calledAtMs = this.#world.nowMs;
+    const request = { name, voters, endedAtMs: Number.POSITIVE_INFINITY };
+    this.#requests.add(request);
+    return (outcome) => {
+      request.endedAtMs = this.#world.nowMs;
+      if (outcome === 'refused') this.#requests.delete(request);
+      if (outcome !== 'applied') return;
+      for (const other of this.#requests) {
+        if (other.name === name && other.endedAtMs < calledAtMs) this.#requests.delete(other);
+      }
+    };
+  }
+
+  /** A group at rest must be on all remaining hosts of its target, and reported exactly if that has lost a host. */
+  findMismatch(name: string, machines: readonly Pick<HostMachine, 'id' | 'host'>[]): string | undefined {
+    const hosts = machines.map(({ id }) => id);
+    const holders = machines.filter(({ host }) => host.peek(name) !== undefined).map(({ id }) => id);
+    if (holders.length === 0) return undefined;
+    const isReported = machines.some(({ host }) =>
+      host.status().unhealthy.some((group) => group.name === name && group.problem === 'underReplicated'),
+    );
+    if (isReported) this.#world.note('a group is reported as under-replicated');
+    const targets = [...this.#requests].filter((each) => each.name === name).map(({ voters }) => voters ?? hosts);
+    const fits = (target: readonly string[]): boolean =>
+      target.filter((id) => hosts.includes(id)).join() === holders.join() &&
+      isReported === holders.length < target.length;
+    if (targets.some(fits)) return undefined;
+    return `${name} is on ${holders}, belongs on ${targets.join(' or ')}, and is ${isReported ? '' : 'not '}reported as under-replicated`;
+  }
+}
