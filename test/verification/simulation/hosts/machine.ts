@@ -1,7 +1,7 @@
 import { causeText, GraftError } from '../../../../src/base/errors.js';
 import type { GroupNumber } from '../../../../src/base/names.js';
 import { ReplicaHost, ReplicatedMap } from '../../../../src/host/index.js';
-import type { HostedReplica } from '../../../../src/replica/environment.js';
+import type { ReplicaShell } from '../../../../src/replica/replica-shell.js';
 import { timePassed } from '../../../../src/runtime/timeouts.js';
 import type { HostStorage, SharedLog } from '../../../../src/storage/shared/host-storage.js';
 import type { Passage } from '../../../../src/testing/disk/simulated-disk.js';
@@ -16,7 +16,6 @@ import type { EngineEvent } from '../../../../src/testing/engine/simulation.js';
 import { SimulatedHostStorage } from '../../../../src/testing/index.js';
 import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
 import { derivedRng } from '../../../../src/testing/random.js';
-import { shellOf } from '../../../host/shells.js';
 import type { HostReports } from './invariants.js';
 import type { HostFault, HostPlan } from './plan.js';
 
@@ -32,7 +31,7 @@ export interface Handle {
   readonly number: GroupNumber;
   readonly map: ReplicatedMap<string>;
   /** For the observers that run after every event, for which `status()` would be too slow. */
-  readonly replica: HostedReplica;
+  readonly replica: ReplicaShell<unknown, unknown>;
   readonly machine: HostMachine;
   readonly process: HostProcess;
 }
@@ -155,7 +154,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
       start: async (options, name) => {
         this.#failStart(name, 'before');
         const map = await ReplicatedMap.start<string>({ ...options, maxBytes: MAP_BYTES });
-        const replica = shellOf(options.rpc);
+        const replica = options.rpc.environment.replica.shell;
         const handle = { name, number: numbers.get(options.storage), map, replica, machine: this, process };
         this.#world.onReplica(handle);
         this.#failStart(name, 'after');
