@@ -48,6 +48,8 @@ export interface MachineListener extends HostReports {
   /** Whether the world has provoked this error, although no fault of the network or a disk could. */
   isProvoked(error: GraftError): boolean;
   onReplica(handle: Handle): void;
+  /** The durable state of a disk may have changed. */
+  onSync?(): void;
   /** A host has closed although nobody has called `close()`. */
   onClosedItself(machine: HostMachine): void;
 }
@@ -129,6 +131,10 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
   retire(): void {
     this.isInService = false;
     this.crash('kill');
+  }
+
+  protected override checkDurable(): void {
+    this.#world.onSync?.();
   }
 
   protected async run(process: HostProcess): Promise<void> {

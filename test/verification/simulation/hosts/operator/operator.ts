@@ -16,6 +16,17 @@ interface Attempt extends Action {
 /** After these errors, and after an abort, a call may or may not take effect. */
 const UNCERTAIN: ReadonlySet<string> = new Set(['OUTCOME_UNKNOWN', 'NODE_CLOSED']);
 const LONGEST_DELAY_MS = 4_000;
+const MOST_SYNCS = 60;
+const INTERRUPTIONS = {
+  abort: 3,
+  crash: 4,
+  crashAtWrite: 2,
+  isolate: 3,
+  pause: 1,
+  restart: 1,
+  failWrites: 2,
+  hangWrites: 1,
+};
 
 /** Makes the calls of a plan through the public API, without checking first whether they are wise. */
 export class Operator {
@@ -36,26 +47,39 @@ export class Operator {
     const aborts = new AbortController();
     const again = (): void => this.#begin(random.pick([via, other]), attempt);
     this.#begin(via, { ...attempt, signal: aborts.signal });
-    if (manner === 'twice') world.later(drawDelayMs(random), again);
+    if (manner === 'twice') this.#meanwhile(random, again);
     else if (manner !== 'once') {
-      world.later(drawDelayMs(random), () => {
+      this.#meanwhile(random, () => {
         this.#interrupt(random.pick([via, via, other]), aborts, random);
         if (manner === 'interrupted and repeated') world.later(random.upTo(LONGEST_DELAY_MS), again);
       });
     }
-    if (action.kind !== 'create') world.later(drawDelayMs(random), () => this.#use(name, random));
+    if (action.kind !== 'create') this.#meanwhile(random, () => this.#use(name, random));
+  }
+
+  /** Runs `step` at some point of the operation that begins now. Early points are likelier, since many operations are short. */
+  #meanwhile(random: PlanRandom, step: () => void): void {
+    if (random.chance(0.3)) this.#world.later(LONGEST_DELAY_MS ** random.upTo(1), step);
+    else this.#world.afterSyncs(random.upTo(random.upTo(MOST_SYNCS)), step);
   }
 
   #interrupt({ id, process }: HostMachine, aborts: AbortController, random: PlanRandom): void {
     const world = this.#world;
-    const kind = world.plan.hasOutage ? 'abort' : random.pick(['abort', 'crash', 'crashAtWrite'] as const);
+    const kind = world.plan.hasOutage ? 'abort' : random.weighted(INTERRUPTIONS);
     if (kind === 'abort') {
       aborts.abort();
       return;
     }
     if (kind === 'crash' && world.isCalling(process)) world.note('a host is killed during a call');
     const [how, step] = [random.pick(['kill', 'powerCut'] as const), Math.floor(random.upTo(WRITE_STEPS + 1))];
-    world.strike({ kind, whom: id, how, step, forMs: random.upTo(LONGEST_DELAY_MS) });
+    world.strike({
+      kind,
+      whom: id,
+      how,
+      step,
+      ways: random.pick(['both', 'in', 'out']),
+      forMs: random.upTo(2 * LONGEST_DELAY_MS),
+    });
   }
 
   /** A client uses the group while the operation is in progress. */
@@ -81,7 +105,7 @@ export class Operator {
       }
     }
     if (kind !== 'cancelRemoval') return;
-    world.later(drawDelayMs(random), () => {
+    this.#meanwhile(random, () => {
       void world.call(via, kind, async (host) => {
         if (!host.status().retiring.includes(whom)) return false;
         this.readded.add(whom);
@@ -171,11 +195,6 @@ export class Operator {
       await world.call(via, 'removeHost', (host) => world.removeHost(host, id));
     }
   }
-}
-
-/** Log-uniform, since the steps of an operation take from a millisecond to several heartbeats. */
-function drawDelayMs(random: PlanRandom): number {
-  return LONGEST_DELAY_MS ** random.upTo(1);
 }
 
 function isRefusal(error: unknown): error is GraftError {

@@ -73,6 +73,7 @@ function drawSchedule(
 ): OperatorPlan['schedule'] {
   const weights = drawKinds(random, OPERATIONS, hasOutage ? { addHost: FAULTS.addHost } : FAULTS);
   const names = random.weighted({ g0: 25, p0: 45, 'g0 p0': 20, 'p0 p1': 6, 'g0 p0 p1': 4 }).split(' ');
+  const manners = random.chance(0.5) ? MANNERS : { ...MANNERS, once: 1, interrupted: 4 };
   let hosts = founders;
   const whom = (): Whom => (random.chance(0.2) ? 'LEADER' : random.pick(hosts));
   const common = new CommonFaultDraw(random, { minMs: MIN_MS, maxMs: MAX_MS, machinesSleep: false, ids, whom });
@@ -85,7 +86,7 @@ function drawSchedule(
   const action = (kind: Action['kind'], name = random.pick(names)): Action => ({
     ...{ kind, name, via: whom(), whom: whom(), forMs: random.upTo(2.5 * MIN_MS) },
     voters: EVERYWHERE.includes(name) || random.chance(0.15) ? undefined : placement(),
-    manner: kind in OPERATIONS ? random.weighted(MANNERS) : 'once',
+    manner: kind in OPERATIONS ? random.weighted(manners) : 'once',
     salt: Math.floor(random.upTo(2 ** 31)),
   });
   const fault = (kind: string): OperatorFault => {
@@ -107,7 +108,9 @@ function drawSchedule(
     atMs += MAX_MS;
     schedule.push({ ...action('survey'), atMs });
   }
-  for (let left = Number(random.weighted({ 4: 45, 7: 45, 14: 10 })); left > 0; left--) {
+  for (let left = Number(random.weighted({ 4: 55, 7: 39, 14: 6 })); left > 0; left--) {
+    // A restored group first waits out the old one's lease, and most of its steps follow that.
+    if (schedule.at(-1).kind === 'restore' && random.chance(0.5)) atMs += MIN_MS;
     atMs += random.upTo(random.chance(0.5) ? 0.1 : 1.2) * MIN_MS;
     schedule.push({ ...fault(random.weighted(weights)), atMs });
   }

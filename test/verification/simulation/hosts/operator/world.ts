@@ -1,4 +1,4 @@
-import type { GraftError } from '../../../../../src/base/errors.js';
+import { GraftError } from '../../../../../src/base/errors.js';
 import type { Timer } from '../../../../../src/runtime/clock.js';
 import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.js';
 import type { Playback } from '../../../../../src/testing/engine/runner.js';
@@ -29,10 +29,22 @@ export class OperatorWorld extends HostWorld {
   /** The newest replica of each group on each host. */
   readonly #replicas = new Map<string, Handle>();
   #hasLostDisk = false;
+  #hasScheduleEnded = false;
+  #countdowns: { syncs: number; readonly step: () => void }[] = [];
 
   /** Runs `step` after a delay, unless the schedule has ended by then. */
   later(delayMs: number, step: () => void): void {
-    this.#timers.push(this.clock.setTimer(delayMs, step));
+    if (!this.#hasScheduleEnded) this.#timers.push(this.clock.setTimer(delayMs, step));
+  }
+
+  /** Like {@link later}, after this many syncs on any disks. Every step of an operation has one, however short it is. */
+  afterSyncs(syncs: number, step: () => void): void {
+    this.#countdowns.push({ syncs, step });
+  }
+
+  onSync(): void {
+    for (const countdown of this.#countdowns) if (--countdown.syncs <= 0) this.later(0, countdown.step);
+    this.#countdowns = this.#countdowns.filter(({ syncs }) => syncs > 0);
   }
 
   /** Makes a call on a host, unless that is down. Never rejects, and never resolves if the host dies. */
@@ -45,6 +57,8 @@ export class OperatorWorld extends HostWorld {
   }
 
   override isProvoked({ code, cause }: GraftError): boolean {
+    // A summary of repeated errors wraps the last one.
+    if (cause instanceof GraftError && this.isProvoked(cause)) return true;
     return cause instanceof StartFailure || (code === 'STATE_MACHINE_FAILED' && this.traffic.restores.hasUnreadable);
   }
 
@@ -129,6 +143,7 @@ export class OperatorWorld extends HostWorld {
 
   /** The dead host is still down. A leader that outlasts a lease after the last call has a quorum without it. */
   protected override async beforeHealing(playback: Playback<OperatorFault>): Promise<void> {
+    this.#hasScheduleEnded = true;
     for (const timer of this.#timers) timer.cancel();
     if (this.working.size === 0) return;
     const { electionTimeoutMinMs: minMs } = this.plan.timings;
