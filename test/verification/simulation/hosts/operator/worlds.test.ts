@@ -1,0 +1,60 @@
+// `npm run simulate -- --hosts --operator` runs more seeds.
+import { afterEach, expect, test, vi } from 'vitest';
+import { CatalogueState } from '../../../../../src/core/host/catalogue-state.js';
+import { CopyRules } from '../../../../../src/core/host/copy-rules.js';
+import { RemovalRules } from '../../../../../src/core/host/removal-rules.js';
+import { RestoreRules } from '../../../../../src/core/host/restore-rules.js';
+import { describeRun } from '../../../../../src/testing/engine/report.js';
+import { runScenario } from '../../../../../src/testing/engine/runner.js';
+import { HOST_OPERATOR_SCENARIO } from './scenario.js';
+import { action, storyPlan } from './stories.js';
+
+const command = 'npm run simulate -- --hosts --operator';
+const OPTIONS = { timeout: 120_000 };
+
+afterEach(() => vi.restoreAllMocks());
+
+test.each([1, 2])('hosts survive a careless operator: seed %i', OPTIONS, async (seed) => {
+  const report = await runScenario(HOST_OPERATOR_SCENARIO, seed);
+  expect(report.breach && describeRun(HOST_OPERATOR_SCENARIO, report, { command })).toBeUndefined();
+});
+
+const failingStarts = ['b', 'c'].map((whom) => action('failStart', { whom, forMs: 12_000 }));
+
+test.each([
+  {
+    mutant: 'a pending restore serves',
+    mutate: () => vi.spyOn(CopyRules.prototype, 'mustWithhold').mockReturnValue(false),
+    actions: [action('restore')],
+    breaks: 'a restored group is replicated',
+  },
+  {
+    mutant: 'a restore is committed without a majority',
+    mutate: () => vi.spyOn(RestoreRules.prototype, 'isReplicated').mockReturnValue(true),
+    actions: [...failingStarts, action('restore')],
+    breaks: 'a restored group is replicated',
+  },
+  {
+    mutant: 'a copy is deleted while it is a member',
+    mutate: () => vi.spyOn(CatalogueState.prototype, 'hasLeft').mockReturnValue(true),
+    actions: [action('survey'), action('move', { voters: ['a'] })],
+    breaks: 'a working group keeps its quorum',
+  },
+  {
+    mutant: 'a host leaves before its groups have removed it',
+    mutate: () => vi.spyOn(RemovalRules.prototype, 'mayRemove').mockReturnValue(true),
+    actions: [
+      action('survey'),
+      ...failingStarts,
+      action('removeHost', { whom: 'b' }),
+      action('removeHost', { whom: 'c' }),
+    ],
+    breaks: 'a working group keeps its quorum',
+  },
+])('the operator notices if $mutant', OPTIONS, async ({ mutate, actions, breaks }) => {
+  const schedule = actions.map((each) => ({ ...each, atMs: 6_000 }));
+  const run = () => runScenario(HOST_OPERATOR_SCENARIO, 1, { plan: () => storyPlan(schedule, 18_000) });
+  expect((await run()).breach).toBeUndefined();
+  mutate();
+  expect((await run()).breach?.invariant).toBe(breaks);
+});
