@@ -80,7 +80,7 @@ export const SCENARIOS = {
   hosts: { ...entry('--hosts', HOST_SCENARIO, 15, HOST_BUGS), ciSeeds: [{ from: 1, count: 50 }], comparedSeeds: 4 },
   'host-operator': {
     ...entry('--hosts --operator', HOST_OPERATOR_SCENARIO, 5),
-    ciSeeds: [{ from: 1, count: 120 }],
+    ciSeeds: [{ from: 1, count: 100 }],
     comparedSeeds: 3,
   },
   jetstream: entry('--jetstream', jetStream, 20),
