@@ -64,6 +64,7 @@ export class CoverRole {
       state.isLed = false;
       this.#endCover();
     }
+    if (input.kind === 'message' && this.#isNewHeartbeat(input.message)) this.#toldPriority = state.priority;
     const { leaderState } = state;
     if (leaderState?.sleep !== undefined) {
       if (this.mustWake(leaderState, leaderState.sleep, input)) this.#wake(leaderState, input);
@@ -79,7 +80,6 @@ export class CoverRole {
       this.#prioritySeats = state.seats;
       state.preference = this.port.priorityAmong(state.electorate.voters ?? []);
     }
-    if (input.kind === 'message' && input.message.kind === 'heartbeat') this.#toldPriority = state.priority;
     if (this.#standing !== undefined && !this.stillHolds(this.#standing, input)) this.#endCover();
     if (this.#standing === undefined && this.#toldPriority === state.priority && this.#mayCover(input))
       this.#beginCover();
@@ -94,6 +94,13 @@ export class CoverRole {
   }
 
   // ---------------------------------------------------------------- the follower
+
+  /** A duplicate or reordered heartbeat gets no response, so the leader learns no priority from it. */
+  #isNewHeartbeat(message: Message): boolean {
+    if (message.kind !== 'heartbeat') return false;
+    const { voterState, receivedRound } = this.state;
+    return message.term > voterState.term || (message.term === voterState.term && message.round > receivedRound);
+  }
 
   /** Whether this voter would grant a lease if a heartbeat arrived now. */
   #mayCover({ nowMs }: Instant): boolean {

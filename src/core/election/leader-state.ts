@@ -338,9 +338,9 @@ export class FollowerProgress {
       this.incarnation = incarnation;
       this.#sinceRound = newestRound;
     }
-    if (round <= this.#doubtedUntilRound) return 'stale';
+    if (round <= this.#doubtedUntilRound || round < this.ackedRound) return 'stale';
     this.priority = response.priority;
-    if (round <= this.ackedRound) return 'stale';
+    if (round === this.ackedRound) return 'stale';
     this.ackedRound = round;
     return 'counts';
   }

@@ -95,6 +95,17 @@ describe('a follower that covers', () => {
     expect([a.isAsleep, a.elector.heirs()]).toEqual([true, ['c']]);
   });
 
+  test.each([1, 2])(
+    'gives no new cover for a delayed heartbeat of term %i, whose sender learns no priority',
+    (term) => {
+      const b = asleep().network.host('b');
+      b.tell({ kind: 'canLead', canLead: false }, 1_000);
+      const message = heartbeat({ term, leader: 'a', round: 1, incarnation: 100 });
+      b.elector.handle({ kind: 'message', message, grantVote: true, ...at(1_000) });
+      expect(b.elector.isCovering).toBe(false);
+    },
+  );
+
   test.each(['host', 'replica'] as const)('is followed up after a restart of its %s, in the same term', (what) => {
     const { network, a } = asleep();
     network.host('b').restart(what, 1_000);

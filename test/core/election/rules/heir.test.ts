@@ -58,6 +58,15 @@ describe('rule 10: heartbeats name one voter, the heir', () => {
     expect(nextHeir(chief)).toBe('b');
   });
 
+  test('a delayed response does not bring back an earlier priority', () => {
+    const chief = elected();
+    chief.wakesUntil(600);
+    chief.hears(answer('b', 2, 3));
+    chief.hears(answer('c', 2, 7));
+    chief.hears(answer('c', 1, 1));
+    expect(nextHeir(chief)).toBe('c');
+  });
+
   test('among equals it stays where it is', () => {
     const chief = elected();
     chief.hears(answer('c', 1));
