@@ -173,13 +173,20 @@ export class GroupRestores<Group> {
       drainTimeoutMs + settlingMs(settings) + TIMEOUTS_PER_RESTORE * timeoutMs + this.#bytes / SLOWEST_BYTES_PER_MS;
     const restore = { number, majorityAtMs: clock.nowMs() + timeoutMs, abandonAtMs: clock.nowMs() + limitMs };
     reconciler.post({ kind: 'restoreStaged', name, restore });
-    const isDecided = (): boolean => reservations.get(name)?.number !== number;
+    let hasProposedCommit = false;
+    const isDecided = (): boolean => {
+      const request = reconciler.core.names.get(name)?.attempt?.request;
+      hasProposedCommit ||= request?.kind === 'propose' && request.command.op === 'commit';
+      return reservations.get(name)?.number !== number;
+    };
     if (!(await reconciler.until(name, isDecided, { signal, timeoutMs: limitMs + timeoutMs }))) throw undecided(name);
     const listed = listings.get(name)?.number;
     if (listed === number) {
       await this.#untilSettled(restored, signal, () => true);
       return undefined;
     }
+    // A catalogue that catches up may skip the time in which the restored group was listed. Only an older group disproves that.
+    if (hasProposedCommit && (listed === undefined || listed > number)) throw superseded(name);
     if (listed !== replaced || reservations.has(name)) throw restoreOvertaken(name);
     return copy?.failure ?? abandoned(name);
   }
@@ -223,6 +230,14 @@ export class GroupRestores<Group> {
 function abandoned(name: string): GraftError {
   const text = `group ${describe(name)} was not restored, and nothing was replaced: no majority of its hosts got it in time`;
   return new GraftError('UNSAFE_CHANGE', `${text}. Look at the errors of those hosts, and restore it again`);
+}
+
+function superseded(name: string): GraftError {
+  const text = `the restore of group ${describe(name)} may have taken effect, but that group no longer exists`;
+  return new GraftError(
+    'OUTCOME_UNKNOWN',
+    `${text}. If nobody has removed or replaced it on purpose, restore it again`,
+  );
 }
 
 function undecided(name: string): GraftError {
