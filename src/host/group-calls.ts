@@ -1,6 +1,6 @@
 import { GraftError } from '../base/errors.js';
-import { describe, type NodeId } from '../base/names.js';
-import type { Listing } from '../core/host/catalogue-records.js';
+import { describe } from '../base/names.js';
+import type { CheckedPlacement, Listing } from '../core/host/catalogue-records.js';
 import { unknownGroup } from '../core/host/catalogue-state.js';
 import { obstacleOf, refillRefusal, upgradeRefusal } from '../core/host/refusals.js';
 import { within } from '../runtime/timeouts.js';
@@ -19,12 +19,12 @@ export class GroupCalls<Group> {
   }
 
   /** @throws GraftError `UNKNOWN_MEMBER` unless all of `voters` are hosts. */
-  async checkHosts(options: MoveOptions): Promise<readonly NodeId[] | undefined> {
+  async checkHosts(options: MoveOptions): Promise<CheckedPlacement> {
     const { catalogue } = this.#host;
     const voters = parsePlacement(options);
     if (voters !== undefined || !catalogue.isCurrent) await catalogue.read({ signal: options.signal });
     catalogue.seatsFor(voters);
-    return voters;
+    return { voters, seenIndex: catalogue.machine.index };
   }
 
   /** See `ReplicaHost.open`. If a restore or a refill replaces the copy meanwhile, it returns the new one. */
@@ -48,9 +48,9 @@ export class GroupCalls<Group> {
     }
     // The command creates nothing while a restore is pending, so it is repeated if that is abandoned.
     while (create && !catalogue.machine.listings.has(name)) {
-      const voters = await this.checkHosts(options);
-      const seats = catalogue.seatsFor(voters);
-      await catalogue.propose({ op: 'create', name, seats, voters, limit: settings.maxGroups }, { signal });
+      const placement = await this.checkHosts(options);
+      const seats = catalogue.seatsFor(placement.voters);
+      await catalogue.propose({ op: 'create', name, seats, ...placement, limit: settings.maxGroups }, { signal });
       if (catalogue.machine.pendingOf(name) === undefined) break;
       await this.#until(name, () => catalogue.machine.pendingOf(name) === undefined, signal);
     }

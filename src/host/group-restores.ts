@@ -1,7 +1,7 @@
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import { describe } from '../base/names.js';
-import type { CatalogueResult, Restored } from '../core/host/catalogue-records.js';
+import type { CatalogueResult, CheckedPlacement, Restored } from '../core/host/catalogue-records.js';
 import { restoreOvertaken } from '../core/host/catalogue-state.js';
 import { restoreRefusal, upgradeRefusal } from '../core/host/refusals.js';
 import { targetVoters, votersAmong } from '../core/host/target.js';
@@ -27,11 +27,10 @@ export interface RestoreHost<Group> extends HostParts<Group> {
   readonly restoring: RationedQueue<HostTask>;
 }
 
-interface RestorePlan {
+interface RestorePlan extends CheckedPlacement {
   readonly name: string;
   readonly file: string | OpenBackup;
   readonly bytes: number;
-  readonly voters: readonly NodeId[] | undefined;
   readonly replace: boolean;
   readonly signal: AbortSignal | undefined;
 }
@@ -58,9 +57,9 @@ export class GroupRestores<Group> {
   async restore(name: string, file: string | Uint8Array, options: RestoreGroupOptions): Promise<void> {
     const { replace = false, signal } = options;
     parseGroupName(name);
-    const voters = await this.#host.calls.checkHosts(options);
+    const placement = await this.#host.calls.checkHosts(options);
     await using backup = await openBackup(file);
-    const failure = await this.#restore({ name, file: backup, bytes: backup.bytes, voters, replace, signal });
+    const failure = await this.#restore({ name, file: backup, bytes: backup.bytes, ...placement, replace, signal });
     if (failure !== undefined) throw failure;
   }
 
@@ -80,7 +79,7 @@ export class GroupRestores<Group> {
         pinned === undefined || (pinned.length > 0 && catalogue.placementOf({ voters: pinned }).size === pinned.length);
       if (!replace && listings.has(name)) existing.push(name);
       else {
-        const plan = { voters: hasHosts ? pinned : undefined, replace, signal };
+        const plan = { voters: hasHosts ? pinned : undefined, seenIndex: catalogue.machine.index, replace, signal };
         const failure = await this.#restore({ name, file: directory.pathOf(file), bytes, ...plan });
         if (failure === undefined) restored.push(name);
         else failed.push(failureOf(name, failure));
@@ -127,7 +126,7 @@ export class GroupRestores<Group> {
   /** The core abandons the restore if this ends before it is committed. @returns as {@link #restore}. */
   async #run(plan: RestorePlan): Promise<unknown> {
     const { catalogue, facts, id, reconciler, settings } = this.#host;
-    const { name, bytes, voters, replace, signal } = plan;
+    const { name, bytes, voters, seenIndex, replace, signal } = plan;
     let reserved: CatalogueResult;
     this.#bytes += bytes;
     reconciler.post({ kind: 'restoreBegun', name });
@@ -139,7 +138,7 @@ export class GroupRestores<Group> {
       if (reserved === undefined) throw restoreOvertaken(name);
       const release = await this.#writes.acquire();
       const firstTerm = await this.#write(plan, reserved).finally(release);
-      const restored = { name, number: reserved.number, firstTerm, voters, replace };
+      const restored = { name, number: reserved.number, firstTerm, voters, seenIndex, replace };
       return await (facts.isUpgraded ? this.#stage(restored, signal) : this.#publish(restored, signal));
     } finally {
       this.#bytes -= bytes;

@@ -109,7 +109,7 @@ export class ReplicaHost<Group> implements AsyncDisposable {
     const command = {
       op: 'move',
       name: parseGroupName(name),
-      voters: await this.#shell.calls.checkHosts(options),
+      ...(await this.#shell.calls.checkHosts(options)),
     } as const;
     await this.#shell.catalogue.propose(command, { signal });
   }

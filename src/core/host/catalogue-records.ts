@@ -56,8 +56,20 @@ export interface Retirement {
   readonly isDrained?: true | undefined;
 }
 
+/** A host whose removal has ended, and the index of that command. */
+export interface Departure {
+  readonly id: NodeId;
+  readonly index: number;
+}
+
+/** A placement whose hosts the proposer has checked. */
+export interface CheckedPlacement extends Pick<Listing, 'voters'> {
+  /** The index of the proposer's catalogue at that check. Release 0.3 does not send it. */
+  readonly seenIndex?: number | undefined;
+}
+
 export type GroupId = Pick<Listing, 'name' | 'number'>;
-type Placed = Pick<Listing, 'name' | 'voters'>;
+type Placed = Pick<Listing, 'name'> & CheckedPlacement;
 export type Restored = GroupId & Placed & Pick<Listing, 'firstTerm'> & { readonly replace: boolean };
 
 /** `limit` is the proposer's `maxGroups`, so all hosts decide alike whatever their own is. */
@@ -108,4 +120,5 @@ export interface CatalogueHead {
   readonly reservations: readonly Reservation[];
   readonly retirements: readonly Retirement[];
   readonly hostsRevision?: number | undefined;
+  readonly departures?: readonly Departure[] | undefined;
 }

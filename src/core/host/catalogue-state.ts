@@ -7,6 +7,7 @@ import {
   type CatalogueEntry,
   type CatalogueHead,
   type CatalogueResult,
+  type Departure,
   type GroupId,
   type GroupReport,
   type Listing,
@@ -21,6 +22,8 @@ type Command<Op extends CatalogueCommand['op']> = Extract<CatalogueCommand, { re
 const SPARE_TERMS = 1_000;
 /** How many groups an error names. */
 const MAX_NAMED = 5;
+/** How many removed hosts are remembered, for the commands that were in flight during their removal. */
+const MAX_DEPARTURES = 32;
 
 /**
  * Says which groups exist, where they should be, and where they are (docs/internals/groups.md, rules G2 and G20). While
@@ -34,6 +37,7 @@ export class CatalogueState {
   index = 0;
   /** The index of the last command that took a host away from the groups that are on all hosts. */
   #hostsRevision: number | undefined;
+  #departures: readonly Departure[] | undefined;
   #turns = new Set<number>();
   /** No lower turn is free. */
   #freeTurn = 0;
@@ -48,6 +52,7 @@ export class CatalogueState {
       reservations,
       retirements,
       hostsRevision: this.#hostsRevision,
+      departures: this.#departures,
     };
   }
 
@@ -62,6 +67,7 @@ export class CatalogueState {
     this.index = head.index;
     this.#leastTerm = head.leastTerm;
     this.#hostsRevision = head.hostsRevision;
+    this.#departures = head.departures;
   }
 
   // ---------------------------------------------------------------- queries
@@ -133,7 +139,7 @@ export class CatalogueState {
       case 'drained':
         return this.#drained(command);
       case 'release':
-        return this.#release(command);
+        return this.#release(command, entry);
       case 'recover':
         return this.#recover(command.id, new Set(command.lost));
       default:
@@ -142,11 +148,15 @@ export class CatalogueState {
     }
   }
 
-  #create({ name, seats, voters, limit }: Command<'create'>, entry: CatalogueEntry): Listing {
+  #create({ name, seats, voters, limit, seenIndex }: Command<'create'>, entry: CatalogueEntry): Listing {
     this.#checkLimit(name, limit);
-    this.#checkNotRetiring(voters);
-    const staying = seats.filter(({ voter }) => !this.retirements.has(voter));
-    if (staying.length === 0) this.#checkNotRetiring(seats.map(({ voter }) => voter));
+    this.#checkNotRetiring(voters, seenIndex);
+    const staying = seats.filter(({ voter }) => !this.isRetired(voter, seenIndex));
+    if (staying.length === 0)
+      this.#checkNotRetiring(
+        seats.map(({ voter }) => voter),
+        seenIndex,
+      );
     const firstTerm = Math.max(this.#leastTerm, entry.timeMs);
     const listing = { name, number: entry.index, turn: this.#takeTurn(), firstTerm, seats: staying, voters };
     if (!hasReports(entry)) return this.#put(listing);
@@ -154,10 +164,10 @@ export class CatalogueState {
     return this.#put({ ...listing, revision: entry.index, report: { members, version: 1, revision: entry.index } });
   }
 
-  #move({ name, voters }: Command<'move'>, entry: CatalogueEntry): Listing {
+  #move({ name, voters, seenIndex }: Command<'move'>, entry: CatalogueEntry): Listing {
     const listing = this.listings.get(name);
     if (listing === undefined) throw unknownGroup(name);
-    this.#checkNotRetiring(voters);
+    this.#checkNotRetiring(voters, seenIndex);
     // What the hosts have confirmed was about other groups.
     for (const [id, retirement] of this.retirements) this.retirements.set(id, { ...retirement, confirmedBy: [] });
     return this.#retarget(listing, { voters, policy: undefined }, entry);
@@ -208,13 +218,13 @@ export class CatalogueState {
     return reservation;
   }
 
-  #stage({ name, number, firstTerm, voters, replace }: Restored): Reservation {
+  #stage({ name, number, firstTerm, voters, replace, seenIndex }: Restored): Reservation {
     const reservation = this.reservations.get(name);
     // A group that was created since has a greater number, and may have greater fencing tokens.
     const isOvertaken = replace && (this.listings.get(name)?.number ?? 0) > number;
     if (reservation?.number !== number || isOvertaken) throw restoreOvertaken(name);
     if (this.listings.has(name) && !replace) throw groupExists(name);
-    this.#checkNotRetiring([reservation.by, ...(voters ?? [])]);
+    this.#checkNotRetiring([reservation.by, ...(voters ?? [])], seenIndex);
     this.reservations.set(name, { ...reservation, firstTerm, voters, isPending: true });
     return reservation;
   }
@@ -278,7 +288,7 @@ export class CatalogueState {
     }
   }
 
-  #release({ id, stays }: Command<'release'>): undefined {
+  #release({ id, stays }: Command<'release'>, entry: CatalogueEntry): undefined {
     const retirement = this.retirements.get(id);
     if (retirement === undefined) return;
     if (stays && !this.mayCancel(retirement)) {
@@ -288,7 +298,11 @@ export class CatalogueState {
       );
     }
     this.retirements.delete(id);
-    if (!stays) return;
+    if (!stays) {
+      if (hasReports(entry))
+        this.#departures = [...(this.#departures ?? []), { id, index: entry.index }].slice(-MAX_DEPARTURES);
+      return;
+    }
     for (const listing of this.listings.values()) {
       const { policy } = listing;
       if (!policy?.includes(id)) continue;
@@ -328,8 +342,18 @@ export class CatalogueState {
     throw new GraftError('TOO_MANY_GROUPS', `${text}. Remove groups, or raise maxGroups and the memory of all hosts`);
   }
 
-  #checkNotRetiring(ids: readonly NodeId[] | undefined): void {
-    const id = ids?.find((each) => this.retirements.has(each));
+  /**
+   * Rule G18: whether a host is being removed, or has been since the proposer checked its hosts. A late command would otherwise
+   * give a group a voter that never starts.
+   */
+  protected isRetired(id: NodeId, seenIndex: number = this.index): boolean {
+    return (
+      this.retirements.has(id) || this.#departures?.some((each) => each.id === id && each.index > seenIndex) === true
+    );
+  }
+
+  #checkNotRetiring(ids: readonly NodeId[] | undefined, seenIndex?: number): void {
+    const id = ids?.find((each) => this.isRetired(each, seenIndex));
     if (id !== undefined) throw new GraftError('UNKNOWN_MEMBER', `host ${id} is being removed: use another one`);
   }
 

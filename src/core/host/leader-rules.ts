@@ -38,7 +38,7 @@ export class LeaderRules {
     const group = this.#groupOf(state, number);
     // A pending restore only gains members.
     if (group !== undefined && 'by' in group) return this.#read(state, number, view);
-    const request = group && (this.#report(group, view) ?? this.#follow(state, group, view));
+    const request = group && (this.#report(group, view) ?? this.#follow(state, group, view, step.nowMs));
     if (request !== undefined || to === undefined) return request;
     return step.isDue(state.balanceAtMs ?? 0) ? { kind: 'transfer', number, to } : undefined;
   }
@@ -63,34 +63,50 @@ export class LeaderRules {
   }
 
   /** Hosts that are missing ask to join by themselves, and only need the read that {@link admits} requires. */
-  #follow(state: NameState, listing: Listing, view: MembershipView): HostRequest | undefined {
+  #follow(state: NameState, listing: Listing, view: MembershipView, nowMs: number): HostRequest | undefined {
     const { number } = listing;
     const target = targetOf(this.facts, listing);
-    const step = this.#nextStep(listing, target, view);
+    const step = this.chooseStep(state, this.#nextSteps(listing, target, view), nowMs);
     const isComplete = [...target.keys()].every((id) => view.members.some((member) => member.id === id));
     if (step === undefined && isComplete) return undefined;
     return this.#read(state, number, view) ?? (step && { kind: 'changeMember', number, step });
   }
 
-  #nextStep(listing: Listing, target: Target, { members, version }: MembershipView): MemberStep | undefined {
+  /** Returns the steps that are equally good to take next. */
+  #nextSteps(listing: Listing, target: Target, { members, version }: MembershipView): readonly MemberStep[] {
     const { facts } = this;
     const learner = members.find(({ id, role }) => role === 'learner' && target.get(id) === 'voter');
-    if (learner !== undefined) return { action: 'promote', id: learner.id, version };
+    if (learner !== undefined) return [{ action: 'promote', id: learner.id, version }];
     const [voters, wanted] = [votersAmong(members), targetVoters(target)];
     const missing = wanted.filter((id) => !voters.includes(id));
     const surplus = members.filter(({ id, role }) => {
       if (target.get(id) === 'voter' || target.get(id) === role) return false;
       if (role !== 'voter') return true;
       const others = voters.filter((voter) => voter !== id);
-      return missing.length < wanted.length && this.maySpare(listing, id, missing) && hasReachableQuorum(facts, others);
+      if (id === listing.refilling && !this.leavesTwoVoters(others)) return false;
+      const awaited = [...missing, ...this.refillingVoters(listing).filter((voter) => voter !== id)];
+      return missing.length < wanted.length && this.maySpare(listing, id, awaited) && hasReachableQuorum(facts, others);
     });
     // Removing a live member first would bring the quorum closer to its limit. The leader goes last, since it has to transfer.
     const rank = ({ id }: MemberRole): number => Number(isReachable(facts, id)) + Number(id === facts.id);
-    const [first] = surplus.sort((one, other) => rank(one) - rank(other));
-    return first && { action: target.has(first.id) ? 'demote' : 'remove', id: first.id, version };
+    const lowest = Math.min(...surplus.map(rank));
+    return surplus
+      .filter((member) => rank(member) === lowest)
+      .map(({ id }) => ({ action: target.has(id) ? 'demote' : 'remove', id, version }));
   }
 
   // ---------------------------------------------------------------- the conditions
+
+  /**
+   * Rule G17: each retry takes the next step in turn. A reachable host's replica may have failed, and the group then refuses to
+   * remove a working voter before that one.
+   */
+  protected chooseStep({ attempt }: NameState, steps: readonly MemberStep[], nowMs: number): MemberStep | undefined {
+    const tried = attempt?.request.kind === 'changeMember' ? attempt.request.step : undefined;
+    const index = steps.findIndex(({ id }) => id === tried?.id);
+    const isRetryDue = attempt?.retryAtMs !== undefined && attempt.retryAtMs <= nowMs;
+    return steps[isRetryDue ? index + 1 : index] ?? steps[0];
+  }
 
   /**
    * Rule G17: a voter goes only when the new ones vote, so a move never lowers the number of copies. A host that is being
@@ -99,6 +115,16 @@ export class LeaderRules {
   protected maySpare({ refilling }: Listing, id: NodeId, missing: readonly NodeId[]): boolean {
     const isLeaving = !targetOf(this.facts, { refilling }).has(id);
     return missing.every((other) => isLeaving && !isReachable(this.facts, other));
+  }
+
+  /** Rule G17: a host that refills is out of the target only for a while, so the voter that it replaces has to wait for it. */
+  protected refillingVoters({ voters, refilling }: Listing): readonly NodeId[] {
+    return targetVoters(targetOf(this.facts, { voters })).filter((id) => id === refilling);
+  }
+
+  /** Rule G24: another voter may have lost its copy since the refill was checked. */
+  protected leavesTwoVoters(others: readonly NodeId[]): boolean {
+    return others.length >= 2;
   }
 
   /** Rule G20: a configuration in flight may add a host that the report would lack. */

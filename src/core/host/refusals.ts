@@ -29,6 +29,10 @@ export function refillRefusal(facts: HostFacts, listing: Listing): GraftError | 
   const { name, refilling } = listing;
   const refuse = (why: string): GraftError => new GraftError('UNSAFE_CHANGE', `group ${describe(name)} ${why}`);
   if (refilling === facts.id) return undefined;
+  const role = targetOf(facts, listing).get(facts.id);
+  // A host that is removed before it has ended its refill would block all later ones.
+  if (role === undefined)
+    return refuse('is leaving this host, whose copy is deleted once the group can spare it. Wait for that');
   const isOther = (id: NodeId): boolean => id !== facts.id;
   const [voters, wanted] = [knownVoters(facts, listing), targetVoters(targetOf(facts, listing)).filter(isOther)];
   const others = voters.filter(isOther);
@@ -41,6 +45,10 @@ export function refillRefusal(facts: HostFacts, listing: Listing): GraftError | 
     return refuse(
       'would have no quorum without this copy, so nobody could fill it again. Restore the group from a backup instead',
     );
+  }
+  // A copy that does not vote yet may be promoted before the refill begins.
+  if (role === 'voter' && wanted.length < 2) {
+    return refuse('may need this copy for its quorum at any moment. Move the group off this host and back instead');
   }
   if (hasReachableQuorum(facts, others)) return undefined;
   const silent = silentAmong(facts, others).join(', ');
