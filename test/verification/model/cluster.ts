@@ -191,18 +191,22 @@ export class Cluster implements Explorable {
   #apply(state: Uint32Array, voter: number, { next, posting, notes }: MachineStep): string | undefined {
     const { durableTerm } = this.machines;
     const { held } = this.network.postingAt(posting);
-    const left = held?.end === 'written' ? this.network.waitingFor(state[this.#voters] ?? 0, voter) : [];
+    const left = held?.end === 'written' ? this.network.waitingFor(state[this.#voters] ?? 0, voter) : undefined;
     const newTerm = durableTerm[next] !== durableTerm[state[voter] ?? 0];
     state[voter] = next;
     if (posting !== 0 || newTerm) {
       for (let other = 0; other < this.#voters; other++) this.#terms[other] = durableTerm[state[other] ?? 0] ?? 0;
       state[this.#voters] = this.network.prune(this.network.post(state[this.#voters] ?? 0, posting), this.#terms);
     }
-    for (const noteList of [this.histories.noteListId(notesOf(voter, left)), notes]) {
-      const history = this.histories.after(state[this.#voters + 1] ?? 0, noteList);
-      if (history < 0) return this.histories.violation(history);
-      state[this.#voters + 1] = history;
-    }
+    const broken = left && this.#note(state, this.histories.noteListId(notesOf(voter, left)));
+    return broken ?? this.#note(state, notes);
+  }
+
+  /** Adds notes to the history. @returns the invariant that they break, if any. */
+  #note(state: Uint32Array, noteList: number): string | undefined {
+    const history = this.histories.after(state[this.#voters + 1] ?? 0, noteList);
+    if (history < 0) return this.histories.violation(history);
+    state[this.#voters + 1] = history;
     return undefined;
   }
 

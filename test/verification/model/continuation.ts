@@ -1,7 +1,7 @@
 import type { Cluster } from './cluster.js';
 import type { Configuration } from './configuration.js';
 import { MESSAGE, TICK, WAKE } from './machines.js';
-import { PairTable } from './pair-table.js';
+import { StateStore } from './state-store.js';
 
 const ELECTION_TIMEOUTS = 8;
 /** A voter that is woken more often at one instant will never rest. */
@@ -20,26 +20,29 @@ export function ticksToLeader({ timings, clockRates }: Configuration): number {
 export class Continuation {
   readonly #cluster: Cluster;
   readonly #limitTicks: number;
-  readonly #groups = new Groups();
-  /** By the number of a group of machines: that a leader came. */
-  readonly #good: boolean[] = [];
+  /** The machines of the state that is being checked. */
+  readonly #voters: Uint32Array;
+  /** The machines of states from which a leader came. */
+  readonly #good: StateStore;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
     this.#limitTicks = ticksToLeader(cluster.configuration);
+    this.#voters = new Uint32Array(cluster.configuration.voters);
+    this.#good = new StateStore(cluster.configuration.voters);
   }
 
   /** What is wrong, if anything: who could not become leader, nor anyone else meanwhile. */
   violationIn(state: Uint32Array): string | undefined {
     const { machines } = this.#cluster;
-    const voters = state.subarray(0, machines.ids.length);
-    const group = this.#groups.idOf(voters);
-    if (this.#good[group]) return undefined;
+    const voters = this.#voters;
+    for (let voter = 0; voter < voters.length; voter++) voters[voter] = state[voter] ?? 0;
+    if (this.#good.has(voters)) return undefined;
     for (const [voter, { id, priority }] of machines.settings.entries()) {
       if (priority === 0 || this.#comesToLeader([...voters], voter)) continue;
       return `a leader can always come (rule 6): with everyone reachable, ${id} stands for ${this.#limitTicks} ticks and nobody leads`;
     }
-    this.#good[group] = true;
+    this.#good.add(voters, 0);
     return undefined;
   }
 
@@ -75,24 +78,5 @@ export class Continuation {
     if (step === undefined) return [];
     voters[voter] = step.next;
     return [...this.#cluster.network.postingAt(step.posting).flights];
-  }
-}
-
-/** Groups of machines by number: a trie, so that a group that is known costs no object. */
-class Groups {
-  readonly #next = new PairTable();
-
-  idOf(machines: Uint32Array): number {
-    let id = 0;
-    for (let voter = 0; voter < machines.length; voter++) {
-      const machine = machines[voter] ?? 0;
-      let next = this.#next.get(id, machine);
-      if (next < 0) {
-        next = this.#next.size + 1;
-        this.#next.set(id, machine, next);
-      }
-      id = next;
-    }
-    return id;
   }
 }

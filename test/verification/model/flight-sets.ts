@@ -37,7 +37,7 @@ export class FlightSets<Flight> {
     const known = this.#setIds.get(text);
     if (known !== undefined) return known;
     const id = this.#sets.length;
-    this.#sets.push(Uint16Array.from(sorted));
+    this.#sets.push(new Uint16Array(sorted));
     this.#setIds.set(text, id);
     return id;
   }
@@ -46,6 +46,14 @@ export class FlightSets<Flight> {
     const set = this.#sets[setId];
     if (set === undefined) throw new RangeError(`no set ${setId}`);
     return set;
+  }
+
+  /** Copies a set into an array, which is much faster than spreading a typed array. */
+  listAt(setId: number): number[] {
+    const set = this.setAt(setId);
+    const list: number[] = [];
+    for (let at = 0; at < set.length; at++) list.push(set[at] ?? 0);
+    return list;
   }
 }
 

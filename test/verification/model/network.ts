@@ -15,6 +15,9 @@ export interface Flight {
   readonly message: Message;
 }
 
+const LOST = -1;
+const isKept = (flight: number): boolean => flight !== LOST;
+
 /** The messages that were ever sent, as a set, and what becomes of them. */
 export class Network extends FlightSets<Flight> {
   readonly postings: Posting[] = [];
@@ -23,6 +26,9 @@ export class Network extends FlightSets<Flight> {
   readonly #postingIds = new Map<string, number>();
   readonly #posted = new PairTable();
   readonly #pruned = new PairTable();
+  /** By flight: what it becomes when its sender's write ends, and when its round is over. */
+  readonly #written: number[] = [];
+  readonly #old: number[] = [];
   readonly #hints: boolean;
   readonly #bounds: Bounds;
 
@@ -50,9 +56,9 @@ export class Network extends FlightSets<Flight> {
     const known = this.#posted.get(setId, postingId);
     if (known >= 0) return known;
     const { newRoundOf, held, flights } = this.postingAt(postingId);
-    const all = [...this.setAt(setId)];
-    const old = held === undefined ? all : all.flatMap((flight) => this.#afterWrite(flight, held));
-    const kept = newRoundOf < 0 ? old : old.flatMap((flight) => this.#grownOld(flight, newRoundOf));
+    const all = this.listAt(setId);
+    const old = held === undefined ? all : all.map((flight) => this.#afterWrite(flight, held)).filter(isKept);
+    const kept = newRoundOf < 0 ? old : old.map((flight) => this.#grownOld(flight, newRoundOf)).filter(isKept);
     const result = this.setOf([...kept, ...flights.filter((flight) => this.#isWithinBounds(this.flightAt(flight)))]);
     this.#posted.set(setId, postingId, result);
     return result;
@@ -68,22 +74,24 @@ export class Network extends FlightSets<Flight> {
     const key = terms.reduce((sum, term) => sum * 64 + term, 0);
     const known = this.#pruned.get(setId, key);
     if (known >= 0) return known;
-    const result = this.setOf([...this.setAt(setId)].filter((flight) => !this.#isDead(this.flightAt(flight), terms)));
+    const result = this.setOf(this.listAt(setId).filter((flight) => !this.#isDead(this.flightAt(flight), terms)));
     this.#pruned.set(setId, key, result);
     return result;
   }
 
   /** The messages that leave when the write of `voter` that is under way ends. */
   waitingFor(setId: number, voter: number): readonly Flight[] {
-    return [...this.setAt(setId)]
+    return this.listAt(setId)
       .map((flight) => this.flightAt(flight))
       .filter(({ from, after }) => from === voter && after === 1);
   }
 
-  #afterWrite(id: number, { of, end }: HeldBy): readonly number[] {
+  #afterWrite(id: number, { of, end }: HeldBy): number {
     const flight = this.flightAt(id);
-    if (flight.from !== of || flight.after === 0) return [id];
-    return end === 'lost' ? [] : [this.flightId({ ...flight, after: flight.after - 1 })];
+    if (flight.from !== of || flight.after === 0) return id;
+    if (end === 'lost') return LOST;
+    this.#written[id] ??= this.flightId({ ...flight, after: flight.after - 1 });
+    return this.#written[id];
   }
 
   /** What is said about terms that nobody may enter gets lost, and so do heartbeats beyond the bound. */
@@ -114,15 +122,16 @@ export class Network extends FlightSets<Flight> {
    * and never asks in an old one again, so all old ones are alike, and of an old refusal only the term is left.
    * Pre-vote requests of an old round get lost: the answers to them, on their way, do not.
    */
-  #grownOld(id: number, candidate: number): readonly number[] {
+  #grownOld(id: number, candidate: number): number {
     const { from, to, after, message } = this.flightAt(id);
     const asks = from === candidate && (message.kind === 'voteRequest' || message.kind === 'preVoteRequest');
     const answers = to === candidate && message.kind === 'voteResponse';
-    if (!asks && !answers) return [id];
-    if (message.kind === 'preVoteRequest') return [];
+    if (!asks && !answers) return id;
+    if (message.kind === 'preVoteRequest') return LOST;
     const isRefusal = message.kind === 'voteResponse' && !message.granted;
     const left = isRefusal ? { preVote: false, retryAfterMs: 0 } : {};
-    return [this.flightId({ from, to, after, message: { ...message, ...left, round: 0 } })];
+    this.#old[id] ??= this.flightId({ from, to, after, message: { ...message, ...left, round: 0 } });
+    return this.#old[id];
   }
 
   postingAt(id: number): Posting {

@@ -33,16 +33,16 @@ export class StateStore {
     return this.#slots.byteLength + this.#chunks.length * CHUNK_STATES * this.#stride * 4;
   }
 
+  has(state: Uint32Array): boolean {
+    return this.#slots[this.#slotOf(state, hashOf(state)) * 2] !== 0;
+  }
+
   /** Adds a state unless it is known. @returns its index: what `size` was before, if it is new. */
   add(state: Uint32Array, parent: number): number {
     const hash = hashOf(state);
-    let slot = hash & this.#mask;
-    for (;;) {
-      const index = (this.#slots[slot * 2] ?? 0) - 1;
-      if (index < 0) break;
-      if (this.#slots[slot * 2 + 1] === hash && this.#equals(index, state)) return index;
-      slot = (slot + 1) & this.#mask;
-    }
+    const slot = this.#slotOf(state, hash);
+    const known = this.#slots[slot * 2] ?? 0;
+    if (known > 0) return known - 1;
     const index = this.#size;
     const offset = (index & (CHUNK_STATES - 1)) * this.#stride;
     if (offset === 0) this.#chunks.push(new Uint32Array(CHUNK_STATES * this.#stride));
@@ -66,6 +66,14 @@ export class StateStore {
   /** The state from which `index` was found; of the first, itself. */
   parentOf(index: number): number {
     return this.#chunkOf(index)[(index & (CHUNK_STATES - 1)) * this.#stride + this.#words] ?? 0;
+  }
+
+  /** The slot that holds a state, or the empty one where it belongs. */
+  #slotOf(state: Uint32Array, hash: number): number {
+    for (let slot = hash & this.#mask; ; slot = (slot + 1) & this.#mask) {
+      const index = (this.#slots[slot * 2] ?? 0) - 1;
+      if (index < 0 || (this.#slots[slot * 2 + 1] === hash && this.#equals(index, state))) return slot;
+    }
   }
 
   #chunkOf(index: number): Uint32Array {
@@ -104,5 +112,6 @@ function hashOf(words: Uint32Array): number {
     hash ^= hash >>> 15;
   }
   hash = Math.imul(hash, 0x85ebca6b);
-  return (hash ^ (hash >>> 13)) >>> 0;
+  // V8 passes 30 bits between functions without allocating a number.
+  return (hash ^ (hash >>> 13)) & 0x3fffffff;
 }

@@ -51,3 +51,12 @@ test('permutations are all orders, each once, and the first is the one that chan
   expect(new Set(orders.map((order) => order.join())).size).toBe(24);
   expect(orders[0]).toEqual([0, 1, 2, 3]);
 });
+
+test('StateStore.has() finds exactly the states that were added, and adds none', () => {
+  const store = new StateStore(2);
+  const states = Array.from({ length: 10_000 }, (_, index) => Uint32Array.of(index >>> 1, index & 1));
+  const added = states.filter((_, index) => index % 3 === 0);
+  for (const state of added) store.add(state, 0);
+  expect(states.filter((state) => store.has(state))).toEqual(added);
+  expect(store.size).toBe(added.length);
+});

@@ -116,7 +116,7 @@ export class Symmetry {
   #set(id: number, exchange: Exchange): number {
     const known = exchange.sets[id];
     if (known !== undefined && known >= 0) return known;
-    const flights = Array.from(this.#network.setAt(id), (flight) => this.#flight(flight, exchange));
+    const flights = this.#network.listAt(id).map((flight) => this.#flight(flight, exchange));
     const result = this.#network.setOf(flights);
     fill(exchange.sets, id);
     exchange.sets[id] = result;

@@ -264,7 +264,7 @@ export class PoolCluster implements Explorable {
     const set = state[this.#size] ?? 0;
     let added = this.#added.get(set, flight);
     if (added < 0) {
-      added = this.flights.setOf([...this.flights.setAt(set), flight]);
+      added = this.flights.setOf([...this.flights.listAt(set), flight]);
       this.#added.set(set, flight, added);
     }
     state[this.#size] = added;
@@ -285,7 +285,7 @@ export class PoolCluster implements Explorable {
     const set = state[this.#size] ?? 0;
     let left = this.#dropped.get(set, flight);
     if (left < 0) {
-      left = this.flights.setOf([...this.flights.setAt(set)].filter((other) => !this.#isCovered(other, flight)));
+      left = this.flights.setOf(this.flights.listAt(set).filter((other) => !this.#isCovered(other, flight)));
       this.#dropped.set(set, flight, left);
     }
     state[this.#size] = left;
@@ -300,7 +300,7 @@ export class PoolCluster implements Explorable {
         const { message } = this.flights.flightAt(flight);
         return Math.floor(message.session / 10) - 1 !== place - this.#voters;
       };
-      left = this.flights.setOf([...this.flights.setAt(set)].filter(isOther));
+      left = this.flights.setOf(this.flights.listAt(set).filter(isOther));
       this.#silenced.set(set, place, left);
     }
     state[this.#size] = left;
@@ -320,9 +320,9 @@ export class PoolCluster implements Explorable {
 
   /** Returns the newest terms that the voters of some quorum may know. */
   #termsKnown(state: Uint32Array): readonly number[] {
-    const terms = [...state.subarray(0, this.#voters)].map((voter) => this.machines.term[voter] ?? 0);
+    const terms = this.machines.settings.map((_, voter) => this.machines.term[state[voter] ?? 0] ?? 0);
     terms.sort((a, b) => a - b);
-    return [...new Set(terms.slice(quorumSize(this.#voters) - 1))];
+    return terms.filter((term, at) => at >= quorumSize(this.#voters) - 1 && term !== terms[at + 1]);
   }
 
   #tick(state: Uint32Array, visit: Visit): void {
@@ -435,12 +435,12 @@ export class PoolCluster implements Explorable {
 
   #deliverAll(state: Uint32Array, flights: readonly number[], listening: number, newest: number): void {
     const queue = [...flights];
-    for (let flight = queue.shift(); flight !== undefined; flight = queue.shift()) {
+    for (const flight of queue) {
       const { to } = this.flights.flightAt(flight);
-      const places = to >= 0 ? [this.#voters + to] : Array.from({ length: listening }, (_, voter) => voter);
-      for (const place of places) {
-        if (place > newest) continue;
-        queue.push(...this.#force(state, place, MESSAGE + flight));
+      const first = to >= 0 ? this.#voters + to : 0;
+      const last = Math.min(newest, to >= 0 ? first : listening - 1);
+      for (let place = first; place <= last; place++) {
+        for (const sent of this.#force(state, place, MESSAGE + flight)) queue.push(sent);
         if (this.machines.isWriting[state[place] ?? 0]) queue.push(...this.#force(state, place, WRITTEN));
       }
     }
@@ -448,11 +448,12 @@ export class PoolCluster implements Explorable {
 
   /** @returns the messages that are sent. */
   #force(state: Uint32Array, place: number, input: number): readonly number[] {
-    const [step] = this.machines.steps(state[place] ?? 0, input);
+    const step = this.machines.steps(state[place] ?? 0, input)[0];
     if (step === undefined) return [];
     if (!isIdle(step, state[place] ?? 0)) this.#recorded?.push({ voter: place, input, outcome: 0 });
     this.#apply(state, place, input, step);
-    return this.configuration.begins === 'led' ? [...step.flights, ...step.invitations] : step.flights;
+    const invites = this.configuration.begins === 'led' && step.invitations.length > 0;
+    return invites ? [...step.flights, ...step.invitations] : step.flights;
   }
 }
 

@@ -1,4 +1,5 @@
 import { DEFAULT_VOTER_OPTIONS, intervalsOf } from '../../../src/core/pool/options.js';
+import { StateStore } from '../model/state-store.js';
 import type { PoolCluster } from './pool-cluster.js';
 
 /**
@@ -22,24 +23,25 @@ export class Recovery {
   /** The longest time that recovery may take. */
   readonly limitTicks: number;
   /** The machines of states that recover. */
-  readonly #good = new Set<string>();
+  readonly #good: StateStore;
 
   constructor(cluster: PoolCluster) {
     this.#cluster = cluster;
+    this.#good = new StateStore(cluster.words - 2);
     this.limitTicks = PROMISES * cluster.configuration.promiseTicks + FIRST_REPEAT_TICKS;
   }
 
   /** Returns the problem in words, if there is one. */
   violationIn(state: Uint32Array): string | undefined {
     const places = state.length - 2;
-    const passed: string[] = [];
+    const passed: Uint32Array[] = [];
     const now = state.slice();
     now[places] = 0;
     for (let tick = 0; tick <= this.limitTicks; tick++) {
-      const key = now.subarray(0, places).join();
+      const key = now.slice(0, places);
       passed.push(key);
       if (this.#good.has(key) || this.#isWell(now)) {
-        for (const good of passed) this.#good.add(good);
+        for (const good of passed) this.#good.add(good, 0);
         return undefined;
       }
       this.#cluster.passCalmTick(now);
@@ -50,11 +52,8 @@ export class Recovery {
 
   #isWell(state: Uint32Array): boolean {
     const { machines, configuration } = this.#cluster;
-    const members = [...state.subarray(configuration.voters, state.length - 2)];
-    const leader = members.find((member) => machines.isLeader[member]);
+    const leader = state.slice(configuration.voters, -2).find((member) => machines.isLeader[member]);
     if (leader === undefined) return false;
-    return [...state.subarray(0, configuration.voters)].every(
-      (voter) => machines.standsBy[voter] === machines.session[leader],
-    );
+    return state.slice(0, configuration.voters).every((voter) => machines.standsBy[voter] === machines.session[leader]);
   }
 }

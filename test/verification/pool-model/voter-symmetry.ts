@@ -34,9 +34,9 @@ export class VoterSymmetry {
   /** Replaces a state by the least of all states that differ from it only in the order of the voters. */
   settle(state: Uint32Array): void {
     const original = state.slice();
+    const permuted = state.slice();
     const set = state.length - 2;
     for (const exchange of this.#exchanges) {
-      const permuted = original.slice();
       for (let place = 0; place < set; place++) {
         permuted[exchange.to[place] ?? place] = this.#machine(original[place] ?? 0, exchange);
       }
@@ -97,7 +97,7 @@ export class VoterSymmetry {
 
   #set(id: number, exchange: Exchange): number {
     return remember(exchange.sets, id, () =>
-      this.#flights.setOf(Array.from(this.#flights.setAt(id), (flight) => this.#flight(flight, exchange))),
+      this.#flights.setOf(this.#flights.listAt(id).map((flight) => this.#flight(flight, exchange))),
     );
   }
 
