@@ -1,6 +1,6 @@
 // Compiles src and the command of `npm run simulate`. For a mutant (test/verification/simulation/bugs/bugs.ts), it makes a
 // copy in which a subclass with that bug takes the place of the real class, so that whole nodes run with it.
-import { cpSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { linkSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { compiledOnce, madeOnce } from '../compiled-once.mjs';
@@ -47,7 +47,7 @@ export function compiledSimulation({ bug } = {}) {
 }
 
 function insertBug(draft, real, { replaces, by }) {
-  cpSync(real, draft, { recursive: true });
+  linkTree(real, draft);
   const sealed = `${replaces.module}-real`;
   renameSync(join(draft, `${replaces.module}.js`), join(draft, `${sealed}.js`));
   writeFileSync(
@@ -59,7 +59,20 @@ function insertBug(draft, real, { replaces, by }) {
   for (const part of NEEDING_REAL_CLASSES) {
     for (const name of readdirSync(join(draft, part)).filter((each) => each.endsWith('.js'))) {
       const path = join(draft, part, name);
-      writeFileSync(path, readFileSync(path, 'utf8').replaceAll(from, to));
+      const code = readFileSync(path, 'utf8');
+      if (!code.includes(from)) continue;
+      // Writing through the link would change the original too.
+      rmSync(path);
+      writeFileSync(path, code.replaceAll(from, to));
     }
+  }
+}
+
+/** Copies a folder as hard links. Real copies for all mutants would delay the fsyncs of tests that run meanwhile. */
+function linkTree(from, to) {
+  mkdirSync(to);
+  for (const entry of readdirSync(from, { withFileTypes: true })) {
+    const link = entry.isDirectory() ? linkTree : linkSync;
+    link(join(from, entry.name), join(to, entry.name));
   }
 }
