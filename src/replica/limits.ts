@@ -5,6 +5,29 @@ import { TransferPermits } from './transfer-permits.js';
 /** How long entries are applied before the event loop gets a turn. */
 export const APPLY_TURN_MS = 5;
 
+/** The budget for pending commands, and that for unapplied entries (rule 29, bounds). */
+const BUDGET_BYTES = 32 * 1_048_576;
+/** What a host adds to a budget that is used up, and how much of the remainder one group may hold. */
+const RESERVE = { bytes: 32 * 1_048_576, share: 1 / 8, minShareBytes: 128 * 1_024 } as const;
+
+/** One replica's use of a budget that it may share with others. */
+interface BudgetUse {
+  readonly ownBytes: number;
+  readonly totalBytes: number;
+  readonly hasLeader: boolean;
+}
+
+/**
+ * Whether a replica may add to a budget (docs/internals/groups.md, rule G12, bounds). Groups without a quorum hold their
+ * bytes until they time out, so there is a reserve for groups that have a leader and hold little. A stand-alone replica
+ * never gets any of it, since it holds the whole budget by then.
+ */
+export function hasBudget({ ownBytes, totalBytes, hasLeader }: BudgetUse): boolean {
+  if (totalBytes < BUDGET_BYTES || ownBytes === 0) return true;
+  const freeBytes = BUDGET_BYTES + RESERVE.bytes - totalBytes;
+  return hasLeader && ownBytes < Math.max(RESERVE.minShareBytes, RESERVE.share * freeBytes);
+}
+
 /** The resources that a replica draws on (docs/internals/replication.md, rule 29, bounds). Replicas may share them. */
 export interface ReplicaLimits {
   /** The bytes of local commands that wait for their outcome. */

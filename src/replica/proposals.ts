@@ -13,6 +13,7 @@ import type { ReplicaComparison } from './comparison.js';
 import type { DiskSpace } from './disk-space.js';
 import { LeaderDate, type LogTime } from './leader-date.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
+import { hasBudget } from './limits.js';
 import type { Reads } from './reads.js';
 import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
 
@@ -44,9 +45,7 @@ interface OwnProposal<Result> extends RequestId {
 const MAX_BATCH_COMMANDS = 128;
 /** Includes the frames of the commands. Every server between the replicas has to accept this size. */
 const MAX_BATCH_BYTES = 32 * 1_024 + MAX_BATCH_COMMANDS * COMMAND_FRAME_BYTES;
-/** The limit for this replica's commands that wait for their outcome (rule 29, bounds). */
-const MAX_PENDING_BYTES = 32 * 1_048_576;
-/** The overhead that each of them adds to that count. */
+/** The overhead that each command adds to the pending bytes (rule 29, bounds). */
 const PENDING_COMMAND_BYTES = 512;
 
 /**
@@ -99,8 +98,8 @@ export class Proposals<Result> {
       const { maxDataBytes } = this.#deps.channel;
       if (command.length > maxDataBytes) return Promise.reject(tooLarge(command.length, maxDataBytes));
     }
-    // A group with nothing pending may always propose, so that a busy one cannot starve it (rule G12, bounds).
-    if (this.#allPending.bytes >= MAX_PENDING_BYTES && !this.isIdle) {
+    const hasLeader = this.#deps.group.elector.leader !== undefined;
+    if (!hasBudget({ ownBytes: this.#pendingBytes, totalBytes: this.#allPending.bytes, hasLeader })) {
       return Promise.reject(busy('too many proposals of this replica are pending'));
     }
     if (signal?.aborted) return Promise.reject(signal.reason);
@@ -353,7 +352,6 @@ class ProposalAppender {
   }
 }
 
-const MAX_UNAPPLIED_BYTES = 32 * 1_048_576;
 /** Consecutive entries are counted in runs of about this size, so that there are few counts to keep. */
 const RUN_BYTES = 65_536;
 
@@ -364,6 +362,7 @@ const RUN_BYTES = 65_536;
 export class UnappliedBytes {
   readonly #runs: { lastIndex: LogIndex; bytes: number }[] = [];
   readonly #total: { bytes: number };
+  #ownBytes = 0;
 
   /** @param total the count for all groups of a host. */
   constructor(total = { bytes: 0 }) {
@@ -376,6 +375,7 @@ export class UnappliedBytes {
 
   add({ index }: LogPosition, bytes: number): void {
     this.#total.bytes += bytes;
+    this.#ownBytes += bytes;
     const newest = this.#runs.at(-1);
     if (newest === undefined || newest.bytes >= RUN_BYTES) this.#runs.push({ lastIndex: index, bytes });
     else {
@@ -387,14 +387,16 @@ export class UnappliedBytes {
   /** Stops counting the entries up to `applied`. */
   release(applied: LogIndex): void {
     while (this.#runs[0] !== undefined && this.#runs[0].lastIndex <= applied) {
-      this.#total.bytes -= this.#runs.shift()?.bytes ?? 0;
+      const bytes = this.#runs.shift()?.bytes ?? 0;
+      this.#total.bytes -= bytes;
+      this.#ownBytes -= bytes;
     }
   }
 
   /** Whether too many bytes are left after the entry `applied`. A log that has none of them is never full. */
   isFull(applied: LogIndex): boolean {
     this.release(applied);
-    return this.#runs.length > 0 && this.#total.bytes >= MAX_UNAPPLIED_BYTES;
+    return !hasBudget({ ownBytes: this.#ownBytes, totalBytes: this.#total.bytes, hasLeader: true });
   }
 }
 

@@ -85,3 +85,29 @@ test('a failed write of the shared log is reported once, and not for each group'
     { id: 'b', code: 'LOG_WRITE_FAILED', message: expect.not.stringMatching(/more since|group /) },
   ]);
 });
+
+test.each([
+  ['one group that has no leader', 1, true],
+  ['six groups that have no leader', 6, true],
+  ['six groups whose leases have yet to run out', 6, false],
+])('the waiting commands of %s leave room for a healthy group', async (_what, count, isLeaderless) => {
+  const { hosts, groups } = await withGroups(1, ['a', 'b', 'c']);
+  const names = Array.from({ length: count }, (_, at) => `stuck${at}`);
+  const stuck = await hosts.settle(
+    Promise.all(names.map((name) => hosts.host('a').open(name, { voters: ['a', 'c'] }))),
+  );
+  await hosts.untilResting();
+  const leaderOf = (name) => hosts.ids.map((id) => hosts.host(id).peek(name)?.election).find((one) => one?.isLeader());
+  for (const name of ['g0', ...names]) {
+    if (leaderOf(name).id !== 'a') await hosts.settle(leaderOf(name).transfer({ to: 'a' }));
+    await hosts.settle(hosts.host('a').peek(name).propose(Uint8Array.of(1)));
+  }
+  hosts.kill('c');
+  if (isLeaderless) await hosts.until(() => stuck.every(({ election }) => election.leader === undefined));
+  const [large, refusals] = [new Uint8Array(262_144), new Set()];
+  for (let at = 0; at < 140; at++) stuck[at % count].propose(large).catch(({ code }) => refusals.add(code));
+  await hosts.clock.advance(1);
+  expect([...refusals]).toEqual(['BUSY']);
+  const burst = Array.from({ length: 10 }, () => groups[0].propose(new Uint8Array(100_000)).catch(({ code }) => code));
+  expect(await hosts.settle(Promise.all(burst))).toEqual(new Array(10).fill(undefined));
+});
