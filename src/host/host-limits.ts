@@ -2,6 +2,8 @@ import { APPLY_TURN_MS, type ReplicaLimits } from '../replica/limits.js';
 import { TransferPermits } from '../replica/transfer-permits.js';
 import type { Clock } from '../runtime/clock.js';
 import { Permits } from '../runtime/concurrency.js';
+import { CacheSweeper } from './cache-sweeper.js';
+import { HostHeaps } from './host-heaps.js';
 
 /** How many snapshots a host writes at once, and how many it sends. */
 const MAX_SNAPSHOTS = 2;
@@ -18,8 +20,12 @@ export class HostLimits implements ReplicaLimits {
   readonly turns: ApplyTurns;
   readonly taking = new Permits(MAX_SNAPSHOTS);
   readonly sending = new TransferPermits(MAX_SNAPSHOTS);
+  readonly caches: CacheSweeper;
+  readonly heaps: HostHeaps;
 
-  constructor(clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>) {
+  constructor(clock: Clock) {
+    this.caches = new CacheSweeper(clock);
+    this.heaps = new HostHeaps(clock);
     this.turns = new ApplyTurns(clock);
   }
 }

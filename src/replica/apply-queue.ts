@@ -13,8 +13,11 @@ export interface ApplyQueueDeps {
   readonly log: ReplicaLog;
   readonly limits: Pick<ReplicaLimits, 'turns'>;
   readonly state: Pick<ReplicatedState<unknown, unknown>, 'apply'>;
-  /** Called after each entry and each restored snapshot, before the state changes again. Must not throw. */
-  readonly onApplied?: (index: LogIndex) => void;
+  /**
+   * Called after each entry and each restored snapshot, before the state changes again. Must not throw.
+   * @param bytes the size of the entry's payload; 0 for a snapshot.
+   */
+  readonly onApplied?: (index: LogIndex, bytes: number) => void;
   /** An entry could not be read or applied, or a snapshot could not be restored. Nothing is applied after that. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -193,7 +196,7 @@ export class ApplyQueue {
     if (this.#restoring !== undefined) {
       this.#restoring = undefined;
       this.#restored = index;
-      this.#endEntry(index);
+      this.#endEntry(index, 0);
       this.#wake();
     }
     done();
@@ -220,17 +223,17 @@ export class ApplyQueue {
       // The queue may have been closed meanwhile.
       if (entry === undefined || entry.index > Math.min(upTo, this.#committed)) return true;
       this.#steps ??= state.apply(entry, this.#mustPause);
-      if (this.#steps.next().done) this.#endEntry(entry.index);
+      if (this.#steps.next().done) this.#endEntry(entry.index, entry.payload.length);
     } while (!this.#mustPause());
     return false;
   }
 
   readonly #mustPause = (): boolean => this.#deps.clock.nowMs() >= this.#turnEndsAtMs;
 
-  #endEntry(index: LogIndex): void {
+  #endEntry(index: LogIndex, bytes: number): void {
     this.#steps = undefined;
     this.#applied = index;
-    this.#deps.onApplied?.(index);
+    this.#deps.onApplied?.(index, bytes);
     if (this.#afterEntry.length > 0) for (const { run } of this.#afterEntry.splice(0)) run();
   }
 

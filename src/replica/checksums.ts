@@ -11,12 +11,15 @@ const KEPT = 1_024;
 const CHECKPOINT_ENTRIES = 256;
 /** How many of the recent entries one comparison covers. */
 const SAMPLES = 32;
+/** How many of each an idle group of a host keeps. Like {@link KEPT}, it is a power of two. */
+const KEPT_IDLE = 32;
 
 /** The checksums at the last {@link KEPT} multiples of `step`. It grows on demand, since a host has thousands of small logs. */
 class ChecksumRing {
   readonly #step: number;
+  #slots = 1;
   /** Index, outcomes and state of each slot. */
-  #numbers = new Float64Array(0);
+  #numbers = new Float64Array(3);
 
   constructor(step: number) {
     this.#step = step;
@@ -24,23 +27,38 @@ class ChecksumRing {
 
   put(index: LogIndex, outcomes: number, state: number): void {
     if (index % this.#step !== 0) return;
-    const at = 3 * ((index / this.#step) % KEPT);
-    if (at >= this.#numbers.length) this.#grow(at + 3);
+    while (this.#slots < KEPT && this.#numbers[this.#offsetOf(index)] !== 0) this.#resize(2 * this.#slots);
+    const at = this.#offsetOf(index);
     this.#numbers[at] = index;
     this.#numbers[at + 1] = outcomes;
     this.#numbers[at + 2] = state;
   }
 
   get(index: LogIndex): Checksum | undefined {
-    const at = 3 * (Math.floor(index / this.#step) % KEPT);
+    const at = this.#offsetOf(index);
     if (index === 0 || this.#numbers[at] !== index) return undefined;
     return { index, outcomes: this.#numbers[at + 1] ?? 0, state: this.#numbers[at + 2] ?? 0 };
   }
 
-  #grow(length: number): void {
-    const grown = new Float64Array(Math.min(3 * KEPT, 2 * length));
-    grown.set(this.#numbers);
-    this.#numbers = grown;
+  shrink(): void {
+    if (this.#slots > KEPT_IDLE) this.#resize(KEPT_IDLE);
+  }
+
+  #offsetOf(index: LogIndex): number {
+    return 3 * (Math.floor(index / this.#step) & (this.#slots - 1));
+  }
+
+  /** Of the checksums that map to the same slot, the newest stays. */
+  #resize(slots: number): void {
+    const former = this.#numbers;
+    this.#slots = slots;
+    this.#numbers = new Float64Array(3 * slots);
+    for (let from = 0; from < former.length; from += 3) {
+      const index = former[from] ?? 0;
+      const to = this.#offsetOf(index);
+      if (index <= (this.#numbers[to] ?? 0)) continue;
+      for (let column = 0; column < 3; column++) this.#numbers[to + column] = former[from + column] ?? 0;
+    }
   }
 }
 
@@ -104,6 +122,12 @@ export class Checksums {
     this.#recent.put(index, this.#outcomes, state);
     this.#checkpoints.put(index, this.#outcomes, state);
     this.#last = index;
+  }
+
+  /** Keeps only the newest checksums. They are cumulative, so a member that is behind is compared once it has caught up. */
+  shrink(): void {
+    this.#recent.shrink();
+    this.#checkpoints.shrink();
   }
 
   at(index: LogIndex): Checksum | undefined {

@@ -1,3 +1,5 @@
+import { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
 import type { Clock } from '../runtime/clock.js';
 import { Permits } from '../runtime/concurrency.js';
 import { TransferPermits } from './transfer-permits.js';
@@ -46,6 +48,50 @@ export interface ReplicaLimits {
   readonly taking: Permits;
   /** The permits to send a snapshot. */
   readonly sending: TransferPermits;
+  /** Absent for a stand-alone replica, whose caches have bounds of their own. */
+  readonly caches?: CacheBudget;
+  /** Absent for a stand-alone replica. */
+  readonly heaps?: Heaps;
+}
+
+/** The memory that a replica can give back. No method throws or rejects. */
+export interface Reclaimable {
+  /** A number that changes while the replica applies entries, or a follower catches up from it. */
+  readonly progress: number;
+  /** Empties the caches. */
+  release(): void;
+  /** Replaces the whole log by a snapshot, if it is long enough to be worth one. */
+  compactIdle(): Promise<void>;
+  /** Takes a snapshot if that many entries follow the last one. */
+  compactBeyond(entries: number): Promise<void>;
+}
+
+/** Decides when replicas give memory back. */
+export interface CacheBudget {
+  /** Called for each applied entry, with its size. */
+  applied(replica: Reclaimable, bytes: number): void;
+  /** Called when the replica closes. */
+  forget(replica: Reclaimable): void;
+}
+
+export interface HeapShortage {
+  readonly host: NodeId;
+  /** `full` or `exhausted` of `SHORTAGE`. */
+  readonly level: number;
+}
+
+/** What is known about the heaps of this process and its peers. */
+export interface Heaps {
+  /** The shortage of this process, as one of `SHORTAGE`. */
+  readonly ownLevel: number;
+  /** Returns the worst shortage among the members; undefined if all have room. */
+  shortageOf(isMember: (host: NodeId) => boolean): HeapShortage | undefined;
+}
+
+/** Creates the error for something that was refused for lack of heap. */
+export function heapFull(code: 'BUSY' | 'MAP_FULL', what: string, { host }: HeapShortage): GraftError {
+  const advice = 'delete data, remove or move groups, or raise its --max-old-space-size, and try again';
+  return new GraftError(code, `${what} was refused, because the heap of host ${host} is nearly full: ${advice}`);
 }
 
 /** Creates the limits of a replica that shares nothing. */

@@ -2,9 +2,10 @@ import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { PostedRaftInput } from '../core/raft/raft-io.js';
+import { SHORTAGE } from '../core/replication/disk-budget.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { CommandBatch, Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
-import { ProposalQueue } from '../core/replication/recent-proposals.js';
+import { ProposalQueue } from '../core/replication/proposal-queue.js';
 import { instantOf, type Timer } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
@@ -13,12 +14,13 @@ import type { ReplicaComparison } from './comparison.js';
 import type { DiskSpace } from './disk-space.js';
 import { LeaderDate, type LogTime } from './leader-date.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
-import { hasBudget } from './limits.js';
+import { hasBudget, heapFull, type ReplicaLimits } from './limits.js';
 import type { Reads } from './reads.js';
 import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
 
 export interface ProposalDeps extends RequestDeps {
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
+  readonly limits: Pick<ReplicaLimits, 'pending' | 'unapplied' | 'heaps'>;
   readonly reads: Reads;
   readonly state: LogTime;
   readonly comparison: Pick<ReplicaComparison, 'awaitsVersions' | 'takeReset'>;
@@ -47,6 +49,8 @@ const MAX_BATCH_COMMANDS = 128;
 const MAX_BATCH_BYTES = 32 * 1_024 + MAX_BATCH_COMMANDS * COMMAND_FRAME_BYTES;
 /** The overhead that each command adds to the pending bytes (rule 29, bounds). */
 const PENDING_COMMAND_BYTES = 512;
+/** A command of up to this size may be a delete, so it is accepted until a heap is exhausted. */
+const SMALL_COMMAND_BYTES = 256;
 
 /**
  * Takes commands to the leader, and settles their callers when this replica has applied them. On the leader, it also accepts
@@ -103,7 +107,7 @@ export class Proposals<Result> {
       return Promise.reject(busy('too many proposals of this replica are pending'));
     }
     if (signal?.aborted) return Promise.reject(signal.reason);
-    const refusal = fits ? undefined : this.#deps.space?.refusal();
+    const refusal = this.#heapRefusal(command) ?? (fits ? undefined : this.#deps.space?.refusal());
     if (refusal !== undefined) return Promise.reject(refusal);
     const batch = fits ? open : this.#openBatch();
     batch.commands.push(command);
@@ -159,6 +163,25 @@ export class Proposals<Result> {
     this.#requests.close();
     this.#appender.unapplied.release(Number.POSITIVE_INFINITY);
   }
+
+  /** {@inheritDoc ProposalAppender.forgetAccepted} */
+  forgetAccepted(): void {
+    this.#appender.forgetAccepted();
+  }
+
+  /** A map knows which of its commands add to it, and refuses them itself. */
+  #heapRefusal({ length }: Uint8Array): GraftError | undefined {
+    const { limits, space } = this.#deps;
+    const shortage = limits.heaps?.shortageOf(this.#isMember);
+    if (shortage === undefined || space?.guard.sizedState !== undefined) return undefined;
+    if (length <= SMALL_COMMAND_BYTES && shortage.level < SHORTAGE.exhausted) return undefined;
+    return heapFull('BUSY', `the command of ${length} bytes`, shortage);
+  }
+
+  readonly #isMember = (id: NodeId): boolean => {
+    const { elector, replicator } = this.#deps.group;
+    return id === elector.settings.id || replicator?.configuration.peers.includes(id) === true;
+  };
 
   #openBatch(): Batch<Result> {
     const freeBytes = Math.min(MAX_BATCH_BYTES, this.#deps.channel.maxDataBytes);
@@ -287,7 +310,7 @@ class ProposalAppender {
   readonly #deps: ProposalDeps;
   #term: Term = 0;
   /** The proposals that were accepted in that term, including those in the group. */
-  #accepted = new ProposalQueue<RequestId>();
+  #accepted = new ProposalQueue();
   /** Emptied when the leader changes. */
   readonly unapplied: UnappliedBytes;
   readonly date: LeaderDate;
@@ -314,13 +337,18 @@ class ProposalAppender {
     if (group.isTransferring) return 'noLeader';
     if (this.#deps.comparison.awaitsVersions) return 'noLeader';
     if (group.replicator?.isFull || this.unapplied.isFull(queue.applied) || this.#isOutrunningDisk) return busy();
-    this.#accepted.add({ origin: batch.origin, serial: batch.serial });
+    this.#accepted.add(batch);
     if (this.#accepted.size > MAX_ACCEPTED_IDS) this.#accepted.dropOldest();
     this.#group.push(batch);
     this.#groupBytes += bytesOf(batch.commands);
     if (!this.#proposers.includes(from)) this.#proposers.push(from);
     if (this.#groupBytes >= MAX_GROUP_BYTES || this.#group.length >= MAX_GROUP_PROPOSALS) this.flush();
     return 'sent';
+  }
+
+  /** Frees the accepted ids. A late retry is then appended again, and skipped when it is applied (rule 26, exactly once). */
+  forgetAccepted(): void {
+    if (this.#group.length === 0) this.#accepted = new ProposalQueue();
   }
 
   get #isOutrunningDisk(): boolean {

@@ -134,6 +134,8 @@ export class LogView {
 
   #evict(count: number): void {
     for (const entry of this.#recent.splice(0, count)) this.#recentBytes -= sizeOf(entry);
+    // An array can keep its capacity when it shrinks.
+    if (this.#recent.length === 0) this.#recent = [];
   }
 
   #extend({ term, index }: LogPosition): void {

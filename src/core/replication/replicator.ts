@@ -178,6 +178,11 @@ export class Replicator {
 
   // ---------------------------------------------------------------- inputs
 
+  /** Evicts the durable entries up to `upTo` from the cache. Whoever needs them later reads them from the disk. */
+  evict(upTo: LogIndex): void {
+    this.#state.log.evict(Math.min(upTo, this.#state.flushed.last), 0);
+  }
+
   handle(input: ReplicatorInput, election: ElectionFacts): ReplicatorOutcome {
     const state = this.#state;
     state.begin(input.nowMs, election);
@@ -259,7 +264,7 @@ export class Replicator {
   /** Evicts entries as soon as they are applied and on all followers. V8 frees an old buffer only in a full collection. */
   #evictUsedEntries(applied: LogIndex): void {
     const replicated = this.#sender?.minMatchIndex ?? Number.POSITIVE_INFINITY;
-    this.#state.log.evict(Math.min(applied, replicated, this.#state.flushed.last), 0);
+    this.evict(Math.min(applied, replicated));
   }
 
   /** An entry is applied only once it is durable here too, so a restart never has less than what was applied. */

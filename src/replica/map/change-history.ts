@@ -49,6 +49,8 @@ export interface CursorOptions {
 type CursorBatch<Value> = MapChanges<Value> & { readonly isSummary?: true };
 
 const REMOVAL_BYTES = 96;
+/** The limit while the heap is nearly full. Deleting a key frees nothing as long as the history holds its value. */
+const SHORT_HEAP_BYTES = 65_536;
 const LIST_AGAIN = 'List the keys again, and resume from the version of that listing';
 
 export function removalOf(key: string, version: number, cause: 'deleted' | 'expired'): ChangeRecord<never> {
@@ -62,6 +64,7 @@ export function removalOf(key: string, version: number, cause: 'deleted' | 'expi
 export class ChangeHistory<Value> {
   /** Called after each command that has changed something, after a snapshot, and at the end. They must not throw. */
   readonly listeners = new Set<() => void>();
+  isHeapShort: (() => boolean) | undefined;
   readonly #maxBytes: number;
   /** Those before `#head` have been dropped. */
   #records: (ChangeRecord<Value> | Gap<Value> | undefined)[] = [];
@@ -103,8 +106,9 @@ export class ChangeHistory<Value> {
     this.#version = version;
     if (this.#records.at(-1)?.version !== version) return;
     this.#notify();
+    const maxBytes = this.isHeapShort?.() ? Math.min(this.#maxBytes, SHORT_HEAP_BYTES) : this.#maxBytes;
     // The newest command stays even if it exceeds the limit by itself.
-    while (this.#bytes > this.#maxBytes && this.#records[this.#head]?.version !== version) this.#dropOldest();
+    while (this.#bytes > maxBytes && this.#records[this.#head]?.version !== version) this.#dropOldest();
     if (2 * this.#head <= this.#records.length) return;
     this.#records = this.#records.slice(this.#head);
     this.#head = 0;

@@ -77,13 +77,13 @@ export function defaultMaxBytes(limits?: MemoryLimits): number {
 }
 
 /** The largest map that the process can hold. */
-export function safeMaxBytes({ heapBytes, containerBytes = Infinity }: MemoryLimits = ownLimits()): number {
+export function safeMaxBytes({ heapBytes, containerBytes = Infinity }: MemoryLimits = processLimits()): number {
   const bytes = Math.min(HEAP_SHARE * (heapBytes - RESERVED_BYTES), containerBytes / 4);
   return Math.max(1, Math.floor(bytes / MIB)) * MIB;
 }
 
 /** V8 reports only a total that includes the young generation. That holds no state, and can be most of a small heap. */
-function ownLimits(): MemoryLimits {
+export function processLimits(): MemoryLimits {
   const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
   const flagged = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
   const oldSpaceMib = Number(flagged) || Infinity;

@@ -4,7 +4,9 @@ import { type Clock, calendarMs } from '../../runtime/clock.js';
 import { Host } from '../../runtime/host.js';
 import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { disksFull } from '../disk-space.js';
+import { EnvironmentDriver } from '../environment.js';
 import { jsonCodec, stringifyData } from '../json-codec.js';
+import { type HeapShortage, heapFull } from '../limits.js';
 import { Replica } from '../replica.js';
 import type { ChangeCursor, CursorOptions } from './change-history.js';
 import {
@@ -33,6 +35,8 @@ interface MapStoreParts<Value> {
   readonly isDefaultLimit?: boolean;
   /** Says whether the cluster is short of disk space. */
   readonly space?: { readonly shortage: number };
+  /** Says whether a member's host is short of heap. */
+  readonly heapShortage?: (() => HeapShortage | undefined) | undefined;
 }
 
 type WriteCommand<Value> = KeyCommand<Value> | TransactionCommand<Value>;
@@ -61,6 +65,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   readonly #baseBytes: number;
   readonly #isDefaultLimit: boolean;
   readonly #space: { readonly shortage: number };
+  readonly #heapShortage: MapStoreParts<Value>['heapShortage'];
   #caughtUpAt: number | undefined;
   /** Resolves when all writes that wait for this replica to catch up have been proposed. Undefined if none waits. */
   #lastWaiting: Promise<unknown> | undefined;
@@ -81,7 +86,11 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     const replica: MapReplica<Value> = await Replica.start({ codec, ...replication, machine });
     const space = Replica.spaceOf(replica);
     space.guard.sizedState = machine;
+    const heaps = replication.rpc instanceof EnvironmentDriver ? replication.rpc.environment.limits.heaps : undefined;
+    const isMember = (host: string): boolean => replica.members.peek().some(({ id }) => id === host);
+    machine.history.isHeapShort = heaps && (() => heaps.ownLevel > SHORTAGE.none);
     return new MapStore({
+      heapShortage: heaps && (() => heaps.shortageOf(isMember)),
       space,
       replica,
       machine,
@@ -96,6 +105,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     machine,
     clock,
     maxBytes,
+    heapShortage,
     isDefaultLimit = false,
     space = { shortage: SHORTAGE.none },
   }: MapStoreParts<Value> & { readonly replica: Below }) {
@@ -103,6 +113,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     this.machine = machine;
     this.#clock = clock;
     this.#space = space;
+    this.#heapShortage = heapShortage;
     this.#baseBytes = maxBytes;
     this.#isDefaultLimit = isDefaultLimit;
     const timer = new ExpiryTimer({ clock, machine, replica });
@@ -119,9 +130,9 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     return this.#baseBytes + (this.#isDefaultLimit ? Math.min(this.machine.sharedBytes, this.#baseBytes) : 0);
   }
 
-  /** On full disks no growth fits (rule 51, disk space). */
+  /** On full disks no growth fits (rule 51, disk space), nor in a full heap (rule G12, bounds). */
   get #limit(): number {
-    return this.#space.shortage === SHORTAGE.none ? this.#maxBytes : 0;
+    return this.#space.shortage === SHORTAGE.none && this.#heapShortage?.() === undefined ? this.#maxBytes : 0;
   }
 
   get usage(): MapUsage {
@@ -186,6 +197,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     if (shortage >= SHORTAGE.exhausted && writesOf(command).some(({ value }) => value !== undefined)) {
       throw disksFull('MAP_FULL');
     }
+    const heap = this.#heapShortage?.();
     const isRemoval = 'key' in command && command.value === undefined;
     const limited = isRemoval ? command : { limit: this.#limitFor(command), ...command };
     let result = await (growth !== undefined
@@ -196,6 +208,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     }
     if (result.outcome === 'unsupported') throw upgradeNeeded();
     if (result.outcome !== 'full') return result;
+    if (heap !== undefined) throw heapFull('MAP_FULL', 'the write', heap);
     throw shortage === SHORTAGE.none ? mapFull(this.usage, result.growth) : disksFull('MAP_FULL');
   }
 

@@ -1,0 +1,75 @@
+import type { CacheBudget, Reclaimable } from '../replica/limits.js';
+import type { Timer, Timers } from '../runtime/clock.js';
+
+/** A group is idle once it has made no progress from one sweep to the next. */
+const SWEEP_MS = 5_000;
+/** Each group caches up to 1 MiB of entries, so this many groups stay within the budget by themselves. */
+const FULL_CACHES = 32;
+const CACHE_BYTES = FULL_CACHES * 1_048_576;
+/** The entries since their last snapshots that the active groups share, and the least that each of them gets. */
+const ACTIVE_ENTRIES = { total: 524_288, minShare: 1_024 } as const;
+
+/**
+ * Bounds the caches and log indexes of all groups of a host (docs/internals/groups.md, rule G12, bounds). It tracks only the
+ * groups that have applied an entry lately, and has no timer while there are none.
+ */
+export class CacheSweeper implements CacheBudget {
+  readonly #timers: Timers;
+  /** The active groups, with their progress at the last sweep. */
+  readonly #active = new Map<Reclaimable, number | undefined>();
+  /** The groups whose logs have yet to be checked. */
+  readonly #toCompact = new Set<Reclaimable>();
+  #isCompacting = false;
+  /** What has been applied since the caches were last checked. */
+  #bytes = 0;
+  #timer: Timer | undefined;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  applied(group: Reclaimable, bytes: number): void {
+    this.#active.set(group, undefined);
+    this.#bytes += bytes;
+    if (this.#bytes >= CACHE_BYTES) this.#releaseIfCrowded();
+    this.#timer ??= this.#timers.setTimer(SWEEP_MS, this.#sweep);
+  }
+
+  forget(group: Reclaimable): void {
+    this.#active.delete(group);
+    this.#toCompact.delete(group);
+    if (this.#active.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  readonly #sweep = (): void => {
+    for (const [group, before] of this.#active) {
+      const { progress } = group;
+      this.#toCompact.add(group);
+      if (progress === before) {
+        this.#active.delete(group);
+        group.release();
+      } else this.#active.set(group, progress);
+    }
+    this.#releaseIfCrowded();
+    this.#timer = this.#active.size === 0 ? undefined : this.#timers.setTimer(SWEEP_MS, this.#sweep);
+    if (!this.#isCompacting) void this.#compact();
+  };
+
+  #releaseIfCrowded(): void {
+    this.#bytes = 0;
+    if (this.#active.size > FULL_CACHES) for (const group of this.#active.keys()) group.release();
+  }
+
+  /** One at a time, so that a snapshot which the disk or a user needs does not queue behind thousands of these. */
+  async #compact(): Promise<void> {
+    this.#isCompacting = true;
+    for (const group of this.#toCompact) {
+      this.#toCompact.delete(group);
+      const share = Math.max(ACTIVE_ENTRIES.minShare, ACTIVE_ENTRIES.total / this.#active.size);
+      await (this.#active.has(group) ? group.compactBeyond(share) : group.compactIdle());
+    }
+    this.#isCompacting = false;
+  }
+}

@@ -1,0 +1,84 @@
+import type { NodeId } from '../base/names.js';
+import { SHORTAGE } from '../core/replication/disk-budget.js';
+import { type HeapShortage, type Heaps, heapFull } from '../replica/limits.js';
+import type { Clock } from '../runtime/clock.js';
+import type { Reporter } from '../runtime/reporter.js';
+import { HeapGauge } from './heap-gauge.js';
+
+/**
+ * The live part of the heap at which each shortage begins. V8 starts the next collection at most halfway to the limit, so a
+ * heap that was just below `full` is measured again before it is `exhausted`.
+ */
+const USAGE = { full: 0.6, exhausted: 0.8 } as const;
+/** A host with a full heap may pause for several beats, but a dead one must not block growth for good. */
+const FORGET_AFTER_MS = 10_000;
+
+/**
+ * Knows which hosts are short of heap (docs/internals/groups.md, rule G12, bounds). A follower has to apply whatever is
+ * committed, so each host sends its shortage with its beats, and the proposer refuses for all members.
+ */
+export class HostHeaps implements Heaps {
+  readonly #clock: Clock;
+  /** At most one entry for each other host. */
+  readonly #ofPeers = new Map<NodeId, HeapShortage & { readonly atMs: number }>();
+  #own: HeapShortage | undefined;
+  #gauge: HeapGauge | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get ownLevel(): number {
+    return this.#own?.level ?? SHORTAGE.none;
+  }
+
+  /** Starts to measure the heap, except in simulated time, where only the seed may determine an outcome. */
+  start(id: NodeId, reporter: Pick<Reporter, 'log'>): void {
+    if (this.#clock.watchDelay === undefined) return;
+    const onUsage = (usage: number): void => {
+      const before = this.ownLevel;
+      this.measured(id, usage);
+      if (this.ownLevel === before) return;
+      const text = `the heap is ${Math.floor(100 * usage)}% full`;
+      if (this.#own === undefined) reporter.log('info', `${text}, and has room again`);
+      else reporter.log('warn', `${text}, so the groups of this host refuse to grow`);
+    };
+    this.#gauge = new HeapGauge({ clock: this.#clock, highUsage: USAGE.full, onUsage });
+  }
+
+  close(): void {
+    this.#gauge?.close();
+  }
+
+  /** Records the live part of this host's own heap. */
+  measured(host: NodeId, usage: number): void {
+    const level = usage >= USAGE.exhausted ? SHORTAGE.exhausted : SHORTAGE.full;
+    this.#own = usage >= USAGE.full ? { host, level } : undefined;
+  }
+
+  /** Records the shortage in a beat of another host. */
+  received(host: NodeId, level: number = SHORTAGE.none): void {
+    if (level === SHORTAGE.none) this.#ofPeers.delete(host);
+    else this.#ofPeers.set(host, { host, level, atMs: this.#clock.nowMs() });
+  }
+
+  shortageOf(isMember: (host: NodeId) => boolean): HeapShortage | undefined {
+    let worst = this.#own !== undefined && isMember(this.#own.host) ? this.#own : undefined;
+    if (this.#ofPeers.size === 0) return worst;
+    for (const known of this.#ofPeers.values()) {
+      if (this.#clock.nowMs() - known.atMs >= FORGET_AFTER_MS) this.#ofPeers.delete(known.host);
+      else if (known.level > (worst?.level ?? SHORTAGE.none) && isMember(known.host)) worst = known;
+    }
+    return worst;
+  }
+
+  /**
+   * Call it before a group is created on, restored to or moved to `hosts`, where undefined stands for all.
+   * @param what names the operation in the error, as in `the new group "a"`.
+   * @throws GraftError `BUSY` if one of them is short of heap.
+   */
+  assertRoom(what: string, hosts: readonly NodeId[] | undefined): void {
+    const shortage = this.shortageOf((host) => hosts?.includes(host) ?? true);
+    if (shortage !== undefined) throw heapFull('BUSY', what, shortage);
+  }
+}
