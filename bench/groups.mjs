@@ -9,7 +9,19 @@ import { table } from './report.mjs';
 import { median } from './statistics.mjs';
 
 /** What `--case` selects. `down` is `idle` after the kill of one host. */
-export const GROUP_CASES = ['create', 'idle', 'restart', 'busy', 'read', 'cold', 'new', 'kill', 'down', 'spread'];
+export const GROUP_CASES = [
+  'create',
+  'idle',
+  'restart',
+  'busy',
+  'read',
+  'cold',
+  'new',
+  'kill',
+  'down',
+  'spread',
+  'used',
+];
 
 /** The library's defaults, which dragonboat is given too. */
 const TIMINGS = { electionTimeoutMinMs: 500, electionTimeoutMaxMs: 1_000, heartbeatIntervalMs: 100 };
@@ -19,10 +31,12 @@ const QUIESCE_MS = 22 * TIMINGS.electionTimeoutMinMs;
 const FULL = {
   ...{ groups: 3_000, spreads: [30, 300], warmUpMs: 6_000, turns: 9, turnMs: 500, readTurns: 30, newGroups: 31 },
   readsPerTurn: 5_000,
+  used: { groups: 40, writes: 3_000, restMs: 20_000 },
   ...{ calmMs: 1_000, idleTurns: 5, idleMs: 1_000, failovers: 3, limitMs: 120_000, peerLimitMs: 120_000 },
 };
 const TINY = {
   ...{ isTiny: true, readsPerTurn: 10 },
+  used: { groups: 1, writes: 3, restMs: 0 },
   ...{ groups: 12, spreads: [3], warmUpMs: 10, turns: 1, turnMs: 20, readTurns: 1, newGroups: 1 },
   ...{ calmMs: 10, idleTurns: 1, idleMs: 120, failovers: 1, limitMs: 120_000, peerLimitMs: 120_000 },
 };
@@ -92,9 +106,10 @@ class GroupsRun {
   /** Starting processes is most of a tiny run, so it has only one host cluster and one replica, which serve all cases. */
   async all() {
     if (this.#plan.isTiny) return await this.#many();
-    if (this.#wants(...GROUP_CASES.filter((name) => name !== 'spread'))) await this.#many();
+    if (this.#wants(...GROUP_CASES.filter((name) => name !== 'spread' && name !== 'used'))) await this.#many();
     if (this.#wants('spread')) await this.#spread();
     await this.#separate();
+    if (this.#wants('used')) await this.#with(['host'], ({ host }) => this.#used(host));
   }
 
   /** The cases with many groups. An idle host costs too little to disturb another system's turn. */
@@ -121,6 +136,7 @@ class GroupsRun {
       });
       await this.#underLoad({ host, single });
       if (plan.isTiny && this.#wants('spread')) await this.#spreadOver({ host, single });
+      if (plan.isTiny) await this.#used(host);
       if (this.#wants('down')) small?.kill(small.members[0]);
       const failover = this.#failover(single);
       if (!plan.isTiny) await failover;
@@ -175,6 +191,10 @@ class GroupsRun {
     await sleep(calmMs);
     await this.#case('idle', clusters, (all) => measure.idle(all, this.#plan));
     if (this.#wants('idle')) this.results.idle[key].memory = await measure.memory(cluster, before);
+  }
+
+  #used(host) {
+    return this.#each('used', { host }, () => measure.used(host, this.#plan));
   }
 
   async #underLoad(clusters) {

@@ -33,6 +33,22 @@ export async function memory(cluster, before) {
   return { heap: each('heap') / 1_024, rss: each('rss') / 1_024 };
 }
 
+/**
+ * Adds groups, writes to them through all processes, and lets them rest. Returns the KiB that each has added to the process
+ * that grew most. A first round is not counted, since it also compiles code and fills the host's own buffers.
+ */
+export async function used(cluster, { used: { groups, writes, restMs } }) {
+  const round = async () => {
+    const added = range(cluster.size + 1, cluster.size + groups);
+    await cluster.grow(added.at(-1));
+    await cluster.askAll({ kind: 'write', groups: added, count: writes / cluster.members.length });
+    await sleep(restMs);
+    return await cluster.askAll({ kind: 'memory' });
+  };
+  const [before, after] = [await round(), await round()];
+  return Math.max(...after.map(({ heap }, place) => heap - before[place].heap)) / groups / 1_024;
+}
+
 /** Returns the CPU time, the messages and the bytes of each second at rest. Idle clusters share their turns. */
 export function idle(clusters, { idleTurns, idleMs }) {
   const measure = async (cluster) => {

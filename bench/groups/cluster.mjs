@@ -28,7 +28,7 @@ export const range = (first, last) => Array.from({ length: last - first + 1 }, (
  * - `transfer { groups, to }` tries to hand them to the process at that place.
  * - `memory`: `{ heap, rss }` in bytes, after a garbage collection.
  * - Ours also take `reads { groups, count }`, which returns the nanoseconds of one, `startProfile` and `saveProfile { file }`.
- *   A host answers `health` with its `status()`.
+ *   A host answers `health` with its `status()`. `write { groups, count }` commits that many commands in each, one by one.
  */
 export class GroupCluster {
   size = 0;

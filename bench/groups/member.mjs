@@ -100,6 +100,13 @@ await takeOrders({
     return { medianMs: median(busy), coldMs: await Promise.all(probes) };
   },
   commit: ({ groups }) => Promise.all(groups.map((group) => timed(group).then(() => Date.now()))),
+  async write({ groups, count }) {
+    const writeTo = async (group) => {
+      for (let done = 0; done < count; done++) await replicas.get(group).propose(payload);
+    };
+    await Promise.all(groups.map(writeTo));
+    return true;
+  },
   async reads({ groups, count }) {
     const next = inRotation(groups.map((group) => replicas.get(group)));
     const query = () => true;

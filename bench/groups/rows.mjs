@@ -20,6 +20,7 @@ export function rowsOf(results, { groups, spreads, turns }) {
     ...beside(restart, { figure: `restart with ${many}, until all have a leader`, unit: 'ms' }),
     ...idleRows(idle, `${many} at rest`),
     ...memoryRows(idle),
+    ...beside(results.used, { figure: 'heap for each used group, at rest', unit: 'KiB', aim: { atMost: 64 } }),
     ...idleRows(down, `${many} at rest, one host down`),
     ...beside(busy, { ...commits, figure: `commits of one group among ${many}`, aims: { single: 0.9, quiescent: 1 } }),
     ...beside(read, { figure: 'a lease read in one group', unit: 'ns', aims: { single: 1.5 } }, ({ one }) => one),
