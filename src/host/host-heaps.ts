@@ -1,3 +1,4 @@
+import type { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import { SHORTAGE } from '../core/replication/disk-budget.js';
 import { type HeapShortage, type Heaps, heapFull } from '../replica/limits.js';
@@ -73,12 +74,12 @@ export class HostHeaps implements Heaps {
   }
 
   /**
-   * Call it before a group is created on, restored to or moved to `hosts`, where undefined stands for all.
+   * Call it before a group is created on or restored to `hosts`, where undefined stands for all.
    * @param what names the operation in the error, as in `the new group "a"`.
-   * @throws GraftError `BUSY` if one of them is short of heap.
+   * @returns `BUSY` if one of them is short of heap.
    */
-  assertRoom(what: string, hosts: readonly NodeId[] | undefined): void {
+  refusal(what: string, hosts: readonly NodeId[] | undefined): GraftError | undefined {
     const shortage = this.shortageOf((host) => hosts?.includes(host) ?? true);
-    if (shortage !== undefined) throw heapFull('BUSY', what, shortage);
+    return shortage && heapFull('BUSY', what, shortage);
   }
 }
