@@ -13,7 +13,7 @@ export interface WritePlace extends BatchPlace {
 /** Consecutive entries that belong to one write. */
 export interface EntryRange {
   readonly first: LogIndex;
-  /** Changes only while the write is being applied. */
+  /** Changes only while a write is being applied. */
   last: LogIndex;
   readonly place: WritePlace;
 }
@@ -28,6 +28,7 @@ export class EntryPlaces {
   #nextIndex: LogIndex;
   /** In the order of the log, without gaps. */
   #ranges: EntryRange[] = [];
+  #isBySegment = false;
 
   constructor({ hardState, voters, nextIndex }: Pick<EntryPlaces, 'hardState' | 'voters' | 'nextIndex'>) {
     this.#hardState = hardState;
@@ -49,6 +50,21 @@ export class EntryPlaces {
 
   get nextIndex(): LogIndex {
     return this.#nextIndex;
+  }
+
+  /**
+   * Keeps one range for each segment from here on, so only the `segment` of a place stays valid. That is enough for a shared
+   * log, which reads through the indexes of its groups.
+   */
+  keepOnlySegments(): void {
+    const merged: EntryRange[] = [];
+    for (const range of this.#ranges) {
+      const previous = merged.at(-1);
+      if (previous?.place.segment === range.place.segment) previous.last = range.last;
+      else merged.push(range);
+    }
+    this.#ranges = merged;
+    this.#isBySegment = true;
   }
 
   /** Applies a write that {@link indexAfter} has accepted. */
@@ -91,7 +107,7 @@ export class EntryPlaces {
 
   #append(index: LogIndex, place: WritePlace): void {
     const last = this.#ranges.at(-1);
-    if (last?.place === place) last.last = index;
+    if (last?.place === place || (this.#isBySegment && last?.place.segment === place.segment)) last.last = index;
     else this.#ranges.push({ first: index, last: index, place });
   }
 
