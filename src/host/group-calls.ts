@@ -49,6 +49,8 @@ export class GroupCalls<Group> {
     // The command creates nothing while a restore is pending, so it is repeated if that is abandoned.
     while (create && !catalogue.machine.listings.has(name)) {
       const placement = await this.checkHosts(options);
+      const heapFull = this.#host.limits.heaps.refusal(`the new group ${describe(name)}`, placement.voters);
+      if (heapFull !== undefined) throw heapFull;
       const seats = catalogue.seatsFor(placement.voters);
       await catalogue.propose({ op: 'create', name, seats, ...placement, limit: settings.maxGroups }, { signal });
       if (catalogue.machine.pendingOf(name) === undefined) break;

@@ -120,6 +120,10 @@ export class GroupRestores<Group> {
       listings.has(plan.name) &&
       (await lastingRefusal(this.#host, () => upgradeRefusal(facts, 'replacing a group'), plan));
     if (refusal) throw refusal;
+    // The first copy runs here, wherever the group is placed.
+    const hosts = plan.voters && [this.#host.id, ...plan.voters];
+    const heapFull = this.#host.limits.heaps.refusal(`the restore of group ${describe(plan.name)}`, hosts);
+    if (heapFull !== undefined) return heapFull;
     return await lastingRefusal(this.#host, () => restoreRefusal(facts, plan.name, plan), plan);
   }
 

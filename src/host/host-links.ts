@@ -10,6 +10,7 @@ import { type Clock, instantOf } from '../runtime/clock.js';
 import { StepLoop } from '../runtime/step-loop.js';
 import type { Bundle } from '../wire/host/codec.js';
 import { BundleLane, type BundleLaneOptions, type LaneName } from './bundles.js';
+import type { HostHeaps } from './host-heaps.js';
 import { HostPace } from './pace.js';
 
 /** Receives what the other hosts mean for this one's groups. */
@@ -29,6 +30,7 @@ export interface HostLinksOptions extends Omit<BundleLaneOptions, 'name' | 'rece
   readonly incarnation: Incarnation;
   readonly timings: Timings;
   readonly listener: LinkListener;
+  readonly heaps: Pick<HostHeaps, 'ownLevel' | 'received'>;
 }
 
 /** The limits for the messages that are kept for groups which do not run yet. */
@@ -116,6 +118,7 @@ export class HostLinks {
   }
 
   #receive(lane: LaneName, { from, frames, beat, answer }: Bundle): void {
+    if (beat !== undefined && this.peers.includes(from)) this.#options.heaps.received(from, beat.heapShortage);
     if (beat !== undefined) this.#loop.post({ kind: 'beat', from, beat });
     if (answer !== undefined) {
       this.pace.answered(from, answer.beatNumber, this.#options.clock.nowMs());
@@ -139,8 +142,8 @@ export class HostLinks {
     if (effect.kind === 'sendBeat') {
       if (this.beats.isReachable(effect.to)) this.pace.sent(effect.to, effect.beat.number, clock.nowMs());
       else this.pace.forget(effect.to);
-    }
-    if (effect.kind === 'sendBeat' || effect.kind === 'sendAnswer') this.lanes.beats.sendNow(effect.to, effect);
+      this.lanes.beats.sendNow(effect.to, { beat: { heapShortage: this.#options.heaps.ownLevel, ...effect.beat } });
+    } else if (effect.kind === 'sendAnswer') this.lanes.beats.sendNow(effect.to, effect);
     else if (effect.kind === 'reachability') listener.onReachability();
     else listener.onCovers(effect);
   }

@@ -53,6 +53,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   readonly settings: HostSettings;
   readonly clock: Clock;
   readonly log: SharedLog;
+  readonly limits: HostLimits;
   readonly catalogue: Catalogue;
   readonly groups: LocalGroups<Group>;
   readonly facts: LiveFacts;
@@ -119,7 +120,9 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.clock = clock;
     this.log = log;
     this.catalogue = catalogue;
+    this.limits = new HostLimits(clock);
     const links = new HostLinks({
+      heaps: this.limits.heaps,
       ...{ id, cluster: membership.name, driver: rpc, clock, timings, listener: this },
       incarnation: drawIncarnation(rng),
       clusterId: () => catalogue.control.clusterId,
@@ -165,7 +168,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     };
     this.groups = new LocalGroups({
       ...{ id, clock, rng, log, catalogue, links, start, elections: this.#elections, work: this.#work },
-      limits: new HostLimits(clock),
+      limits: this.limits,
       hostVersions: new HostVersions(() => this.facts.isUpgraded),
       usedMachines: new WeakSet(),
       options: { ...forGroups, clock: clock.watchDelay === undefined ? clock : groupClock },
@@ -184,6 +187,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     catalogue.replica.election.on('stateChange', ({ to }) => {
       if (to === 'CLOSED') void this.close();
     });
+    this.limits.heaps.start(this.id, catalogue.control);
     await this.#links.open(signal);
     this.groups.start();
     catalogue.listener = this;
@@ -320,6 +324,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
 
   async #close(): Promise<void> {
     const { groups, catalogue, clock, settings } = this;
+    this.limits.heaps.close();
     this.reconciler.stop();
     this.#work.close();
     this.restoring.close();

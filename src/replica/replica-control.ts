@@ -9,6 +9,7 @@ import type { PostedRaftInput, RaftEffect } from '../core/raft/raft-io.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { Shell } from '../node/shell.js';
 import { type Clock, instantOf } from '../runtime/clock.js';
+import type { Reporter } from '../runtime/reporter.js';
 import type { Backups } from './backups.js';
 import type { MemberRequests } from './members.js';
 import type { SnapshotTaker } from './snapshots.js';
@@ -247,6 +248,10 @@ export class ReplicaControl {
   /** Delivers an error to the replica's handler. Errors of one `source` are delivered once a second. */
   report(error: GraftError, source?: string): void {
     this.shell.reporter.report(error, source);
+  }
+
+  log(...line: Parameters<Reporter['log']>): void {
+    this.shell.reporter.log(...line);
   }
 
   close(): Promise<void> {

@@ -18,6 +18,7 @@ import { untilAborted, within } from '../runtime/timeouts.js';
 import { administer, administeredReplica } from './admin.js';
 import { ApplyQueue } from './apply-queue.js';
 import { Backups } from './backups.js';
+import { ReplicaCaches } from './caches.js';
 import { ReplicaComparison } from './comparison.js';
 import { DiskSpace } from './disk-space.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from './environment.js';
@@ -73,6 +74,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly #snapshotSender: SnapshotSender;
   readonly #snapshotReceiver: SnapshotReceiver;
   readonly #repair: LogRepair;
+  readonly #caches: ReplicaCaches;
   /** The verdict that the log had at the start. */
   readonly #storedVerdict: Quarantine | undefined;
   readonly #hardStateWrites: HardStateWrite[] = [];
@@ -184,9 +186,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       state,
       onFailure,
       limits,
-      onApplied: (index) => {
+      onApplied: (index, bytes) => {
         this.#comparison.applied(index);
         this.proposals.entryApplied(index);
+        if (this.#phase !== 'stopped') limits.caches?.applied(this.#caches, bytes);
         environment.applied();
       },
     });
@@ -237,6 +240,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.backups = new Backups({ ...deps, cluster: membership.name, reads: this.reads });
     this.#snapshotReceiver = new SnapshotReceiver(deps);
     this.#repair = new LogRepair(deps, this.snapshotTaker, onFailure);
+    const { proposals, snapshotTaker: taker } = this;
+    this.#caches = new ReplicaCaches({ group, log, queue, proposals, taker, checksums: state.checksums });
     this.#storedVerdict = content.quarantine;
     this.onFailure((error) => {
       this.#failure ??= error;
@@ -569,6 +574,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   /** Rejects the pending calls, applies and sends nothing more, and closes the channel. */
   #stopServing(): Promise<void> {
     this.#phase = 'stopped';
+    this.environment.limits.caches?.forget(this.#caches);
     this.proposals.close();
     this.#comparison.close();
     this.space.close();

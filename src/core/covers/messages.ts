@@ -20,6 +20,8 @@ export interface Beat {
   readonly applied: number;
   /** The covers that the receiver is asked to end. */
   readonly refusals: readonly CoverRefusal[];
+  /** Set if the sender is short of heap (rule G12, bounds). It has no effect on covers. */
+  readonly heapShortage?: number | undefined;
 }
 
 export interface CoverRefusal {

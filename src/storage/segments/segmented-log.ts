@@ -103,6 +103,7 @@ export class SegmentedLog implements StoredLog {
     this.#options = options;
     this.#directory = directory;
     this.#places = places;
+    if (options.shared !== undefined) places.keepOnlySegments();
     this.#segments = [...segments];
     this.#diskBytes = segments.reduce((sum, { bytes }) => sum + bytes, 0);
     this.volume = options.fs.freeBytes && { keepsSpares: true, writtenBytes: 0, measure: () => this.#measure() };

@@ -62,11 +62,11 @@ export function checkGroupFrame(what: string, m: RawGroupFrame) {
 
 export interface Beat {
   incarnation: number; number: number; epoch?: EpochName | undefined; applied: number;
-  refusals: readonly CoverRefusal[];
+  refusals: readonly CoverRefusal[]; heapShortage?: number | undefined;
 }
 export interface RawBeat {
   incarnation: WireInteger; number: WireInteger; epoch: RawEpochName | undefined; applied: WireInteger;
-  refusals: RawCoverRefusal[];
+  refusals: RawCoverRefusal[]; heapShortage: number;
 }
 export function writeBeat(w: WireWriter, m: Beat): WireWriter {
   if (m.incarnation) w.tag(8).integer(m.incarnation);
@@ -74,10 +74,11 @@ export function writeBeat(w: WireWriter, m: Beat): WireWriter {
   if (m.epoch) writeEpochName(w.begin(26), m.epoch).ldelim();
   if (m.applied) w.tag(32).integer(m.applied);
   for (const each of m.refusals) writeCoverRefusal(w.begin(42), each).ldelim();
+  if (m.heapShortage) w.tag(120).uint32(m.heapShortage);
   return w;
 }
 export function readBeat(r: WireReader, m?: RawBeat): RawBeat {
-  m ??= { incarnation: 0, number: 0, epoch: undefined, applied: 0, refusals: [] };
+  m ??= { incarnation: 0, number: 0, epoch: undefined, applied: 0, refusals: [], heapShortage: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.incarnation = r.integer();
@@ -85,6 +86,7 @@ export function readBeat(r: WireReader, m?: RawBeat): RawBeat {
     else if (tag === 26) m.epoch = r.nested(readEpochName, m.epoch);
     else if (tag === 32) m.applied = r.integer();
     else if (tag === 42) m.refusals.push(r.nested(readCoverRefusal, undefined));
+    else if (tag === 120) m.heapShortage = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -94,6 +96,7 @@ export function checkBeat(what: string, m: RawBeat) {
     incarnation: readPositive(what, 'Incarnation', m.incarnation), number: readPositive(what, 'Number', m.number),
     epoch: m.epoch ? checkEpochName(what, m.epoch) : undefined, applied: readInteger(what, 'Applied', m.applied),
     refusals: m.refusals.map((each) => checkCoverRefusal(what, each)),
+    heapShortage: m.heapShortage ? m.heapShortage : undefined,
   };
 }
 

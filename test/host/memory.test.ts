@@ -1,0 +1,102 @@
+// The memory of a host's groups is bounded as a whole (docs/internals/groups.md, rule G12, bounds).
+import { buffer } from 'node:stream/consumers';
+import { afterEach, expect, test, vi } from 'vitest';
+import { CacheSweeper } from '../../src/host/cache-sweeper.js';
+import { HostHeaps } from '../../src/host/host-heaps.js';
+import { Replica, ReplicatedMap } from '../../src/host/index.js';
+import { Hosts, startKeepingDriver } from './hosts.js';
+import { shellOf } from './shells.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** Writes 300 entries while host `c` is down, and lets the group rest. */
+async function usedGroup() {
+  const hosts = await Hosts.start({ start: startKeepingDriver });
+  await hosts.create(1);
+  await hosts.untilResting();
+  hosts.kill('c');
+  for (let count = 1; count <= 300; count++) await hosts.settle(hosts.host('a').peek('g0').set('count', count));
+  await hosts.clock.advance(11_000);
+  const held = hosts.ids.map((id) => {
+    const { replicator } = shellOf(hosts.host(id).peek('g0').driver).group;
+    const last = replicator.position.index;
+    return { cache: replicator.recent(last, 0) !== undefined, log: replicator.termOf(last - 2) !== undefined };
+  });
+  return { hosts, held };
+}
+
+test('an idle group drops its cache and log on leader and follower, and a host that was down catches up', async () => {
+  const { hosts, held } = await usedGroup();
+  expect(held).toEqual(new Array(2).fill({ cache: false, log: false }));
+  hosts.kill('a');
+  await Promise.all([hosts.start('a'), hosts.start('c')]);
+  for (const id of hosts.ids) expect(await hosts.get(id, 'g0', 'count')).toBe(300);
+});
+
+test('mutant: without the sweep, an idle group keeps both', async () => {
+  vi.spyOn(CacheSweeper.prototype, 'applied').mockReturnValue();
+  expect((await usedGroup()).held).toEqual(new Array(2).fill({ cache: true, log: true }));
+});
+
+/** Starts three hosts with a map and a group `own` of another machine. The test says how full their heaps are. */
+async function withHeaps() {
+  const heaps = {};
+  const start = (options, name) => {
+    heaps[options.id] = options.rpc.environment.limits.heaps;
+    const machine = { apply: () => undefined, snapshot: () => [], restore: () => undefined };
+    return name === 'own' ? Replica.start({ ...options, machine }) : ReplicatedMap.start(options);
+  };
+  const hosts = await Hosts.start({ start });
+  await hosts.create(1);
+  const host = hosts.host('a');
+  const own = await hosts.settle(host.open('own'));
+  await hosts.untilResting();
+  const fill = async (id, usage) => {
+    heaps[id].measured(id, usage);
+    await hosts.clock.advance(200);
+  };
+  const outcome = (call) => hosts.settle(call.then(() => 'ok').catch(({ code }) => code));
+  return { hosts, host, map: host.peek('g0'), own, fill, outcome };
+}
+
+test.each(['a', 'c'])('while the heap of %s is full, host a refuses only growth, and resumes later', async (id) => {
+  const { hosts, host, map, own, fill, outcome } = await withHeaps();
+  const backup = await hosts.settle(host.snapshot('g0').then(buffer));
+  const grow = async () => [
+    await outcome(map.set('new', 1)),
+    await outcome(own.propose('x'.repeat(300))),
+    await outcome(host.open('new')),
+    await outcome(host.restore('restored', backup)),
+  ];
+  await fill(id, 0.7);
+  expect(await grow()).toEqual(['MAP_FULL', 'BUSY', 'BUSY', 'BUSY']);
+  await expect(hosts.settle(map.set('new', 1))).rejects.toThrow(`the heap of host ${id} is nearly full`);
+  expect(await outcome(own.propose('delete'))).toBe('ok');
+  await fill(id, 0.9);
+  expect(await outcome(own.propose('delete'))).toBe('BUSY');
+  expect(await outcome(map.set('name', 'ab'))).toBe('ok');
+  expect(await hosts.get('a', 'g0', 'name')).toBe('ab');
+  expect(await outcome(map.delete('name'))).toBe('ok');
+  await fill(id, 0.5);
+  expect(await grow()).toEqual(['ok', 'ok', 'ok', 'ok']);
+  await fill(id, 0.9);
+  expect(await outcome(host.remove('own'))).toBe('ok');
+});
+
+test('a full host does not stop groups that are placed elsewhere, nor any group once it has died', async () => {
+  const { hosts, host, map, fill, outcome } = await withHeaps();
+  await fill('c', 0.9);
+  const elsewhere = await hosts.settle(host.open('elsewhere', { voters: ['a', 'b'] }));
+  expect([await outcome(elsewhere.set('new', 1)), await outcome(map.set('new', 1))]).toEqual(['ok', 'MAP_FULL']);
+  hosts.kill('c');
+  await hosts.clock.advance(10_100);
+  expect(await outcome(map.set('new', 1))).toBe('ok');
+});
+
+test('mutant: if hosts ignore the shortage in beats, a full follower has to grow', async () => {
+  vi.spyOn(HostHeaps.prototype, 'received').mockReturnValue();
+  const { hosts, map, fill } = await withHeaps();
+  await fill('c', 0.9);
+  await hosts.settle(map.set('new', 1));
+  expect(await hosts.get('c', 'g0', 'new')).toBe(1);
+});
