@@ -13,6 +13,7 @@ const failure = (code: string) => Object.assign(new Error(code), { code });
 export class SmallDisk {
   capacity: number;
   peakBytes = 0;
+  writtenBytes = 0;
   refusedWrites = 0;
   /** Awaited before each write, to delay it or fail it. */
   beforeWrite: ((path: string) => unknown) | undefined;
@@ -68,6 +69,7 @@ export class SmallDisk {
     }
     file.buffer.set(bytes, position);
     file.size = size;
+    this.writtenBytes += bytes.length;
     this.peakBytes = Math.max(this.peakBytes, this.usedBytes);
   }
 

@@ -132,7 +132,7 @@ async function readLogDirectory(path: string, directory: string): Promise<ShownL
   };
 }
 
-function countsText({ isSeated, isHeld }: LogInspection): string {
+function countsText({ isSeated, isHeld }: Pick<LogInspection, 'isSeated' | 'isHeld'>): string {
   if (isHeld)
     return 'no: it is held after a recovery, and lacks the newer writes of the other cluster, whatever its term';
   return isSeated ? 'yes' : 'not yet: the replica is a learner, which receives the log but does not vote';
@@ -147,6 +147,7 @@ function showHostLog(path: string, { owner: of, ...found }: HostInspection, owne
       ['directory', path],
       ['host', `${of.id} of cluster ${of.cluster}`],
       ['storage id', String(storageId)],
+      ...(found.isHeld ? [['counts', countsText({ isSeated: true, isHeld: true })] as const] : []),
       ['groups', `${groups}, with ${liveBytes} bytes of entries`],
       ['snapshots', `${snapshots.files}, with ${snapshots.bytes} bytes`],
       ['segments', `${segments.length}, with ${bytes} bytes`],

@@ -57,15 +57,13 @@ export function budgetOf(reading: DiskReading, { canCompact }: { readonly canCom
   const usableBytes = freeBytes + spareBytes + logBytes + snapshotBytes;
   const minBytes = RESERVE.minSegments * segmentBytes;
   const tinyBytes = TINY_RESERVE.segments * segmentBytes + TINY_RESERVE.snapshots * snapshotBytes;
-  const share = Math.max(RESERVE.share * usableBytes, Math.min(minBytes, tinyBytes));
-  const reserveBytes = Math.min(share, RESERVE.maxSegments * segmentBytes);
+  const reserveBytes = reserveOf(usableBytes, segmentBytes, Math.min(minBytes, tinyBytes));
   // Where older snapshots stay, the one that finds the disk full must leave room for another, which records the deletes.
   const copies = keepsOlderSnapshots ? 2 : 1;
   const roomNow = freeBytes - copies * (snapshotBytes + recentBytes);
   // A short segment may be followed by one of the usual length.
   const lastBytes = Math.max(reading.lastBytes, segmentBytes);
   const room = canCompact ? usableBytes - lastBytes - (1 + copies) * snapshotBytes : roomNow + spareBytes;
-  const shortageIfFull = room < reserveBytes / 2 ? SHORTAGE.exhausted : SHORTAGE.full;
   const growth = (1 + copies) * recentBytes;
   const aboveReserve = room - growth - reserveBytes;
   const minBurstBytes = Math.max(reserveBytes, minBytes) / 32;
@@ -75,10 +73,61 @@ export function budgetOf(reading: DiskReading, { canCompact }: { readonly canCom
     isTight: roomNow < reserveBytes + Math.max(reserveBytes, 4 * burstBytes),
     isInDoubt: aboveReserve < 0 && recentBytes >= reserveBytes / 16,
     isOutdated: growth >= usableBytes / 10 && aboveReserve - (copies - 1) * snapshotBytes < (copies * usableBytes) / 10,
-    shortage: room < reserveBytes ? shortageIfFull : SHORTAGE.none,
+    shortage: shortageOf(room, reserveBytes),
     neededBytes: usableBytes - room + reserveBytes,
     usableBytes,
     burstBytes,
+  };
+}
+
+function reserveOf(usableBytes: number, segmentBytes: number, minBytes: number): number {
+  return Math.min(Math.max(RESERVE.share * usableBytes, minBytes), RESERVE.maxSegments * segmentBytes);
+}
+
+function shortageOf(roomBytes: number, reserveBytes: number): number {
+  if (roomBytes >= reserveBytes) return SHORTAGE.none;
+  return roomBytes < reserveBytes / 2 ? SHORTAGE.exhausted : SHORTAGE.full;
+}
+
+/** A measurement of a host's directory. Its `snapshotBytes` is the sum over all groups. */
+export interface SharedDiskReading
+  extends Pick<DiskReading, 'freeBytes' | 'spareBytes' | 'logBytes' | 'snapshotBytes' | 'segmentBytes'> {
+  /** The part of the log that cleaning cannot free. */
+  readonly liveBytes: number;
+  /** The two largest groups, with their entries, since two snapshots are written at once. */
+  readonly nextSnapshotsBytes: number;
+}
+
+/** What a replica and a host both know of their disk. */
+export type DiskVerdict = Pick<DiskBudget, 'shortage' | 'neededBytes' | 'usableBytes' | 'burstBytes'>;
+
+export interface SharedDiskBudget extends DiskVerdict {
+  /** Garbage in the log takes space that the next snapshots may need. */
+  readonly isTight: boolean;
+  readonly reserveBytes: number;
+  /** How much the log may keep of garbage, of spares, and of entries that snapshots could replace. */
+  readonly slackBytes: number;
+}
+
+/** The last segment, and the one into which cleaning moves records before it frees any. */
+const WORKING_SEGMENTS = 2;
+
+/** Live entries count as state, because those of a small or stopped group are never compacted. */
+export function sharedBudgetOf(reading: SharedDiskReading): SharedDiskBudget {
+  const { freeBytes, spareBytes, logBytes, liveBytes, snapshotBytes, nextSnapshotsBytes, segmentBytes } = reading;
+  const usableBytes = freeBytes + spareBytes + logBytes + snapshotBytes;
+  const reserveBytes = reserveOf(usableBytes, segmentBytes, RESERVE.minSegments * segmentBytes);
+  const room = usableBytes - WORKING_SEGMENTS * segmentBytes - liveBytes - snapshotBytes - nextSnapshotsBytes;
+  const slackBytes = Math.max(0, room - reserveBytes) / 8;
+  const burstBytes = Math.max(reserveBytes / 16, slackBytes);
+  return {
+    isTight: freeBytes - nextSnapshotsBytes < segmentBytes + reserveBytes / 4 + 4 * burstBytes,
+    shortage: shortageOf(room, reserveBytes),
+    neededBytes: usableBytes - room + reserveBytes,
+    usableBytes,
+    burstBytes,
+    reserveBytes,
+    slackBytes,
   };
 }
 

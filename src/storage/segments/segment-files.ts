@@ -20,7 +20,7 @@ export interface SegmentDirectory extends LogDirectory {
    */
   readonly segmentBytes: number;
   /** How many files of compacted segments are kept for recycling. Default: 16. */
-  readonly maxSpares?: number | undefined;
+  readonly maxSpares?: (() => number) | undefined;
 }
 
 /** The file of a compacted segment. */
@@ -43,10 +43,25 @@ export class SegmentFiles {
   /** The seeds in each segment that may become a spare, by path. Unknown for segments from before a restart. */
   readonly #seeds = new Map<string, readonly number[]>();
   readonly #spares: Spare[] = [];
+  /** Set while there may be a spare's file that is not in the list. */
+  #hasStrays = false;
 
   constructor(log: SegmentDirectory, directory: LogFileHandle) {
     this.#log = log;
     this.#directory = directory;
+  }
+
+  get spares(): number {
+    return this.#spares.length;
+  }
+
+  /** Whether the limit has fallen below the number of spares, or their removal has failed. */
+  get hasSurplus(): boolean {
+    return this.#hasStrays || this.#spares.length > this.#maxSpares;
+  }
+
+  get #maxSpares(): number {
+    return this.#log.maxSpares?.() ?? MAX_SPARES;
   }
 
   /** Creates a segment that begins with `payload`. Resolves and rejects like `BatchFile.create`. */
@@ -68,10 +83,10 @@ export class SegmentFiles {
     return await BatchFile.create({ ...common, temporaryFile, payload, roomBytes });
   }
 
-  /** False if that is unknown, and for the shared log of a host, which is not compacted to fit its disk. */
+  /** False if that is unknown. */
   async lacksRoomFor(bytes: number): Promise<boolean> {
-    const { fs, directory, shared } = this.#log;
-    if (shared !== undefined || fs.freeBytes === undefined) return false;
+    const { fs, directory } = this.#log;
+    if (fs.freeBytes === undefined) return false;
     return (await fs.freeBytes(directory).catch(() => Infinity)) < bytes;
   }
 
@@ -80,9 +95,9 @@ export class SegmentFiles {
    * then be retried.
    */
   async retire(path: string): Promise<void> {
-    const { fs, maxSpares = MAX_SPARES } = this.#log;
+    const { fs } = this.#log;
     const spare = path.replace(/\.log$/, '.spare');
-    const seeds = this.#spares.length < maxSpares ? this.#seeds.get(path) : undefined;
+    const seeds = this.#spares.length < this.#maxSpares ? this.#seeds.get(path) : undefined;
     // A retry keeps no spare, and removes the file under either name.
     this.#seeds.delete(path);
     if (seeds !== undefined) await unlessMissing(fs.rename(path, spare));
@@ -97,14 +112,16 @@ export class SegmentFiles {
   async removeSpares(): Promise<void> {
     const { fs, directory } = this.#log;
     this.#spares.length = 0;
+    this.#hasStrays = true;
     const names = (await fs.readdir(directory)).filter((name) => SPARE_NAME.test(name));
     for (const name of names) await fs.rm(join(directory, name), { force: true });
+    this.#hasStrays = false;
   }
 
   /** Returns a spare for a segment with this seed, if there is a usable one. */
   async #takeSpare(seed: number): Promise<Spare | undefined> {
     const { fs, segmentBytes } = this.#log;
-    const spare = this.#spares.shift();
+    const spare = this.#maxSpares > 0 ? this.#spares.shift() : undefined;
     if (spare === undefined) return undefined;
     // An operator who needs disk space may have removed or emptied the file.
     const isWhole = (await unlessMissing(fs.stat(spare.path, { bigint: true })))?.size === BigInt(segmentBytes);

@@ -89,6 +89,7 @@ export class SegmentedLog implements StoredLog {
   /** True if the last write on the disk is an empty one. */
   #isSealed = false;
   #isClosing = false;
+  #isSegmentEnded = false;
   /** Set while the last segment must take no more writes. Called once the next one has begun. */
   #onAbandoned: (() => void) | undefined;
   #nameCheckedAtMs = Number.NEGATIVE_INFINITY;
@@ -148,11 +149,13 @@ export class SegmentedLog implements StoredLog {
       const log = new SegmentedLog(options, { directory, stored, snapshots, written }, ports);
       if (options.hasMarker) log.#marker = new DurableMarker(own, await options.fs.readdir(options.directory));
       const { records, read } = stored.lastWrite;
-      // This comes before any write, so that a refused log is left unchanged.
-      if (read !== undefined) log.#announce(read);
-      options.shared?.replayed(log.#nextGiven);
+      // Spares hold nothing of the log, and their space counts for the next decision.
       await log.#files.removeSpares();
-      await (read === undefined ? log.#beginSegment(records) : log.#resumeSegment(records, read.place));
+      const isResumed = read !== undefined && (await log.#canResume(records, read.place));
+      // This comes before any write, so that a refused log is left unchanged.
+      if (read !== undefined) log.#announce(isResumed ? read : log.#encodeFirstWrite(records));
+      options.shared?.replayed(log.#nextGiven);
+      await (isResumed ? log.#resumeSegment(records, read.place) : log.#beginSegment(records));
       log.#marker?.advance(log.#markableWrite);
       await log.#marker?.settled();
       return log;
@@ -180,6 +183,19 @@ export class SegmentedLog implements StoredLog {
 
   get diskBytes(): number {
     return this.#diskBytes;
+  }
+
+  get files(): Pick<SegmentFiles, 'spares' | 'hasSurplus' | 'lacksRoomFor'> {
+    return this.#files;
+  }
+
+  get isCreating(): boolean {
+    return this.#creating !== undefined;
+  }
+
+  /** Makes the next write begin a new segment. */
+  endSegment(): void {
+    this.#isSegmentEnded = true;
   }
 
   get snapshot(): SnapshotPlace | undefined {
@@ -239,7 +255,7 @@ export class SegmentedLog implements StoredLog {
         this.#segments.shift();
         this.#diskBytes -= oldest.bytes;
       }
-      if (this.volume?.keepsSpares !== false) return;
+      if (this.volume?.keepsSpares !== false && !this.#files.hasSurplus) return;
       while (this.#creating !== undefined) await this.#creating.catch(() => undefined);
       await this.#files.removeSpares();
     } catch (error) {
@@ -292,7 +308,8 @@ export class SegmentedLog implements StoredLog {
     // Keep the file only if the write succeeds. After a failure its content is unknown.
     this.#file = undefined;
     const payload = encodeWrite({ storageId: this.storageId, header: undefined, records }, this.#payloadMemory);
-    if (file?.hasRoomFor(payload.length) !== true || this.#onAbandoned !== undefined) {
+    if (file?.hasRoomFor(payload.length) !== true || this.#onAbandoned !== undefined || this.#isSegmentEnded) {
+      this.#isSegmentEnded = false;
       await file?.close();
       await this.#written.verify();
       this.#announce(await this.#beginSegment(records));
@@ -358,24 +375,22 @@ export class SegmentedLog implements StoredLog {
     return { payload, place };
   }
 
+  /** Without room for a copy, the last write is repeated in a short segment, which the next start can copy. */
+  async #canResume(records: readonly LogRecord[], place: WritePlace): Promise<boolean> {
+    if (isExpendable(records, place)) return true;
+    return !(await this.#files.lacksRoomFor(this.#segments.at(-1)?.bytes ?? 0));
+  }
+
   /** Makes the last write durable and continues its segment. A new segment for each start would let a crash loop fill the disk. */
   async #resumeSegment(records: readonly LogRecord[], place: WritePlace): Promise<void> {
     const { fs, directory } = this.#options;
-    // The first write of a segment was durable before the file got its name, and is never overwritten.
-    const isLastExpendable = records.length === 0 || place.at === 0;
-    const bytes = this.#segments.at(-1)?.bytes ?? 0;
-    if (!isLastExpendable && (await this.#files.lacksRoomFor(bytes))) {
-      // The write is repeated in a short segment, which the next start can copy.
-      await this.#beginSegment(records);
-      return;
-    }
     const file = await BatchFile.resume({
       fs,
       path: place.segment,
       temporaryFile: join(directory, 'segment.tmp'),
       directory: this.#directory,
       lastAt: place.at,
-      isLastExpendable,
+      isLastExpendable: isExpendable(records, place),
     });
     this.#onDurable(file, records, place);
   }
@@ -422,6 +437,11 @@ export class SegmentedLog implements StoredLog {
       throw logFailure('LOG_READ_FAILED', `log segment ${segment} could not be read`, error);
     }
   }
+}
+
+/** The first write of a segment was durable before the file got its name, and is never overwritten. */
+function isExpendable(records: readonly LogRecord[], place: WritePlace): boolean {
+  return records.length === 0 || place.at === 0;
 }
 
 /** Measures the space that no segment and no complete snapshot takes. Rejects with the system error. */

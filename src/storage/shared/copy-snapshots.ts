@@ -1,8 +1,12 @@
 import { join } from 'node:path';
 import type { GroupNumber } from '../../base/names.js';
-import type { LogIndex } from '../../core/replication/log.js';
+import type { CopySize } from '../../core/replication/cleaning.js';
+import type { LogIndex, LogPosition } from '../../core/replication/log.js';
 import type { LogFileHandle } from '../files/file-system.js';
+import type { SnapshotWriter } from '../segments/log-storage.js';
 import { type SnapshotDirectory, SnapshotFiles } from '../segments/snapshot-files.js';
+import { BATCH_BLOCK_BYTES, blocksOf } from '../wal/batch-file.js';
+import type { Copy } from './copy.js';
 
 /** Identifies a copy for all time. A later copy of the same group has another generation. */
 export interface CopyKey {
@@ -15,6 +19,11 @@ export interface CopyFile extends CopyKey {
   readonly name: string;
 }
 
+export interface GroupSize extends CopySize {
+  readonly group: GroupNumber;
+}
+
+const STATS_AT_ONCE = 64;
 const NAME = /^group-(\d+)-(\d+)\.(?:\d{16}\.snapshot|snapshot(?:\.\d+)?\.tmp)$/;
 
 export function prefixOf({ group, generation }: CopyKey): string {
@@ -28,10 +37,16 @@ export function parseCopyFile(name: string): CopyFile | undefined {
 
 /** The snapshot files of all copies. They lie beside the segments, and a copy without one costs nothing here. */
 export class CopySnapshots {
+  /** What has been written of the snapshots in progress. */
+  unfinishedBytes = 0;
+  /** Rises whenever the size of a snapshot may have changed. */
+  changes = 0;
   readonly #log: SnapshotDirectory;
   readonly #directory: LogFileHandle;
   /** The files that were found at the start and have not been verified yet, by generation. */
   readonly #found = new Map<LogIndex, string[]>();
+  /** Their sizes, once {@link measureFound} has run. A copy that does not start still takes space. */
+  #foundBytes: Map<LogIndex, number> | undefined;
   readonly #files = new Map<LogIndex, SnapshotFiles>();
 
   /** @param names the files in the directory. It is listed once, and not for each of thousands of copies. */
@@ -54,15 +69,62 @@ export class CopySnapshots {
   }
 
   /** Returns the snapshots of a copy. The first call verifies the newest one, and rejects like `SnapshotFiles.open`. */
-  async open(key: CopyKey): Promise<SnapshotFiles> {
+  async open(key: CopyKey, context?: Pick<SnapshotDirectory, 'entries' | 'skipped'>): Promise<SnapshotFiles> {
     const { generation } = key;
-    const log = { ...this.#log, prefix: prefixOf(key) };
+    const log = { ...this.#log, ...context, prefix: prefixOf(key) };
     const opened = this.get(key) ?? (await SnapshotFiles.open(log, this.#directory, this.#found.get(generation) ?? []));
     // Two snapshots may begin at once, and must know of each other.
     const files = this.get(key) ?? opened;
     this.#files.set(generation, files);
     this.#found.delete(generation);
+    this.#foundBytes?.delete(generation);
+    this.changes += 1;
     return files;
+  }
+
+  /** Begins a snapshot of a copy. */
+  async create(key: CopyKey, last: LogPosition): Promise<SnapshotWriter> {
+    const writer = await (await this.open(key)).create(last);
+    let written = 0;
+    const end = (): void => {
+      this.unfinishedBytes -= written;
+      this.changes += 1;
+      written = 0;
+    };
+    return {
+      write: async (bytes) => {
+        await writer.write(bytes);
+        written += bytes.length;
+        this.unfinishedBytes += bytes.length;
+      },
+      commit: () => writer.commit().finally(end),
+      abort: () => writer.abort().finally(end),
+    };
+  }
+
+  /** Reads the sizes of the files that were found at the start, once. Never rejects. */
+  async measureFound(): Promise<void> {
+    if (this.#foundBytes !== undefined) return;
+    const { fs, directory } = this.#log;
+    const sizes = new Map<LogIndex, number>();
+    this.#foundBytes = sizes;
+    const measure = async (generation: LogIndex, name: string): Promise<void> => {
+      const stats = await fs.stat(join(directory, name), { bigint: true }).catch(() => undefined);
+      if (this.#found.has(generation)) sizes.set(generation, (sizes.get(generation) ?? 0) + Number(stats?.size ?? 0));
+    };
+    const files = [...this.#found].flatMap(([generation, names]) => names.map((name) => ({ generation, name })));
+    while (files.length > 0) {
+      await Promise.all(files.splice(-STATS_AT_ONCE).map(({ generation, name }) => measure(generation, name)));
+    }
+    this.changes += 1;
+  }
+
+  sizesOf(copies: ReadonlyMap<GroupNumber, Copy>): readonly GroupSize[] {
+    return Array.from(copies, ([group, { bytes, state }]) => {
+      const newest = this.#files.get(state.generation)?.newest;
+      const fileBytes = newest && blocksOf(newest.bytes) * BATCH_BLOCK_BYTES;
+      return { group, entryBytes: bytes, snapshotBytes: fileBytes ?? this.#foundBytes?.get(state.generation) ?? 0 };
+    });
   }
 
   /** Deletes the files of copies whose removal is durable. Rejects with the system error. */
@@ -78,6 +140,7 @@ export class CopySnapshots {
 
   forget({ generation }: CopyKey): void {
     this.#found.delete(generation);
+    this.#foundBytes?.delete(generation);
     this.#files.delete(generation);
   }
 

@@ -119,7 +119,7 @@ export class GroupView implements StoredLog, SnapshotStreams, CopyKey {
   /** {@inheritDoc SnapshotStreams.create} */
   async create(last: LogPosition): Promise<SnapshotWriter> {
     this.#assertWritable();
-    const writer = await (await this.#deps.snapshots.open(this)).create(last);
+    const writer = await this.#deps.snapshots.create(this, last);
     const commit = async (): Promise<void> => {
       if (this.#failure !== undefined) await writer.abort();
       this.#assertWritable();

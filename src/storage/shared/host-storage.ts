@@ -3,6 +3,7 @@ import type { GroupNumber } from '../../base/names.js';
 import type { SeatList } from '../../core/membership/seats.js';
 import type { LogRecord } from '../../core/replication/log.js';
 import type { LogStorage } from '../segments/log-storage.js';
+import type { SharedVolume } from './shared-volume.js';
 
 // All groups of a host share one write-ahead log (rules G9 and G10). Each change to a group is one entry of a
 // `SegmentedLog`, so one sync serves all groups. Read on in this order:
@@ -15,6 +16,7 @@ import type { LogStorage } from '../segments/log-storage.js';
 //   group-view.ts      the `StoredLog` that one group sees
 //   record-reader.ts   reads the entries of all groups
 //   cleaner.ts         moves what is still needed out of old segments
+//   shared-volume.ts   measures the disk for the host's guard
 
 /** Stores the logs of all groups of a host. It is open in one process at a time. */
 export interface HostStorage {
@@ -58,6 +60,11 @@ export interface SharedLog {
   readonly mark: GroupNumber;
   /** The size of all segments. */
   readonly diskBytes: number;
+  /**
+   * Undefined if the disk cannot be measured. A reopened log has a new one.
+   * @internal
+   */
+  readonly volume?: SharedVolume | undefined;
 
   /** The copies in the order of their numbers, without group 0. */
   copies(): readonly { readonly group: GroupNumber; readonly label: string }[];
@@ -88,6 +95,7 @@ export interface SharedLog {
 
   /**
    * Deletes a copy with its snapshots, if there is one, and resolves when that is durable. The number may be used again.
+   * Cleaning erases its entries from the segments later (rule G10).
    * @throws GraftError `LOG_LOCKED` while the copy is open; `LOG_WRITE_FAILED`, as {@link create}.
    */
   remove(group: GroupNumber): Promise<void>;

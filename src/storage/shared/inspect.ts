@@ -17,6 +17,8 @@ export interface HostInspection {
   readonly liveBytes: number;
   readonly snapshots: { readonly files: number; readonly bytes: number };
   readonly segments: readonly Segment[];
+  /** Set if the host was recovered beside a working cluster, and must not lead. */
+  readonly isHeld?: true;
 }
 
 /**
@@ -44,5 +46,6 @@ export async function inspectHostLog(fs: SegmentFileSystem, directory: string): 
     }
   }
   const groups = index.copies.size - (index.copies.has(0) ? 1 : 0);
-  return { owner, storageId, groups, mark: index.mark, liveBytes, snapshots, segments };
+  const isHeld = index.copies.get(0)?.state.voters?.roster?.isHeld === true;
+  return { owner, storageId, groups, mark: index.mark, liveBytes, snapshots, segments, ...(isHeld && { isHeld }) };
 }

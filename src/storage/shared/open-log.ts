@@ -2,14 +2,18 @@ import { GraftError } from '../../base/errors.js';
 import type { GroupNumber } from '../../base/names.js';
 import type { LogIndex, LogRecord } from '../../core/replication/log.js';
 import { ReusedMemory } from '../files/reused-memory.js';
+import { SHORT_SHARE } from '../segments/segment-files.js';
 import { SegmentedLog, type SegmentedLogOptions } from '../segments/segmented-log.js';
+import { BATCH_BLOCK_BYTES } from '../wal/batch-file.js';
 import { BLANK, stateAfter } from './copy.js';
 import { DurableMarker } from './durable-marker.js';
 import { RecordReader } from './record-reader.js';
 import { type Change, type CopyState, encodeChanges, sizeOf } from './records.js';
 import { type AddressedSegment, type Evidence, SharedIndex } from './shared-index.js';
 
-export interface OpenLogOptions extends Omit<SegmentedLogOptions, 'release' | 'shared' | 'keepSnapshots'> {
+export interface OpenLogOptions
+  extends Omit<SegmentedLogOptions, 'release' | 'shared' | 'keepSnapshots' | 'maxSpares'> {
+  readonly maxSpares: number;
   /** Calls `callback` at the end of this turn of the event loop. */
   readonly afterTurn: (callback: () => void) => void;
 }
@@ -50,6 +54,10 @@ const ALONE_AFTER_CHANGES = 4;
 export class OpenLog {
   readonly index: SharedIndex;
   readonly reader: RecordReader;
+  /** Estimates what the groups have added to the log since it was opened, including queued changes. Cleaning does not count. */
+  submittedBytes = 0;
+  /** Limits the spare segments further, on a small disk. */
+  maxSpareBytes = Number.POSITIVE_INFINITY;
   readonly #options: OpenLogOptions;
   readonly #ports: OpenLogPorts;
   readonly #segments: SegmentedLog;
@@ -84,8 +92,9 @@ export class OpenLog {
    */
   static async open(options: OpenLogOptions, ports: OpenLogPorts, evidence: Evidence): Promise<OpenLog> {
     const index = new SharedIndex(options.directory, evidence);
+    let maxSpares = (): number => 0;
     const segments = await SegmentedLog.open(
-      { ...options, shared: index, release: async () => undefined },
+      { ...options, maxSpares: () => maxSpares(), shared: index, release: async () => undefined },
       {
         createStorageId: ports.createStorageId,
         written: (upTo) => log.#onWritten(upTo),
@@ -97,6 +106,7 @@ export class OpenLog {
       index,
       marker: new DurableMarker(options, evidence.names),
     });
+    maxSpares = () => log.#maxSpares;
     return log;
   }
 
@@ -106,6 +116,38 @@ export class OpenLog {
 
   get diskBytes(): number {
     return this.#segments.diskBytes;
+  }
+
+  get segmentBytes(): number {
+    return this.#options.segmentBytes;
+  }
+
+  /** The size of the spares, and of a segment that is being created. */
+  get spareBytes(): number {
+    return (this.#segments.files.spares + (this.#segments.isCreating ? 1 : 0)) * this.segmentBytes;
+  }
+
+  /** Whether {@link dropSegments} would remove spares. */
+  get hasSurplusSpares(): boolean {
+    return this.#segments.files.hasSurplus;
+  }
+
+  /** A recycled file keeps its old bytes, which would carry the data of a removed copy past its erasure. */
+  get #maxSpares(): number {
+    if (this.index.lastRemoval > this.index.droppedUpTo) return 0;
+    return Math.min(this.#options.maxSpares, Math.floor(this.maxSpareBytes / this.segmentBytes));
+  }
+
+  /** Whether this much, in new short segments, is known not to fit on the disk. */
+  lacksRoomFor(bytes: number): Promise<boolean> {
+    const batches = Math.ceil(bytes / (this.segmentBytes / 2));
+    return this.#segments.files.lacksRoomFor(bytes + (batches + 2) * SHORT_SHARE * this.segmentBytes);
+  }
+
+  /** Ends the last segment early, so that it can be freed. */
+  beginSegment(): Promise<void> {
+    this.#segments.endSegment();
+    return this.append({ group: 0, records: [], isMoved: true });
   }
 
   /** The index that the next change gets in the shared log. */
@@ -123,6 +165,7 @@ export class OpenLog {
     if (this.#failure !== undefined) settle?.(this.#failure);
     else {
       this.#queue.push({ index: this.#nextIndex++, change, settle });
+      if (isOfGroup(change)) this.submittedBytes += sizeOf(change);
       this.#streak = change.group === this.#lastGroup ? this.#streak + 1 : 0;
       this.#lastGroup = change.group;
       this.#schedule();
@@ -170,6 +213,7 @@ export class OpenLog {
     await this.#segments.dropPrefix(upTo);
     const { segments } = this.index;
     while (segments.length > 1 && (segments[0]?.lastIndex ?? 0) <= upTo) segments.shift();
+    this.index.droppedUpTo = upTo;
   }
 
   /** Refuses further changes. Those that are queued are still written. */
@@ -208,6 +252,8 @@ export class OpenLog {
       if (changes.length > 0 && bytes > this.#options.segmentBytes / 2) break;
       changes.push(change);
     }
+    // A batch is padded to whole blocks, which is most of what small writes take.
+    if (changes.some(isOfGroup)) this.submittedBytes += BATCH_BLOCK_BYTES;
     const first = this.#segments.nextIndex;
     const entries = encodeChanges(changes, this.#memory).map(
       (payload, at): LogRecord => ({ kind: 'entry', index: first + at, term: 0, payload }),
@@ -232,4 +278,8 @@ export class OpenLog {
     this.#ports.failed(error);
     for (const { settle } of lost) settle?.(error);
   }
+}
+
+function isOfGroup({ isMoved, cleanedUpTo }: Change): boolean {
+  return isMoved !== true && cleanedUpTo === undefined;
 }

@@ -10,7 +10,7 @@ import { fromWire, toWire } from '../segments/records.js';
 const WHAT = 'record of a shared log';
 /** Generous for the fields of a record. The writer grows its buffer if a configuration needs more. */
 const FIELDS_BYTES = 64;
-const STATE_BYTES = 512;
+export const STATE_BYTES = 512;
 
 /** Everything about a host's copy of a group, except its entries and snapshots. */
 export interface CopyState {

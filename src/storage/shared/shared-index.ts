@@ -7,7 +7,7 @@ import type { EntryObserver } from '../segments/segments.js';
 import { Copy } from './copy.js';
 import { type CopyFile, parseCopyFile } from './copy-snapshots.js';
 import { markedIndex } from './durable-marker.js';
-import { type Change, decodeChange } from './records.js';
+import { type Change, decodeChange, STATE_BYTES } from './records.js';
 
 /** A segment that has entries, and the addresses of its bytes. */
 export interface AddressedSegment {
@@ -38,6 +38,11 @@ export class SharedIndex implements EntryObserver {
   mark: GroupNumber = 0;
   /** The last entry of the shared log. */
   lastIndex: LogIndex = 0;
+  /** The newest entry that removes a copy; 0 if none was read. */
+  lastRemoval: LogIndex = 0;
+  /** The last entry of the segments that were removed since the log was opened. */
+  droppedUpTo: LogIndex = 0;
+  #entryBytes = 0;
   readonly #directory: string;
   readonly #durableIndex: LogIndex;
   #files: readonly CopyFile[];
@@ -66,8 +71,20 @@ export class SharedIndex implements EntryObserver {
     this.lastIndex = index;
     this.mark = Math.max(this.mark, change.mark ?? 0);
     this.#cleanedUpTo = Math.max(this.#cleanedUpTo, change.cleanedUpTo ?? 0);
-    if (change.isRemoved) this.copies.delete(change.group);
-    else this.#copyOf(change.group).apply(change, { address, length: payload.length, checksum: crc32(payload) });
+    const copy = this.#copyOf(change.group);
+    this.#entryBytes -= copy.bytes;
+    if (change.isRemoved) {
+      this.copies.delete(change.group);
+      this.lastRemoval = index;
+    } else {
+      copy.apply(change, { address, length: payload.length, checksum: crc32(payload) });
+      this.#entryBytes += copy.bytes;
+    }
+  }
+
+  /** The size of the records that the copies need. That of their states is an estimate. */
+  get liveBytes(): number {
+    return this.#entryBytes + STATE_BYTES * this.copies.size;
   }
 
   replayed(nextIndex: LogIndex): void {

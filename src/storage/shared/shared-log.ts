@@ -4,13 +4,14 @@ import type { SeatList } from '../../core/membership/seats.js';
 import { logFailure } from '../files/file-system.js';
 import { indexAfter } from '../segments/entry-places.js';
 import type { LogPorts, LogStorage, StoredLog } from '../segments/log-storage.js';
-import { Cleaner, type CleaningLimits, DEFAULT_CLEANING } from './cleaner.js';
+import { Cleaner, type CleaningLimits, DEFAULT_CLEANING, RETRY_MS } from './cleaner.js';
 import { BLANK } from './copy.js';
 import { type CopyKey, CopySnapshots } from './copy-snapshots.js';
 import { GroupView } from './group-view.js';
 import type { HostStoragePorts, NewCopy, SharedLog } from './host-storage.js';
 import { OpenLog, type OpenLogOptions } from './open-log.js';
 import type { Evidence } from './shared-index.js';
+import { SharedVolume } from './shared-volume.js';
 
 /** The arguments of {@link SegmentedSharedLog.open}. */
 export interface SharedLogOptions extends Omit<OpenLogOptions, 'maxSpares'> {
@@ -27,6 +28,7 @@ const FOREIGN_NAME = /^(?:journal|\d{16}\.snapshot)$/;
 interface Opening {
   readonly log: OpenLog;
   readonly cleaner: Cleaner;
+  readonly volume: SharedVolume | undefined;
 }
 
 /**
@@ -51,6 +53,7 @@ export class SegmentedSharedLog implements SharedLog {
   #end: GraftError | undefined;
   /** The deletion of snapshot files in progress. Never rejects. */
   #sweeping: Promise<void> = Promise.resolve();
+  #sweepRetry: { cancel(): void } | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor(options: SharedLogOptions, ports: HostStoragePorts, snapshots: CopySnapshots) {
@@ -92,6 +95,11 @@ export class SegmentedSharedLog implements SharedLog {
 
   get diskBytes(): number {
     return this.#current.log.diskBytes;
+  }
+
+  /** @internal */
+  get volume(): SharedVolume | undefined {
+    return this.#current.volume;
   }
 
   copies(): readonly { readonly group: GroupNumber; readonly label: string }[] {
@@ -158,6 +166,7 @@ export class SegmentedSharedLog implements SharedLog {
     } finally {
       for (const view of [...this.#views.values()]) view.fail(end);
       await this.#sweeping;
+      this.#sweepRetry?.cancel();
       await this.#snapshots.close().finally(() => this.#options.release());
     }
   }
@@ -165,8 +174,8 @@ export class SegmentedSharedLog implements SharedLog {
   async #open(evidence: Evidence): Promise<void> {
     const ports = this.#ports;
     const limits = { ...DEFAULT_CLEANING, ...this.#options.cleaning };
-    // A pass frees half of the log at once, and the log grows into these files again.
-    const maxSpares = Math.ceil(limits.afterBytes / this.#options.segmentBytes / 2);
+    // A pass frees about this much, and the log grows into these files again.
+    const maxSpares = Math.ceil(limits.afterBytes / this.#options.segmentBytes);
     let cleaner: Cleaner | undefined;
     const written = (): void => {
       this.#isHealthy = true;
@@ -183,18 +192,24 @@ export class SegmentedSharedLog implements SharedLog {
       });
     }
     cleaner = new Cleaner({ log, limits, ports, snapshots: this.#snapshots });
-    this.#current = { log, cleaner };
+    const parts = { ...this.#options, log, cleaner, snapshots: this.#snapshots };
+    this.#current = { log, cleaner, volume: parts.fs.freeBytes && new SharedVolume(parts) };
     await this.#sweep();
     cleaner.cleanIfDue();
   }
 
-  /** Deletes the snapshot files of removed copies. If that fails, the next removal or start tries again. */
+  /** Deletes the snapshot files of removed copies. A failure is reported once, and retried. */
   #sweep(): Promise<void> {
     const isRemoved = ({ group, generation }: CopyKey): boolean =>
       this.#current.log.index.copies.get(group)?.state.generation !== generation;
     this.#sweeping = this.#sweeping.then(async () => {
       if (this.#closing !== undefined) return;
+      const hasFailed = this.#sweepRetry !== undefined;
+      this.#sweepRetry?.cancel();
+      this.#sweepRetry = undefined;
       await this.#snapshots.sweep(isRemoved).catch((cause: unknown) => {
+        this.#sweepRetry = this.#ports.timers.setTimer(RETRY_MS, () => void this.#sweep());
+        if (hasFailed) return;
         const text = `snapshots of removed groups in ${this.#options.directory} could not be deleted`;
         this.#ports.report(logFailure('LOG_WRITE_FAILED', text, cause));
       });
@@ -220,7 +235,7 @@ export class SegmentedSharedLog implements SharedLog {
     const view = new GroupView({ group, copy, log, ports, snapshots: this.#snapshots, views: this.#views });
     this.#views.set(group, view);
     try {
-      if (this.#snapshots.has(view)) await this.#snapshots.open(view);
+      if (this.#snapshots.has(view)) await this.#snapshots.open(view, { entries: copy.state, skipped: ports.skipped });
       assertOpen();
       return view;
     } catch (error) {

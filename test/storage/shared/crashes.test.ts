@@ -1,6 +1,8 @@
 // Rules G9 and G10: whatever happens to the disk, no group is lost or revived, and the mark never falls.
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { SegmentFiles } from '../../../src/storage/segments/segment-files.js';
+import { SegmentedLog } from '../../../src/storage/segments/segmented-log.js';
+import { Cleaner } from '../../../src/storage/shared/cleaner.js';
 import { CopySnapshots } from '../../../src/storage/shared/copy-snapshots.js';
 import { OpenLog } from '../../../src/storage/shared/open-log.js';
 import type { Change } from '../../../src/storage/shared/records.js';
@@ -31,10 +33,12 @@ test.each(['power cut', 'failed write'] as const)(
   async (disaster) => {
     const retire = vi.spyOn(SegmentFiles.prototype, 'retire');
     const sweep = vi.spyOn(CopySnapshots.prototype, 'forget');
+    const erase = vi.spyOn(SegmentedLog.prototype, 'endSegment');
     const calm = new Workload(SEED_WITH_ALL_STEPS);
     await calm.run(40);
     expect(retire.mock.calls.length).toBeGreaterThan(1);
     expect(sweep).toHaveBeenCalled();
+    expect(erase).toHaveBeenCalled();
     vi.restoreAllMocks();
     for (let step = 1; step <= calm.steps; step++) {
       const workload = Object.assign(new Workload(SEED_WITH_ALL_STEPS), { disaster, disasterAt: step });
@@ -46,8 +50,8 @@ test.each(['power cut', 'failed write'] as const)(
   },
 );
 
-/** Its first 40 changes free several segments, and remove a group that has a snapshot. */
-const SEED_WITH_ALL_STEPS = 6;
+/** Its first 40 changes free several segments, end one for an erasure, and remove a group that has a snapshot. */
+const SEED_WITH_ALL_STEPS = 5;
 
 /** Alters the changes that reach the log. Undefined drops one, and reports it as durable. */
 function alterChanges(alter: (change: Change, log: OpenLog) => Change | undefined): void {
@@ -75,6 +79,12 @@ const MUTANTS: Readonly<Record<string, () => void>> = {
       if (change.cleanedUpTo === undefined) await append.call(this, change);
       else this.submit(change);
     });
+  },
+  'the plan takes the segment with the oldest live record for unneeded'() {
+    const { plan } = Cleaner.prototype;
+    vi.spyOn(Cleaner.prototype, 'plan').mockImplementation((state) =>
+      plan({ ...state, neededFrom: state.segments.find(({ end }) => end > state.neededFrom).end }),
+    );
   },
   'cleaning does not repeat the mark': () =>
     alterChanges((change) => (change.cleanedUpTo ? { ...change, mark: 0 } : change)),

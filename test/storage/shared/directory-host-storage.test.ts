@@ -3,6 +3,7 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
+import { rosterOf } from '../../../src/core/membership/roster.js';
 import { forceNewCluster, ReplicatedMap, restoreSnapshot } from '../../../src/host/index.js';
 import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
 import { DirectoryHostStorage, readHostOwner } from '../../../src/storage/shared/directory-host-storage.js';
@@ -140,8 +141,33 @@ test('a group is restored from a backup and forced into a new cluster, and needs
   await shared.close();
 });
 
-test('a damaged snapshot affects only its group, which can be removed', async () => {
+test('a damaged snapshot is skipped while the log has all its entries', async () => {
   const directory = await stoppedHost();
+  await writeFile(join(directory, 'group-2-4.0000000000000003.snapshot'), 'junk');
+  const shared = await openHost(directory);
+  const skipped = vi.fn();
+  const log = await shared.storageOf(2).open({ createStorageId: () => 1, written: vi.fn(), failed: vi.fn(), skipped });
+  expect([log.snapshot, log.firstIndex, log.nextIndex]).toEqual([undefined, 1, 7]);
+  expect(skipped.mock.calls).toMatchObject([[{ code: 'LOG_CORRUPT' }]]);
+  await shared.close();
+});
+
+test('graft log shows the hold of a host', async () => {
+  const directory = await stoppedHost();
+  expect((await graftHere(['log', directory])).stdout).not.toContain('held');
+  const shared = await openHost(directory);
+  const list = { version: 1, seats: [{ voter: owner.id, storageId: 77 }], isInForce: true };
+  const catalogue = await LogUser.open(shared.storageOf(0));
+  await catalogue.write({ kind: 'voters', ...list, roster: { ...rosterOf(list), isHeld: true } });
+  await shared.close();
+  expect((await graftHere(['log', directory])).stdout).toMatch(/^counts +no: it is held after a recovery/m);
+});
+
+test('a damaged snapshot that is needed affects only its group, which can be removed', async () => {
+  const directory = await stoppedHost();
+  const before = await openHost(directory);
+  await (await LogUser.open(before.storageOf(2))).log.dropPrefix(1);
+  await before.close();
   await writeFile(join(directory, 'group-2-4.0000000000000003.snapshot'), 'junk');
   const shared = await openHost(directory);
   await expect(LogUser.open(shared.storageOf(2))).rejects.toMatchObject({ code: 'LOG_CORRUPT' });

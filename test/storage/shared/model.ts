@@ -91,6 +91,8 @@ export class Workload {
       if (this.#now.copies[COLD] === undefined) this.#create(this.#shared, COLD);
       for (let change = 0; change < changes && !this.hasStruck; change++) {
         await this.#change(this.#shared, GROUPS[this.#below(GROUPS.length)] ?? 1);
+        // The erasure of removed copies waits for a timer.
+        if (change % 16 === 15 && !this.hasStruck) this.ports.runTimers();
         for (let turn = this.#below(3) * this.#below(30); turn > 0; turn--) await Promise.resolve();
       }
     };
