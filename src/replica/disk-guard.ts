@@ -1,4 +1,5 @@
-import { budgetOf, type DiskBudget, logLimitsOf, SHORTAGE } from '../core/replication/disk-budget.js';
+import type { NodeId } from '../base/names.js';
+import { budgetOf, type DiskBudget, type DiskVerdict, logLimitsOf, SHORTAGE } from '../core/replication/disk-budget.js';
 import type { LogVolume } from '../storage/segments/log-storage.js';
 import { toGraftError } from './replica-log.js';
 import { BACKOFF_MS, type SnapshotDeps, type SnapshotTaker } from './snapshots.js';
@@ -8,6 +9,21 @@ export interface DiskGuardDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'l
   readonly snapshotAfterBytes: number;
   /** Called after each check, when the budget may have changed and a pause may have ended. */
   readonly onChecked: () => void;
+}
+
+/** What holds a replica's log back while its disk is short of space. {@link DiskGuard} describes the members. */
+export interface Guard {
+  sizedState: { readonly bytes: number } | undefined;
+  readonly budget: DiskVerdict | undefined;
+  readonly isPaused: boolean;
+  /** True while the leader's snapshots have to be ignored as well as its entries. */
+  readonly isLeftBehind?: boolean;
+  checkIfGrown(): void;
+}
+
+export interface MeasuringGuard extends Guard {
+  readonly isMeasurable: boolean;
+  check(): Promise<void>;
 }
 
 /** What a measurement calls for. */
@@ -23,13 +39,13 @@ const BACKLOG_TIMEOUT_MS = 60_000;
 const BACKLOG_POLL_MS = 1_000;
 const FOLLOWER_WAIT = { maxMs: 2_000, pollMs: 20 } as const;
 /** The interval between snapshots on a full disk, and its minimum as a multiple of the time that one takes. */
-const REMEASURE = { afterMs: 1_000, durations: 4 } as const;
+export const REMEASURE = { afterMs: 1_000, durations: 4 } as const;
 
 /**
  * Keeps a replica's directory within its limits and within its disk, by compacting early (docs/internals/replication.md,
  * rule 51, disk space). It does nothing for a storage that cannot be measured.
  */
-export class DiskGuard {
+export class DiskGuard implements MeasuringGuard {
   /** Set by a map, which knows its size and refuses only the commands that add to it. */
   sizedState: { readonly bytes: number } | undefined;
   readonly #deps: DiskGuardDeps;
@@ -46,6 +62,10 @@ export class DiskGuard {
 
   constructor(deps: DiskGuardDeps) {
     this.#deps = deps;
+  }
+
+  get isMeasurable(): boolean {
+    return this.#deps.log.volume !== undefined;
   }
 
   /** Undefined until the disk has been measured. */
@@ -144,23 +164,9 @@ export class DiskGuard {
     this.#isTrimming = false;
   }
 
-  /** Gives followers a moment to fetch the entries. Their disks may be as tight, and a snapshot would need more of them. */
   async #trim(): Promise<void> {
-    const { clock, taker } = this.#deps;
-    const endsAtMs = clock.nowMs() + FOLLOWER_WAIT.maxMs;
-    while (this.#wouldStrandFollower && clock.nowMs() < endsAtMs) {
-      await new Promise<void>((resolve) => clock.setTimer(FOLLOWER_WAIT.pollMs, resolve));
-    }
-    await taker.trim();
-  }
-
-  get #wouldStrandFollower(): boolean {
-    const { group, log } = this.#deps;
-    const { replicator } = group;
-    return (replicator?.configuration.peers ?? []).some((peer) => {
-      const match = replicator?.progressOf(peer)?.matchIndex ?? Number.POSITIVE_INFINITY;
-      return match < (log.snapshot?.index ?? 0) - 1 && replicator?.termOf(match) !== undefined;
-    });
+    await awaitFollowers(this.#deps, () => true);
+    await this.#deps.taker.trim();
   }
 
   /** Deletes hardly grow the log, and only a snapshot shows that they have made the state smaller. */
@@ -187,5 +193,27 @@ export class DiskGuard {
     if (error.code === 'NODE_CLOSED') return;
     this.#failedAtMs = this.#deps.clock.nowMs();
     this.#deps.reporter.report(error);
+  }
+}
+
+/**
+ * Gives followers a moment to fetch the entries that a trimming removes. Their disks may be as tight, and a snapshot would
+ * need more of them.
+ * @param margin how many of the snapshot's entries stay in the log.
+ */
+export async function awaitFollowers(
+  { clock, group, log }: Pick<DiskGuardDeps, 'clock' | 'group' | 'log'>,
+  isAwaited: (peer: NodeId) => boolean,
+  margin = 1,
+): Promise<void> {
+  const wouldBeStranded = (peer: NodeId): boolean => {
+    const match = group.replicator?.progressOf(peer)?.matchIndex ?? Number.POSITIVE_INFINITY;
+    return (
+      match < (log.snapshot?.index ?? 0) - margin && group.replicator?.termOf(match) !== undefined && isAwaited(peer)
+    );
+  };
+  const endsAtMs = clock.nowMs() + FOLLOWER_WAIT.maxMs;
+  while (group.replicator?.configuration.peers.some(wouldBeStranded) && clock.nowMs() < endsAtMs) {
+    await new Promise<void>((resolve) => clock.setTimer(FOLLOWER_WAIT.pollMs, resolve));
   }
 }

@@ -1,11 +1,11 @@
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { ReplicaStatus } from '../base/states.js';
-import { type DiskBudget, quorumShortage, SHORTAGE } from '../core/replication/disk-budget.js';
+import { type DiskVerdict, quorumShortage, SHORTAGE } from '../core/replication/disk-budget.js';
 import type { SpaceNotice } from '../core/replication/messages.js';
 import { instantOf, type Timer } from '../runtime/clock.js';
 import type { Reporter } from '../runtime/reporter.js';
-import { DiskGuard, type DiskGuardDeps } from './disk-guard.js';
+import { DiskGuard, type DiskGuardDeps, type Guard, type MeasuringGuard } from './disk-guard.js';
 import type { ReplicaChannel } from './replica-channel.js';
 
 export interface DiskSpaceDeps extends DiskGuardDeps {
@@ -14,6 +14,9 @@ export interface DiskSpaceDeps extends DiskGuardDeps {
   /** Transfers leadership. */
   readonly handOver: (to: NodeId) => void;
 }
+
+/** What a replica knows of disk space. One that shares its disk gets it from its environment. */
+export type ReplicaSpace = Omit<DiskSpace, 'shortageOf' | 'guard'> & { readonly guard: Guard };
 
 /** A shortage that is forgotten unless it is confirmed. */
 interface KnownShortage {
@@ -26,7 +29,7 @@ const FORGET_AFTER_MS = 5_000;
 const HAND_OVER_BACKOFF_MS = 10_000;
 /** The usage at which the warning is given, and the one at which it is taken back. */
 const WARNING = { from: 0.8, until: 0.75 } as const;
-const RUNBOOK = 'docs/operations/recovery.md#the-disk-is-full';
+export const RUNBOOK = 'docs/operations/recovery.md#the-disk-is-full';
 
 /**
  * Decides whether the cluster has disk space for more state (docs/internals/replication.md, rule 51, disk space). A replica
@@ -34,20 +37,21 @@ const RUNBOOK = 'docs/operations/recovery.md#the-disk-is-full';
  * While all have room, nothing is sent.
  */
 export class DiskSpace {
-  readonly guard: DiskGuard;
+  readonly guard: MeasuringGuard;
   readonly #deps: DiskSpaceDeps;
   /** At most one entry for each peer. */
   readonly #ofPeers = new Map<NodeId, KnownShortage>();
   #ofQuorum: KnownShortage = { shortage: SHORTAGE.none, atMs: 0 };
   #sent: Omit<SpaceNotice, 'from'> = { own: SHORTAGE.none, quorum: SHORTAGE.none };
   #logged: 'roomy' | 'nearly full' | 'full' = 'roomy';
-  #handOverAtMs: number | undefined;
+  readonly #handOver: HandOver;
   #timer: Timer | undefined;
   #isClosed = false;
 
-  constructor(deps: DiskSpaceDeps) {
+  constructor(deps: DiskSpaceDeps, createGuard = (own: DiskGuardDeps): MeasuringGuard => new DiskGuard(own)) {
     this.#deps = deps;
-    this.guard = new DiskGuard({ ...deps, onChecked: () => this.#onChecked() });
+    this.#handOver = new HandOver(deps);
+    this.guard = createGuard({ ...deps, onChecked: () => this.#onChecked() });
   }
 
   /** The shortage of the cluster, as one of {@link SHORTAGE}. */
@@ -55,9 +59,13 @@ export class DiskSpace {
     return this.#current(this.#ofQuorum);
   }
 
+  /** The shortage that a peer has reported. */
+  shortageOf(peer: NodeId): number {
+    return this.#current(this.#ofPeers.get(peer));
+  }
+
   get status(): Pick<ReplicaStatus, 'diskUsage'> {
-    const { budget } = this.guard;
-    return budget === undefined ? {} : { diskUsage: Math.floor(100 * usageOf(budget)) / 100 };
+    return usageStatus(this.guard.budget);
   }
 
   /** Returns the error for a command of unknown effect, if there is no room for it. */
@@ -66,7 +74,7 @@ export class DiskSpace {
   }
 
   start(): void {
-    if (this.#deps.log.volume !== undefined) this.#tick();
+    if (this.guard.isMeasurable) this.#tick();
   }
 
   receive({ from, own, quorum }: SpaceNotice): void {
@@ -128,25 +136,16 @@ export class DiskSpace {
     const { clock, group } = this.#deps;
     const voters = (group.membership(instantOf(clock)).members ?? []).filter(({ role }) => role === 'voter');
     const followers = voters.filter(({ id, isActive }) => id !== group.elector.settings.id && isActive !== false);
-    const shortages = followers.map(({ id }) => this.#current(this.#ofPeers.get(id)));
+    const shortages = followers.map(({ id }) => this.shortageOf(id));
     const shortage = this.combine([own, ...shortages], voters.length);
     this.#ofQuorum = { shortage, atMs: clock.nowMs() };
     const isOutgrown = own > SHORTAGE.none && shortage === SHORTAGE.none;
-    this.#handOverSoon(isOutgrown ? followers[shortages.indexOf(SHORTAGE.none)]?.id : undefined);
+    this.#handOver.update(isOutgrown ? followers[shortages.indexOf(SHORTAGE.none)]?.id : undefined);
     return shortage;
   }
 
   protected combine(ofActiveVoters: readonly number[], voters: number): number {
     return quorumShortage(ofActiveVoters, voters);
-  }
-
-  /** A leader whose log fails leaves the writes in flight in doubt. It waits a tick, since equal disks fill together. */
-  #handOverSoon(to: NodeId | undefined): void {
-    const nowMs = this.#deps.clock.nowMs();
-    this.#handOverAtMs = to === undefined ? undefined : (this.#handOverAtMs ?? nowMs + TICK_MS);
-    if (to === undefined || nowMs < (this.#handOverAtMs ?? 0)) return;
-    this.#handOverAtMs = nowMs + HAND_OVER_BACKOFF_MS;
-    this.#deps.handOver(to);
   }
 
   #log(): void {
@@ -165,7 +164,30 @@ export class DiskSpace {
   }
 }
 
-function usageOf({ neededBytes, usableBytes }: DiskBudget): number {
+/** Moves a leadership off a full disk, since a leader whose log fails leaves the writes in flight in doubt. */
+export class HandOver {
+  readonly #deps: Pick<DiskSpaceDeps, 'clock' | 'handOver'>;
+  #atMs: number | undefined;
+
+  constructor(deps: Pick<DiskSpaceDeps, 'clock' | 'handOver'>) {
+    this.#deps = deps;
+  }
+
+  /** Takes the voter that should lead instead, if any. It waits a tick, since equal disks fill together. */
+  update(to: NodeId | undefined): void {
+    const nowMs = this.#deps.clock.nowMs();
+    this.#atMs = to === undefined ? undefined : (this.#atMs ?? nowMs + TICK_MS);
+    if (to === undefined || nowMs < (this.#atMs ?? 0)) return;
+    this.#atMs = nowMs + HAND_OVER_BACKOFF_MS;
+    this.#deps.handOver(to);
+  }
+}
+
+export function usageStatus(budget: DiskVerdict | undefined): Pick<ReplicaStatus, 'diskUsage'> {
+  return budget === undefined ? {} : { diskUsage: Math.floor(100 * usageOf(budget)) / 100 };
+}
+
+function usageOf({ neededBytes, usableBytes }: DiskVerdict): number {
   return neededBytes / usableBytes;
 }
 

@@ -43,6 +43,13 @@ export interface Compaction {
   readonly keepsEntries: boolean;
 }
 
+export interface Trimming {
+  /** With the snapshot's last entry, a start can skip corrupt segments before it. A shared log cannot. Default: true. */
+  readonly keepsLastEntry?: boolean;
+  /** True to spare the entries for a follower that is catching up from a snapshot. */
+  readonly keepsRetained?: boolean;
+}
+
 const USUAL: Compaction = Object.freeze({ keepsEntries: true });
 
 /** The backoff after a snapshot could not be written or installed. */
@@ -64,6 +71,8 @@ export class SnapshotTaker {
   #bytesBefore = 0;
   /** The last snapshot that was read back for a trimming. A tight disk is trimmed every second. */
   #verified: LogIndex = 0;
+  /** The entry after which the last snapshot has kept the log for followers that are catching up. */
+  #retained: LogIndex = Number.POSITIVE_INFINITY;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: SnapshotDeps, afterBytes: number, catchingUp: CatchingUp) {
@@ -76,22 +85,28 @@ export class SnapshotTaker {
     return this.#taking !== undefined;
   }
 
+  /** How much the log has grown since the last snapshot. */
+  get grownBytes(): number {
+    return this.#deps.log.diskBytes - this.#bytesBefore;
+  }
+
   /** Resolves when the snapshot in progress has been written, or has failed. */
   async settled(): Promise<void> {
     await this.#taking?.catch(() => undefined);
   }
 
   /** Removes the entries that the newest snapshot covers, even if a follower needs them (rule 51, disk space). */
-  async trim(): Promise<void> {
+  async trim({ keepsLastEntry = true, keepsRetained = false }: Trimming = {}): Promise<void> {
     const { log } = this.#deps;
     const index = log.snapshot?.index ?? 0;
     if (index !== this.#verified && index > 0 && !(await log.isSnapshotIntact()))
       return await this.#replaceCorrupt(index);
     this.#verified = index;
     const before = log.diskBytes;
-    // With the snapshot's last entry, a start can skip corrupt segments before it.
-    await this.#drop(index - 1, index);
-    this.#bytesBefore = Math.max(0, this.#bytesBefore - Math.max(0, before - log.diskBytes));
+    const wanted = Math.min(keepsLastEntry ? index - 1 : index, keepsRetained ? this.#retained : index);
+    await this.#drop(wanted, index);
+    const freed = Math.max(0, before - log.diskBytes);
+    this.#bytesBefore = wanted === index ? 0 : Math.max(0, this.#bytesBefore - freed);
   }
 
   /** The entries may be the only intact copy on this disk, so they stay until the next trimming. */
@@ -118,7 +133,7 @@ export class SnapshotTaker {
   /** Takes a snapshot if the log has grown by `afterBytes`, and by more than the size of a snapshot. */
   takeIfDue(): void {
     const { log } = this.#deps;
-    if (log.diskBytes - this.#bytesBefore >= Math.max(this.#afterBytes, log.snapshot?.bytes ?? 0)) this.takeSoon();
+    if (this.grownBytes >= Math.max(this.#afterBytes, log.snapshot?.bytes ?? 0)) this.takeSoon();
   }
 
   /** Takes a snapshot unless one is in progress, or the last one has just failed. Reports a failure. */
@@ -160,7 +175,8 @@ export class SnapshotTaker {
     } finally {
       captured.chunks.close();
     }
-    const wanted = Math.min(keepsEntries ? previous : captured.index, this.#retainedAfter(captured.index));
+    this.#retained = this.#retainedAfter(captured.index);
+    const wanted = Math.min(keepsEntries ? previous : captured.index, this.#retained);
     await this.#drop(wanted, Math.max(previous, captured.index));
     this.#bytesBefore = log.diskBytes;
   }

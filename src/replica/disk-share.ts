@@ -1,0 +1,171 @@
+import { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
+import { type DiskVerdict, SHORTAGE } from '../core/replication/disk-budget.js';
+import { awaitFollowers, type Guard } from './disk-guard.js';
+import { type DiskSpaceDeps, disksFull, HandOver, type ReplicaSpace, RUNBOOK, usageStatus } from './disk-space.js';
+import type { ReplicaLimits } from './limits.js';
+import { toGraftError } from './replica-log.js';
+import { BACKOFF_MS } from './snapshots.js';
+
+export interface DiskShareDeps extends DiskSpaceDeps {
+  readonly limits: Pick<ReplicaLimits, 'pending'>;
+}
+
+/** A disk that many replicas share, with one guard for all of them. */
+export interface SharedDisk {
+  readonly budget: DiskVerdict | undefined;
+  /** Whether new entries have to wait. If so, {@link DiskShare.resume} is called later. */
+  holdsBack(share: DiskShare): boolean;
+  checkIfGrown(): void;
+  isReachable(id: NodeId): boolean;
+  /** The shortage of that member's disk, as one of {@link SHORTAGE}. */
+  shortageOf(id: NodeId): number;
+  /** The worst shortage in the best quorum of the reachable voters. */
+  shortageAmong(voters: readonly NodeId[]): number;
+  /** Calls `take` when a snapshot that replaces this many bytes of entries has its turn, and room. */
+  withRoom(entryBytes: number, take: () => Promise<void>): Promise<void>;
+  leave(share: DiskShare): void;
+}
+
+/**
+ * One replica's part in a shared disk (docs/internals/replication.md, rule 51, disk space). It has no timer and sends
+ * nothing: each answer is derived from what the disk knows when it is asked.
+ */
+export class DiskShare implements ReplicaSpace, Guard {
+  sizedState: { readonly bytes: number } | undefined;
+  /** Identifies the replica to the disk. */
+  readonly key: number;
+  readonly #deps: DiskShareDeps;
+  readonly #disk: SharedDisk;
+  #handOver: HandOver | undefined;
+  #compacting: Promise<void> | undefined;
+  #notBeforeMs = Number.NEGATIVE_INFINITY;
+  /** The largest size of the state since the last snapshot that was taken here. */
+  #peakBytes = Number.POSITIVE_INFINITY;
+  #isRunning = false;
+
+  constructor(deps: DiskShareDeps, disk: SharedDisk, key: number) {
+    this.#deps = deps;
+    this.#disk = disk;
+    this.key = key;
+  }
+
+  get guard(): Guard {
+    return this;
+  }
+
+  get budget(): DiskVerdict | undefined {
+    return this.#disk.budget;
+  }
+
+  get status(): ReplicaSpace['status'] {
+    return usageStatus(this.budget);
+  }
+
+  get shortage(): number {
+    return this.#disk.shortageAmong(this.#voters);
+  }
+
+  get isPaused(): boolean {
+    return this.isLeftBehind || this.#disk.holdsBack(this);
+  }
+
+  /** A quorum with larger disks would fill this one, and then nothing on it could be removed any more. */
+  get isLeftBehind(): boolean {
+    if (this.budget?.shortage !== SHORTAGE.exhausted || this.#leads) return false;
+    // While the quorum is short too, the state cannot grow, and its deletes are welcome.
+    return this.#votersWithRoom.length > this.#voters.length / 2;
+  }
+
+  /** Whether a snapshot may be smaller than the last one. Deletes hardly grow the log. */
+  get mayHaveShrunk(): boolean {
+    return this.#deps.log.snapshot !== undefined && (this.sizedState?.bytes ?? 0) < this.#peakBytes;
+  }
+
+  refusal(): GraftError | undefined {
+    if (this.sizedState === undefined && this.shortage !== SHORTAGE.none) return disksFull('BUSY');
+    // Accepted commands are applied even if the disk is full by then, and each of many replicas stays below its own limit.
+    if (this.#deps.limits.pending.bytes <= 2 * (this.budget?.burstBytes ?? Infinity)) return undefined;
+    const text = 'the write was not applied, because more writes are pending than the disk has room for';
+    return new GraftError('BUSY', `${text}: try again, or enlarge the disk (${RUNBOOK})`);
+  }
+
+  start(): void {
+    this.#isRunning = true;
+  }
+
+  receive(): void {
+    // Shortages are exchanged once for the whole disk.
+  }
+
+  checkIfGrown(): void {
+    this.#peakBytes = Math.max(this.#peakBytes, this.sizedState?.bytes ?? 0);
+    this.#disk.checkIfGrown();
+    const isShort = (this.budget?.shortage ?? SHORTAGE.none) > SHORTAGE.none;
+    if (isShort && this.#leads && this.shortage === SHORTAGE.none) {
+      this.#handOver ??= new HandOver(this.#deps);
+      this.#handOver.update(this.#votersWithRoom[0]);
+    } else this.#handOver = undefined;
+  }
+
+  resume(): void {
+    if (this.#isRunning) this.#deps.onChecked();
+  }
+
+  /**
+   * Replaces the entries by a snapshot, or joins the compaction in progress. Reports a failure, and never rejects.
+   * @param urgentFromMs given if the disk is short of space. Nothing is kept for followers after that time.
+   */
+  async compact(urgentFromMs?: number): Promise<void> {
+    const { clock, reporter } = this.#deps;
+    if (!this.#isRunning || clock.nowMs() < this.#notBeforeMs) return;
+    this.#compacting ??= this.#compact(urgentFromMs)
+      .catch((cause) => {
+        const error = toGraftError(cause, 'the log could not be compacted');
+        if (error.code === 'NODE_CLOSED') return;
+        this.#notBeforeMs = clock.nowMs() + BACKOFF_MS;
+        reporter.report(error);
+      })
+      .finally(() => {
+        this.#compacting = undefined;
+      });
+    await this.#compacting;
+  }
+
+  close(): void {
+    this.#isRunning = false;
+    this.#disk.leave(this);
+  }
+
+  async #compact(urgentFromMs = Number.POSITIVE_INFINITY): Promise<void> {
+    const { clock, group, log, taker } = this.#deps;
+    const isUrgent = Number.isFinite(urgentFromMs);
+    await taker.settled();
+    // Otherwise, the last snapshot covers many of the entries already.
+    if (isUrgent || taker.grownBytes >= (log.snapshot?.bytes ?? 0)) {
+      await this.#disk.withRoom(log.diskBytes, async () => {
+        const bytes = this.sizedState?.bytes ?? 0;
+        if (this.#isRunning) await taker.take();
+        this.#peakBytes = Math.max(bytes, this.sizedState?.bytes ?? 0);
+      });
+    }
+    const isUp = (peer: NodeId): boolean => this.#isRunning && this.#disk.isReachable(peer);
+    await awaitFollowers(this.#deps, (peer) => isUp(peer) && clock.nowMs() < urgentFromMs, 0);
+    const isBehind = (peer: NodeId): boolean =>
+      isUp(peer) && (group.replicator?.progressOf(peer)?.matchIndex ?? Infinity) < (log.snapshot?.index ?? 0);
+    const keepsRetained = !isUrgent && group.replicator?.configuration.peers.some(isBehind) === true;
+    if (this.#isRunning) await taker.trim({ keepsLastEntry: false, keepsRetained });
+  }
+
+  get #leads(): boolean {
+    return this.#deps.group.elector.state === 'LEADER';
+  }
+
+  get #voters(): readonly NodeId[] {
+    return this.#deps.group.elector.electorate.voters ?? [];
+  }
+
+  get #votersWithRoom(): readonly NodeId[] {
+    return this.#voters.filter((id) => this.#disk.isReachable(id) && this.#disk.shortageOf(id) === SHORTAGE.none);
+  }
+}
