@@ -90,13 +90,14 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
    * Returns the error for a new group on these voters, if there is no room for it.
    * @param what names the group or the restore in the message.
    * @param bytes the size of a backup that this host would store. Of the others, it is only known whether they are full.
+   * @param promisedBytes the size of the restores in progress, which the last measurement may have missed.
    */
-  refusal(what: string, voters: readonly NodeId[], bytes = 0): GraftError | undefined {
+  refusal(what: string, voters: readonly NodeId[], bytes = 0, promisedBytes = 0): GraftError | undefined {
     const advice = `delete data, remove groups or enlarge the disks, and try again (${RUNBOOK})`;
     const refuse = (reason: string) => new GraftError('BUSY', `${what} was refused, because ${reason}: ${advice}`);
     if (this.shortageAmong(voters) > SHORTAGE.none) return refuse('no majority of its hosts has disk space for it');
     const { neededBytes = 0, usableBytes = Infinity } = this.budget ?? {};
-    const roomBytes = Math.max(0, Math.floor(usableBytes - neededBytes));
+    const roomBytes = Math.max(0, Math.floor(usableBytes - neededBytes - promisedBytes));
     if (2 * bytes <= roomBytes) return undefined;
     return refuse(
       `it needs ${2 * bytes} bytes of disk space for two snapshots, and host ${this.#deps.id} has ${roomBytes}`,
