@@ -49,6 +49,10 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
   /** The groups whose urgent compaction has not ended. No later pause waits for them again. */
   readonly #compacting = new Set<DiskShare>();
   readonly #permits = new Permits(SNAPSHOTS_AT_ONCE);
+  /** The compactions that have written their snapshot, and not yet dropped the entries. */
+  readonly #trimmings = new Set<Promise<void>>();
+  /** No snapshot begins meanwhile, since it could take the space that cleaning needs. */
+  #reclaiming: Promise<SharedDiskReading | undefined> | undefined;
   #space: DiskSpace | undefined;
   #onChecked: () => void = () => undefined;
   #phase: 'idle' | 'measuring' | 'makingRoom' = 'idle';
@@ -127,7 +131,7 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
     return true;
   }
 
-  async withRoom(entryBytes: number, take: () => Promise<void>): Promise<void> {
+  async withRoom(entryBytes: number, take: () => Promise<void>, trim: () => Promise<void>): Promise<void> {
     const release = await this.#permits.acquire();
     try {
       const { volume } = this.#deps.log;
@@ -137,10 +141,14 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
         this.#compactedBytes = 0;
         await this.#reclaimIfTight(volume);
       }
+      await this.#reclaiming;
       await take();
     } finally {
       release();
     }
+    const trimming = trim();
+    this.#trimmings.add(trimming);
+    await trimming.finally(() => this.#trimmings.delete(trimming));
   }
 
   leave(share: DiskShare): void {
@@ -236,12 +244,24 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
   }
 
   /** Returns the measurement afterwards. */
-  async #reclaimIfTight(volume: SharedVolume): Promise<SharedDiskReading | undefined> {
-    const reading = await this.#measure(volume);
-    if (!this.#mustReclaim(reading)) return reading;
+  #reclaimIfTight(volume: SharedVolume): Promise<SharedDiskReading | undefined> {
+    this.#reclaiming ??= this.#reclaim(volume).finally(() => {
+      this.#reclaiming = undefined;
+    });
+    return this.#reclaiming;
+  }
+
+  async #reclaim(volume: SharedVolume): Promise<SharedDiskReading | undefined> {
+    const first = await this.#measure(volume);
+    if (first === undefined || !sharedBudgetOf(first).isTight) return first;
+    await within(this.#deps.clock, MAX_PAUSE_MS, Promise.allSettled([...this.#trimmings]));
+    const before = await this.#measure(volume);
+    if (before === undefined || !this.#mustReclaim(before)) return before;
     await volume.reclaim();
-    this.#least.garbage = Number.POSITIVE_INFINITY;
-    return await this.#measure(volume);
+    const after = await this.#measure(volume);
+    // Entries that were dropped during the pass are left for the next one.
+    this.#least.garbage = after === undefined ? 0 : after.logBytes - Math.max(before.liveBytes, after.liveBytes);
+    return after;
   }
 }
 

@@ -22,8 +22,8 @@ export interface SharedDisk {
   shortageOf(id: NodeId): number;
   /** The worst shortage in the best quorum of the reachable voters. */
   shortageAmong(voters: readonly NodeId[]): number;
-  /** Calls `take` when a snapshot that replaces this many bytes of entries has its turn, and room. */
-  withRoom(entryBytes: number, take: () => Promise<void>): Promise<void>;
+  /** Calls `take` when a snapshot that replaces this many bytes of entries has its turn and room, and then `trim`. */
+  withRoom(entryBytes: number, take: () => Promise<void>, trim: () => Promise<void>): Promise<void>;
   leave(share: DiskShare): void;
 }
 
@@ -138,17 +138,23 @@ export class DiskShare implements ReplicaSpace, Guard {
   }
 
   async #compact(urgentFromMs = Number.POSITIVE_INFINITY): Promise<void> {
+    const { log, taker } = this.#deps;
+    const trim = (): Promise<void> => this.#trim(urgentFromMs);
+    await taker.settled();
+    const hasRecentSnapshot = taker.grownBytes < (log.snapshot?.bytes ?? 0);
+    if (hasRecentSnapshot && !Number.isFinite(urgentFromMs)) await trim();
+    else await this.#disk.withRoom(log.diskBytes, () => this.#take(), trim);
+  }
+
+  async #take(): Promise<void> {
+    const bytes = this.sizedState?.bytes ?? 0;
+    if (this.#isRunning) await this.#deps.taker.take();
+    this.#peakBytes = Math.max(bytes, this.sizedState?.bytes ?? 0);
+  }
+
+  async #trim(urgentFromMs: number): Promise<void> {
     const { clock, group, log, taker } = this.#deps;
     const isUrgent = Number.isFinite(urgentFromMs);
-    await taker.settled();
-    // Otherwise, the last snapshot covers many of the entries already.
-    if (isUrgent || taker.grownBytes >= (log.snapshot?.bytes ?? 0)) {
-      await this.#disk.withRoom(log.diskBytes, async () => {
-        const bytes = this.sizedState?.bytes ?? 0;
-        if (this.#isRunning) await taker.take();
-        this.#peakBytes = Math.max(bytes, this.sizedState?.bytes ?? 0);
-      });
-    }
     const isUp = (peer: NodeId): boolean => this.#isRunning && this.#disk.isReachable(peer);
     await awaitFollowers(this.#deps, (peer) => isUp(peer) && clock.nowMs() < urgentFromMs, 0);
     const isBehind = (peer: NodeId): boolean =>
