@@ -166,6 +166,8 @@ export interface GroupsStatus {
   readonly retiring: readonly NodeId[];
   /** The size of the shared log, without snapshots. */
   readonly diskBytes: number;
+  /** The share of its disk that the host needs, with the reserve. From 1 on it is full. Absent if it cannot be measured. */
+  readonly diskUsage?: number | undefined;
 }
 
 /** The states of the work under `lead()`. With several `lead()` calls, the earliest state in this list is reported. */

@@ -52,6 +52,9 @@ export class GroupCalls<Group> {
       const heapFull = this.#host.limits.heaps.refusal(`the new group ${describe(name)}`, placement.voters);
       if (heapFull !== undefined) throw heapFull;
       const seats = catalogue.seatsFor(placement.voters);
+      const hosts = seats.map(({ voter }) => voter);
+      const noSpace = this.#host.disk.refusal(`the new group ${describe(name)}`, hosts);
+      if (noSpace !== undefined) throw noSpace;
       await catalogue.propose({ op: 'create', name, seats, ...placement, limit: settings.maxGroups }, { signal });
       if (catalogue.machine.pendingOf(name) === undefined) break;
       await this.#until(name, () => catalogue.machine.pendingOf(name) === undefined, signal);

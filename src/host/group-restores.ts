@@ -131,6 +131,9 @@ export class GroupRestores<Group> {
   async #run(plan: RestorePlan): Promise<unknown> {
     const { catalogue, facts, id, reconciler, settings } = this.#host;
     const { name, bytes, voters, seenIndex, replace, signal } = plan;
+    const hosts = targetVoters(catalogue.placementOf(plan));
+    const noSpace = this.#host.disk.refusal(`the restore of group ${describe(name)}`, hosts, bytes, this.#bytes);
+    if (noSpace !== undefined) return noSpace;
     let reserved: CatalogueResult;
     this.#bytes += bytes;
     reconciler.post({ kind: 'restoreBegun', name });

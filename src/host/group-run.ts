@@ -2,12 +2,15 @@ import type { GroupNumber, NodeId } from '../base/names.js';
 import { preferenceOrder } from '../core/covers/group-covers.js';
 import type { CoverPort } from '../core/election/cover-port.js';
 import type { Administered } from '../replica/admin.js';
+import type { DiskShareDeps } from '../replica/disk-share.js';
+import type { ReplicaSpace } from '../replica/disk-space.js';
 import type { StartedOptions } from '../replica/environment.js';
 import type { HostVersions } from '../replica/host-versions.js';
 import type { ReplicaPolicy } from '../replica/policy.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
 import type { Clock, Timer } from '../runtime/clock.js';
 import { type DriverOwner, GroupDriver } from './group-driver.js';
+import type { HostDisk } from './host-disk.js';
 import type { HostLimits } from './host-limits.js';
 import type { HostLinks } from './host-links.js';
 import { LeaderSlots } from './leader-slots.js';
@@ -28,6 +31,7 @@ export interface RunContext {
   readonly links: HostLinks;
   readonly limits: HostLimits;
   readonly hostVersions: HostVersions;
+  readonly disk: HostDisk;
   /** The groups without a leader. */
   readonly elections: RationedQueue<GroupRun>;
   /** Starts, catch-ups, and changes that wake a leader. */
@@ -146,6 +150,10 @@ export class GroupRun implements DriverOwner {
   checkOptions(options: StartedOptions): void {
     if (this.startCheck === undefined) throw wrongStart('has ended, so its options can start no replica');
     this.startCheck.checkOptions(options);
+  }
+
+  createSpace(deps: DiskShareDeps): ReplicaSpace {
+    return this.#context.disk.createSpace(this.#listener.number, deps);
   }
 
   attach(replica: ReplicaControl): void {

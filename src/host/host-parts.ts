@@ -3,6 +3,7 @@ import type { NodeId } from '../base/names.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Waiting } from '../runtime/timeouts.js';
 import type { Catalogue } from './catalogue.js';
+import type { HostDisk } from './host-disk.js';
 import type { HostLimits } from './host-limits.js';
 import type { LiveFacts } from './live-facts.js';
 import type { LocalGroups } from './local-groups.js';
@@ -19,6 +20,7 @@ export interface HostParts<Group> {
   readonly reconciler: Reconciler;
   readonly groups: LocalGroups<Group>;
   readonly limits: Pick<HostLimits, 'heaps'>;
+  readonly disk: HostDisk;
   readonly isOpen: boolean;
 }
 

@@ -17,6 +17,7 @@ import { GroupBackups } from './group-backups.js';
 import { GroupCalls } from './group-calls.js';
 import { GroupRestores } from './group-restores.js';
 import type { GroupRun } from './group-run.js';
+import { HostDisk } from './host-disk.js';
 import { HostLimits } from './host-limits.js';
 import { HostLinks, type LinkListener } from './host-links.js';
 import { HostMembers } from './host-members.js';
@@ -54,6 +55,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   readonly clock: Clock;
   readonly log: SharedLog;
   readonly limits: HostLimits;
+  readonly disk: HostDisk;
   readonly catalogue: Catalogue;
   readonly groups: LocalGroups<Group>;
   readonly facts: LiveFacts;
@@ -87,11 +89,14 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       timers: clock,
       report: (error) => host?.report(error),
       corrupt: (error) => host?.fail(error),
-      needsSnapshot: (group) => host?.groups.copies.get(group)?.replica?.compact(),
+      needsSnapshot: (group) => host?.disk.compact(group),
     });
+    const { id } = parsed.catalogue.settings;
+    const disk = new HostDisk({ id, clock, log, isReachable: (peer) => host?.facts.isReachable(peer) ?? true });
     const settings = { ...parsed, catalogue: { ...parsed.catalogue, host: shared, clock, storage: log.storageOf(0) } };
     const environment: ReplicaEnvironment = {
       ...standaloneEnvironment(clock),
+      createSpace: (deps) => disk.createSpace(0, deps),
       status: () => (host === undefined ? {} : { groups: host.status() }),
       administered: ({ settings: own }) => {
         if (host?.catalogue.listener === undefined)
@@ -101,7 +106,12 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       },
     };
     try {
-      host = new HostShell(settings, log, await Catalogue.start(settings.catalogue, machine, environment), startGroup);
+      host = new HostShell(
+        settings,
+        { log, disk },
+        await Catalogue.start(settings.catalogue, machine, environment),
+        startGroup,
+      );
       await host.#begin(signal);
       return host;
     } catch (error) {
@@ -110,7 +120,12 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     }
   }
 
-  private constructor(settings: HostSettings, log: SharedLog, catalogue: Catalogue, start: StartGroup<Group>) {
+  private constructor(
+    settings: HostSettings,
+    { log, disk }: Pick<HostShell<Group>, 'log' | 'disk'>,
+    catalogue: Catalogue,
+    start: StartGroup<Group>,
+  ) {
     const { clock, rng, rpc, timeoutMs } = settings.catalogue;
     const { id, membership, timings } = settings.catalogue.settings;
     const { electionTimeoutMinMs, electionTimeoutMaxMs, heartbeatIntervalMs } = timings;
@@ -119,6 +134,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.settings = settings;
     this.clock = clock;
     this.log = log;
+    this.disk = disk;
     this.catalogue = catalogue;
     this.limits = new HostLimits(clock);
     const links = new HostLinks({
@@ -170,6 +186,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       ...{ id, clock, rng, log, catalogue, links, start, elections: this.#elections, work: this.#work },
       limits: this.limits,
       hostVersions: new HostVersions(() => this.facts.isUpgraded),
+      disk,
       usedMachines: new WeakSet(),
       options: { ...forGroups, clock: clock.watchDelay === undefined ? clock : groupClock },
       reconciler,
@@ -205,6 +222,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       maxGroups: this.settings.maxGroups,
       queued: this.#elections.waiting + this.#work.waiting,
       diskBytes: this.log.diskBytes,
+      ...this.disk.status,
     };
   }
 
@@ -243,6 +261,8 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     if (request.kind === 'read') return await catalogue.read({ signal });
     if (request.kind === 'propose') return await catalogue.propose(request.command, { signal });
     const slots = groups.copies.get(request.number)?.run?.slots;
+    // A host whose disk is full would hand the group back. The core asks again after its backoff.
+    if (request.kind === 'transfer' && this.disk.shortageOf(request.to) > 0) return undefined;
     if (request.kind === 'transfer')
       return await slots?.run(RANK.last, signal, (replica) => replica.transfer(request.to));
     const change = (replica: ReplicaControl): Promise<void> => replica.changeMember(request.step, signal);

@@ -3,6 +3,8 @@ import type { CoverPort } from '../core/election/cover-port.js';
 import type { NodeStatus } from '../node/status.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Administered } from './admin.js';
+import type { DiskShareDeps } from './disk-share.js';
+import { DiskSpace, type ReplicaSpace } from './disk-space.js';
 import { ownLimits, type ReplicaLimits } from './limits.js';
 import type { ReplicaConditions, ReplicaPolicy } from './policy.js';
 import type { ReplicaControl } from './replica-control.js';
@@ -22,6 +24,8 @@ export interface ReplicaEnvironment extends ReplicaConditions {
   readonly stoppedAtMs: number | undefined;
   /** Called before anything is opened. @throws GraftError `INVALID_OPTION`. */
   checkOptions(options: StartedOptions): void;
+  /** Creates what guards the replica's disk (rule 51, disk space). */
+  createSpace(deps: DiskShareDeps): ReplicaSpace;
   /** Called once, before the first input. */
   attach(replica: ReplicaControl): void;
   /**
@@ -63,6 +67,7 @@ export function standaloneEnvironment(clock: Pick<Clock, 'afterPendingInput'>): 
     isWithheld: false,
     isReachable: () => true,
     checkOptions: () => undefined,
+    createSpace: (deps) => new DiskSpace(deps),
     attach: () => undefined,
     stepped: () => true,
     applied: () => undefined,

@@ -11,7 +11,7 @@ import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
 import { Callers } from './callers.js';
 import type { ReplicaComparison } from './comparison.js';
-import type { DiskSpace } from './disk-space.js';
+import type { ReplicaSpace } from './disk-space.js';
 import { LeaderDate, type LogTime } from './leader-date.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 import { hasBudget, heapFull, type ReplicaLimits } from './limits.js';
@@ -24,7 +24,7 @@ export interface ProposalDeps extends RequestDeps {
   readonly reads: Reads;
   readonly state: LogTime;
   readonly comparison: Pick<ReplicaComparison, 'awaitsVersions' | 'takeReset'>;
-  readonly space?: Pick<DiskSpace, 'guard' | 'refusal'> | undefined;
+  readonly space?: Pick<ReplicaSpace, 'guard' | 'refusal'> | undefined;
   /** False if only the leader accepts proposals (rule 44, requests). */
   readonly forward: boolean;
 }

@@ -240,11 +240,6 @@ export class ReplicaControl {
     this.shell.loop.post({ kind: 'close' });
   }
 
-  /** Replaces the log by a snapshot, in the background. */
-  compact(): void {
-    this.shell.snapshotTaker.takeSoon({ keepsEntries: false });
-  }
-
   /** Delivers an error to the replica's handler. Errors of one `source` are delivered once a second. */
   report(error: GraftError, source?: string): void {
     this.shell.reporter.report(error, source);

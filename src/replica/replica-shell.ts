@@ -20,7 +20,7 @@ import { ApplyQueue } from './apply-queue.js';
 import { Backups } from './backups.js';
 import { ReplicaCaches } from './caches.js';
 import { ReplicaComparison } from './comparison.js';
-import { DiskSpace } from './disk-space.js';
+import type { ReplicaSpace } from './disk-space.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from './environment.js';
 import { LogRepair } from './log-repair.js';
 import { MemberRequests } from './members.js';
@@ -60,7 +60,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly queue: ApplyQueue;
   readonly snapshotTaker: SnapshotTaker;
   readonly backups: Backups;
-  readonly space: DiskSpace;
+  readonly space: ReplicaSpace;
   readonly members: MemberRequests;
   readonly group: RaftGroup;
   readonly environment: ReplicaEnvironment;
@@ -223,7 +223,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     );
     this.#snapshotSender = new SnapshotSender(deps, (error) => this.#repair.onUnreadable(error));
     this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes, this.#snapshotSender);
-    this.space = new DiskSpace({
+    this.space = environment.createSpace({
       ...deps,
       taker: this.snapshotTaker,
       snapshotAfterBytes: options.snapshotAfterBytes,
@@ -334,10 +334,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         return;
       case 'appendRequest':
         // To the leader this is a lost message, which it sends again (rule 51, disk space).
-        if (this.space.guard.isPaused && message.entries.length > 0) return;
+        if (message.entries.length > 0 && this.space.guard.isPaused) return;
         this.loop.post({ kind: 'logMessage', message });
         return;
       case 'snapshotPart':
+        if (this.space.guard.isLeftBehind) return;
         // No leader has a snapshot of a later term than its own.
         if (message.last.term <= message.term) void this.#snapshotReceiver.onPart(message);
         return;

@@ -11,7 +11,7 @@ import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
 import { SNAPSHOT_OPTIONS, type SnapshotOptions } from './backups.js';
-import type { DiskSpace } from './disk-space.js';
+import type { ReplicaSpace } from './disk-space.js';
 import { EnvironmentDriver, type ReplicaEnvironment } from './environment.js';
 import type { ReplicaMembers } from './members.js';
 import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
@@ -77,7 +77,7 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
    */
   static spaceOf<Command, Result, Machine extends BasicMachine<Command, Result>>(
     replica: Replica<Command, Result, Machine>,
-  ): DiskSpace {
+  ): ReplicaSpace {
     return replica.#shell.space;
   }
 

@@ -17,3 +17,13 @@ export function documentedDiskBytes({
   const constant = (mebibytes * MIB * segmentBytes) / DEFAULT_SEGMENT_BYTES;
   return (keepSnapshots + copies) * snapshotBytes + intervals * snapshotAfterBytes + constant;
 }
+
+/** Evaluates the formula for a host. Its constants are scaled with the size of a segment. */
+export function documentedHostBytes(snapshots: readonly number[], segmentBytes: number): number {
+  const guide = readFileSync(new URL('../../docs/guide/groups.md', import.meta.url), 'utf8');
+  const found = /(\d+) × snapshots \+ (\d+) × largest \+ (\d+) KiB × groups \+ (\d+) MiB/.exec(guide);
+  if (found === null) throw new Error('docs/guide/groups.md has no formula for the disk space');
+  const [copies, largest, kibibytes, mebibytes] = found.slice(1).map(Number);
+  const constant = ((kibibytes * 1024 * snapshots.length + mebibytes * MIB) * segmentBytes) / DEFAULT_SEGMENT_BYTES;
+  return copies * snapshots.reduce((sum, bytes) => sum + bytes, 0) + largest * Math.max(...snapshots) + constant;
+}

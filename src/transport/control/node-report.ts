@@ -195,6 +195,7 @@ const readGroups = objectWith<GroupsStatus>({
       : INVALID,
   retiring: arrayOf(id, 255),
   diskBytes: count,
+  diskUsage: lenient(numberWhere((share) => share >= 0)),
 });
 
 const readReport = objectWith<Omit<NodeReport, 'replica' | 'groups' | 'allowAdmin' | 'roundTripMs'>>({

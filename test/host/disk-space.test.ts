@@ -1,0 +1,174 @@
+// Rules G10 and 51 on a host. Segments have 128 KiB instead of 4 MiB, and the other sizes are scaled with them.
+import { buffer } from 'node:stream/consumers';
+import { afterEach, expect, test, vi } from 'vitest';
+import { HostDisk } from '../../src/host/host-disk.js';
+import { DiskShare } from '../../src/replica/disk-share.js';
+import { DEFAULT_CLEANING } from '../../src/storage/shared/cleaner.js';
+import { SegmentedSharedLog } from '../../src/storage/shared/shared-log.js';
+import { SmallDisk } from '../storage/small-disk.js';
+import { documentedHostBytes } from '../support/disk-formula.js';
+import { rounds } from '../support/rounds.js';
+import { Hosts } from './hosts.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+const MIB = 1_048_576;
+const SCALE = 32;
+const SEGMENT = (4 * MIB) / SCALE;
+const VALUE = 'x'.repeat(6_000);
+const cleaning = Object.fromEntries(Object.entries(DEFAULT_CLEANING).map(([name, bytes]) => [name, bytes / SCALE]));
+
+async function start(capacities: Record<string, number>, groups: number) {
+  const ids = Object.keys(capacities);
+  const hosts = new Hosts(ids, { snapshotAfterBytes: MIB });
+  const disks = ids.map((id) => new SmallDisk(capacities[id]));
+  for (const [at, id] of ids.entries()) {
+    const process = { release: async () => undefined, nowMs: () => 0, afterTurn: queueMicrotask };
+    const options = { ...process, directory: '/', owner: { cluster: 'shop', id }, segmentBytes: SEGMENT, cleaning };
+    let life = { isOver: false };
+    // A killed process must not go on changing the directory.
+    const mount = (own: typeof life) =>
+      new Proxy(disks[at].fs, { get: (fs, name) => (own.isOver ? () => new Promise(() => undefined) : fs[name]) });
+    hosts.disks.set(id, {
+      open: (ports) => SegmentedSharedLog.open({ ...options, fs: mount(life) }, ports),
+      cutPower() {
+        life.isOver = true;
+        life = { isOver: false };
+      },
+    });
+  }
+  await Promise.all(ids.map((id) => hosts.start(id)));
+  await hosts.until(() => ids.every((id) => hosts.host(id).election.leader !== undefined));
+  const names = await hosts.create(groups);
+  const map = (name: string) => hosts.host('a').peek(name);
+  /** Writes to all groups at once, and returns the errors. */
+  const writeAll = async (key: string, some = names) =>
+    (await hosts.settle(Promise.allSettled(some.map((name) => map(name).set(key, VALUE))))).flatMap(
+      ({ reason }) => reason ?? [],
+    );
+  /** Adds keys until a write fails with something else than `BUSY`. */
+  const fill = async (maxKeys = 1_000) => {
+    for (let keys = 0; keys < maxKeys; keys++) {
+      const rotated = names.map((_, at) => names[(at + keys) % groups]);
+      const error = (await writeAll(`k${keys}`, rotated)).find(({ code }) => code !== 'BUSY');
+      if (error !== undefined) return { keys, error };
+    }
+    return { keys: maxKeys };
+  };
+  return { hosts, disks, names, map, writeAll, fill };
+}
+
+test.each([
+  [1, 2_000],
+  [rounds({ quick: 100, all: 1_000 }), 16],
+])(
+  '%i groups that overwrite a key %i times stay within the formula, and write a bounded multiple',
+  async (groups, writes) => {
+    const { disks, names, writeAll } = await start({ a: 2 ** 40 }, groups);
+    for (let count = 0; count < writes; count++) {
+      for (let at = 0; at < groups; at += 20) expect(await writeAll('key', names.slice(at, at + 20))).toEqual([]);
+    }
+    const total = groups * writes * VALUE.length;
+    const documented = documentedHostBytes(Array(groups).fill(8_192), SEGMENT);
+    expect(total).toBeGreaterThan(documented);
+    expect(disks[0].peakBytes).toBeLessThan(documented);
+    expect(disks[0].writtenBytes / total).toBeLessThan(4);
+  },
+);
+
+test('a small state is overwritten without end on a disk of eight segments', async () => {
+  const { hosts, disks, writeAll } = await start({ a: 8 * SEGMENT }, 2);
+  for (let count = 0; count < 300; count++) expect(await writeAll('key')).toEqual([]);
+  expect([disks[0].refusedWrites, hosts.errors]).toEqual([0, []]);
+});
+
+test.each([
+  [1, { a: 2 * MIB }],
+  [40, { a: 4 * MIB }],
+  [4, { a: 2 * MIB, b: 2 * MIB, c: 2 * MIB }],
+])(
+  '%i groups that fill the disks %j refuse growth, and can be read, restarted and emptied',
+  async (groups, capacities) => {
+    const { hosts, disks, names, map, fill } = await start(capacities, groups);
+    const { keys, error } = await fill();
+    expect(error).toMatchObject({ code: 'MAP_FULL', message: expect.stringContaining('disk space') });
+    expect(hosts.ids.some((id) => hosts.host(id).status().diskUsage >= 1)).toBe(true);
+    await expect(hosts.settle(hosts.host('a').open('new'))).rejects.toThrow(/new group .* disk space/);
+    await hosts.settle(hosts.host('a').close());
+    await hosts.settle(hosts.start('a'));
+    for (const name of names) expect(await hosts.get('a', name, 'name')).toBe(name);
+    for (const name of names.slice(0, 8))
+      for (let key = 0; key <= keys; key++) await hosts.settle(map(name).delete(`k${key}`));
+    await hosts.clock.advance(5_000);
+    await hosts.settle(map('g0').set('more', VALUE));
+    await fill();
+    for (const name of names) await hosts.settle(hosts.host('a').remove(name));
+    await hosts.clock.advance(5_500);
+    for (const disk of disks) expect([disk.refusedWrites, disk.usedBytes <= 3 * SEGMENT]).toEqual([0, true]);
+    await hosts.create(1);
+  },
+);
+
+test('snapshots do not outrun a slow log on a small disk', async () => {
+  const { hosts, disks, fill } = await start({ a: 3 * MIB }, 30);
+  disks[0].beforeWrite = (path) =>
+    path.includes('snapshot') || new Promise((resolve) => hosts.clock.setTimer(2, resolve));
+  expect((await fill()).error).toMatchObject({ code: 'MAP_FULL' });
+  expect(disks[0].refusedWrites).toBe(0);
+});
+
+test('mutant: without the guard, the disk runs out', async () => {
+  vi.spyOn(HostDisk.prototype, 'check').mockResolvedValue();
+  const { disks, fill } = await start({ a: MIB }, 4);
+  await fill(60);
+  expect(disks[0].refusedWrites).toBeGreaterThan(0);
+});
+
+test.each([
+  ['a host with a smaller disk stops following, and catches up when it has room', false],
+  ['mutant: if it went on following, its disk would run out', true],
+])('%s', async (_title, isMutant) => {
+  if (isMutant) vi.spyOn(DiskShare.prototype, 'isLeftBehind', 'get').mockReturnValue(false);
+  const { hosts, disks, names, writeAll } = await start({ a: 2 ** 40, b: 2 ** 40, c: 2 * MIB }, 3);
+  const errors = [];
+  for (let key = 0; key < 130; key++) errors.push(...(await writeAll(`k${key}`)));
+  expect(disks[2].refusedWrites > 0).toBe(isMutant);
+  if (isMutant) return;
+  await hosts.clock.advance(10_000);
+  expect([errors, hosts.host('c').status().leading]).toEqual([[], 0]);
+  disks[2].capacity = 2 ** 40;
+  await hosts.clock.advance(15_000);
+  for (const name of names) expect(await hosts.get('c', name, 'k129')).toBe(VALUE);
+});
+
+test('a killed host starts and removes a group after another program has filled its disk', async () => {
+  const { hosts, disks, fill } = await start({ a: 2 ** 40 }, 2);
+  await fill(40);
+  hosts.kill('a');
+  disks[0].capacity = disks[0].usedBytes + 0.95 * SEGMENT;
+  await hosts.settle(hosts.start('a'));
+  expect(await hosts.get('a', 'g1', 'k39')).toBe(VALUE);
+  const before = disks[0].usedBytes;
+  await hosts.settle(hosts.host('a').remove('g0'));
+  await hosts.clock.advance(6_000);
+  expect(disks[0].usedBytes).toBeLessThan(before);
+  expect(hosts.errors.filter(({ message }) => message.includes('ENOSPC'))).toEqual([]);
+  hosts.kill('a');
+  await hosts.settle(hosts.start('a'));
+  expect(await hosts.get('a', 'g1', 'k39')).toBe(VALUE);
+});
+
+test('a backup is restored only if there is room for it', async () => {
+  const { hosts, disks, fill } = await start({ a: 2 * MIB }, 1);
+  await fill(80);
+  const host = hosts.host('a');
+  const backup = await hosts.settle(host.snapshot('g0').then(buffer));
+  await expect(hosts.settle(host.restore('copy', backup))).rejects.toMatchObject({
+    code: 'BUSY',
+    message: expect.stringContaining('bytes of disk space'),
+  });
+  disks[0].capacity *= 2;
+  await hosts.clock.advance(1_000);
+  await hosts.settle(host.restore('copy', backup));
+  expect(await hosts.get('a', 'copy', 'k79')).toBe(VALUE);
+});
