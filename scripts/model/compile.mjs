@@ -11,6 +11,7 @@ const PARTS = [
   ...['src/core/replication', 'test/verification/replica-model', 'test/core/replication/mutants'],
   ...['src/core/raft', 'test/core/raft/mutants'],
   ...['src/core/covers', 'test/verification/cover-model', 'test/core/covers'],
+  ...['src/core/host', 'test/verification/host-model'],
 ];
 /** The folders in which private names are opened: the state machines, and their variants without one of the rules. */
 const OPENED = [

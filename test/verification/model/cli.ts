@@ -5,6 +5,9 @@ import { Elector } from '../../../src/core/election/elector.js';
 import { COVER_BUGS, type CoverBug, findCoverBug } from '../cover-model/bugs.js';
 import type { CheckedCovers } from '../cover-model/check.js';
 import { COVER_CONFIGURATIONS, isCoverConfiguration } from '../cover-model/configurations.js';
+import { findHostBug, HOST_BUGS, type HostBug } from '../host-model/bugs.js';
+import type { CheckedHosts } from '../host-model/check.js';
+import { HOST_CONFIGURATIONS, isHostConfiguration } from '../host-model/configurations.js';
 import { POOL_BUGS, type PoolBug, poolBugNamed } from '../pool-model/bugs.js';
 import type { CheckedPool } from '../pool-model/check.js';
 import {
@@ -61,13 +64,22 @@ const FLAGS = {
 export async function main(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({ args: [...args], options: FLAGS });
   if (values.list) return list();
-  if (values.bugs) return findBugs([...BUGS, ...POOL_BUGS, ...COVER_BUGS]);
+  if (values.bugs) return findBugs([...BUGS, ...POOL_BUGS, ...COVER_BUGS, ...HOST_BUGS]);
   if (values.bug !== undefined) {
-    const bug = COVER_BUGS.find(({ name }) => name === values.bug) ?? poolBugNamed(values.bug) ?? bugNamed(values.bug);
+    const bug =
+      [...COVER_BUGS, ...HOST_BUGS].find(({ name }) => name === values.bug) ??
+      poolBugNamed(values.bug) ??
+      bugNamed(values.bug);
     return findBugs([bug], { told: true });
   }
   if (values.replay !== undefined) return replayFile(values.replay);
-  const small = [...CI_CONFIGURATIONS, ...POOL_CONFIGURATIONS, ...REPLICA_CONFIGURATIONS, ...COVER_CONFIGURATIONS];
+  const small = [
+    ...CI_CONFIGURATIONS,
+    ...POOL_CONFIGURATIONS,
+    ...REPLICA_CONFIGURATIONS,
+    ...COVER_CONFIGURATIONS,
+    ...HOST_CONFIGURATIONS,
+  ];
   const names = values.config ?? (values.ci ? small.map(({ name }) => name) : []);
   if (names.length === 0) {
     console.log(HELP);
@@ -76,8 +88,9 @@ export async function main(args: readonly string[]): Promise<number> {
   const mostStates = values.states === undefined ? undefined : Number(values.states);
   const replicas = names.filter(isReplicaConfiguration);
   const covers = names.filter(isCoverConfiguration);
+  const hosts = names.filter(isHostConfiguration);
   const nodes = names
-    .filter((name) => !isPoolConfiguration(name) && !isReplicaConfiguration(name) && !isCoverConfiguration(name))
+    .filter((name) => !isPoolConfiguration(name) && ![...replicas, ...covers, ...hosts].includes(name))
     .map((name) => configurationNamed(name).name);
   const pools = names.filter(isPoolConfiguration).map((name) => poolConfigurationNamed(name).name);
   const atOnce = Number(values.jobs ?? Math.min(MOST_JOBS, availableParallelism()));
@@ -90,12 +103,14 @@ export async function main(args: readonly string[]): Promise<number> {
   const checkedReplicas = await exploreAll<CheckedReplicas>(replicaWorker, jobsFor(replicas), atOnce);
   const coverWorker = new URL('../cover-model/worker.js', import.meta.url);
   const checkedCovers = await exploreAll<CheckedCovers>(coverWorker, jobsFor(covers), atOnce);
-  const all = [...checked, ...checkedPools, ...checkedReplicas, ...checkedCovers];
+  const hostWorker = new URL('../host-model/worker.js', import.meta.url);
+  const checkedHosts = await exploreAll<CheckedHosts>(hostWorker, jobsFor(hosts), atOnce);
+  const all = [...checked, ...checkedPools, ...checkedReplicas, ...checkedCovers, ...checkedHosts];
   console.log(`${table(COUNTED, all.map(countsOf))}\n`);
   if (checked.length > 0) console.log(`${table(REACHED, checked.map(reachedOf))}\n`);
   if (checkedPools.length > 0) console.log(`${reachedTable(checkedPools)}\n`);
   for (const { story } of [...checked, ...checkedPools]) if (story !== undefined) report(story);
-  for (const { story, configuration } of [...checkedReplicas, ...checkedCovers]) {
+  for (const { story, configuration } of [...checkedReplicas, ...checkedCovers, ...checkedHosts]) {
     if (story !== undefined) console.log(`FAILED  ${configuration.name}\n${story.lines.join('\n')}\n`);
   }
   const states = sum(all.map((one) => one.states));
@@ -115,6 +130,7 @@ function list(): number {
     ...[...POOL_CONFIGURATIONS, ...LARGE_POOL_CONFIGURATIONS],
     ...[...REPLICA_CONFIGURATIONS, ...LARGE_REPLICA_CONFIGURATIONS],
     ...COVER_CONFIGURATIONS,
+    ...HOST_CONFIGURATIONS,
   ].map(({ name, purpose }) => [name, purpose]);
   console.log(table(['configuration', 'what for'], rows));
   return 0;
@@ -170,7 +186,7 @@ function reachedOf({ configuration, reached, reachability }: Checked): string[] 
 const FOUND = ['mutant', 'rule', 'configuration', 'what it breaks', 'steps', 'states until found', 's'];
 
 /** @param told also prints the run that shows each. */
-function findBugs(bugs: readonly (Bug | PoolBug | CoverBug)[], { told = false } = {}): number {
+function findBugs(bugs: readonly (Bug | PoolBug | CoverBug | HostBug)[], { told = false } = {}): number {
   const rows: string[][] = [];
   let code = 0;
   for (const bug of bugs) {
@@ -183,9 +199,9 @@ function findBugs(bugs: readonly (Bug | PoolBug | CoverBug)[], { told = false } 
   return code;
 }
 
-function search(bug: Bug | PoolBug | CoverBug, told: boolean) {
-  if ('parts' in bug) {
-    const { lines, ...found } = findCoverBug(bug);
+function search(bug: Bug | PoolBug | CoverBug | HostBug, told: boolean) {
+  if ('parts' in bug || 'mutation' in bug) {
+    const { lines, ...found } = 'parts' in bug ? findCoverBug(bug) : findHostBug(bug);
     if (told) console.log(`${lines.join('\n')}\n`);
     return { ...found, violation: lines.at(-1), steps: found.isFound ? lines.length - 1 : undefined };
   }

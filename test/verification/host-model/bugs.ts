@@ -1,0 +1,423 @@
+import type { GroupNumber, NodeId } from '../../../src/base/names.js';
+import type {
+  CatalogueCommand,
+  CatalogueEntry,
+  CatalogueResult,
+  Listing,
+} from '../../../src/core/host/catalogue-records.js';
+import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
+import { CopyRules } from '../../../src/core/host/copy-rules.js';
+import type { LocalCopy, NameState } from '../../../src/core/host/host-io.js';
+import { LeaderRules } from '../../../src/core/host/leader-rules.js';
+import { RemovalRules } from '../../../src/core/host/removal-rules.js';
+import { RestoreRules } from '../../../src/core/host/restore-rules.js';
+import { targetOf } from '../../../src/core/host/target.js';
+import type { MemberStep } from '../../../src/core/membership/membership-view.js';
+import { checkHosts } from './check.js';
+import { hostConfigurationNamed } from './configurations.js';
+import type { Mutation } from './machines.js';
+import { INVARIANTS } from './properties.js';
+import { NAME } from './state.js';
+
+/** The host's core without one of its conditions, and where the model finds the harm. */
+export interface HostBug {
+  readonly name: string;
+  readonly rule: string;
+  readonly configuration: string;
+  readonly breaks: string;
+  readonly mutation: Mutation;
+}
+
+class ForgetsDepartures extends CatalogueState {
+  protected override isRetired(id: NodeId): boolean {
+    return this.retirements.has(id);
+  }
+}
+
+export const HOST_BUGS: readonly HostBug[] = [
+  {
+    name: 'restored-copy-runs-unlisted',
+    rule: 'G27',
+    configuration: 'hosts-restore',
+    breaks: INVARIANTS.withheld,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override activeNumber(state: NameState): GroupNumber | undefined {
+          return this.facts.isCurrent ? super.activeNumber(state) : state.copies.at(-1)?.number;
+        }
+      },
+    },
+  },
+  {
+    name: 'namesakes-run-together',
+    rule: 'G3',
+    configuration: 'hosts-namesakes',
+    breaks: INVARIANTS.oneReplica,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override waitsForPredecessor(): boolean {
+          return false;
+        }
+      },
+    },
+  },
+  {
+    name: 'pending-restore-serves',
+    rule: 'G27',
+    configuration: 'hosts-restore',
+    breaks: INVARIANTS.withheld,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override mustWithhold(): boolean {
+          return false;
+        }
+      },
+    },
+  },
+  {
+    name: 'diverged-copy-restarts',
+    rule: 'G21',
+    configuration: 'hosts-refill',
+    breaks: INVARIANTS.diverged,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override mayRestart(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'founds-below-the-mark',
+    rule: 'G3',
+    configuration: 'hosts-refill',
+    breaks: INVARIANTS.foundedOnce,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override mayFound({ seats }: Listing): boolean {
+          return seats.some(({ voter }) => voter === this.facts.id);
+        }
+      },
+    },
+  },
+  {
+    name: 'deletes-failed-copy',
+    rule: 'G24',
+    configuration: 'hosts-move-failures',
+    breaks: INVARIANTS.voterKept,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override mayDelete(state: NameState, copy: LocalCopy): boolean {
+          return copy.phase.kind === 'failed' || super.mayDelete(state, copy);
+        }
+      },
+    },
+  },
+  {
+    name: 'replaced-before-commit',
+    rule: 'G2',
+    configuration: 'hosts-restore',
+    breaks: INVARIANTS.voterKept,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override isGone(state: NameState, number: GroupNumber): boolean {
+          return number < (this.facts.catalogue.pendingOf(state.name)?.number ?? 0) || super.isGone(state, number);
+        }
+      },
+    },
+  },
+  {
+    name: 'reserved-copy-is-gone',
+    rule: 'G2',
+    configuration: 'hosts-restore',
+    breaks: INVARIANTS.voterKept,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override isGone({ name }: NameState, number: GroupNumber): boolean {
+          return this.facts.catalogue.listings.get(name)?.number !== number;
+        }
+      },
+    },
+  },
+  {
+    name: 'gives-up-without-report',
+    rule: 'G24',
+    configuration: 'hosts-refill',
+    breaks: INVARIANTS.voterKept,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override isGivenUp({ name }: NameState, number: GroupNumber): boolean {
+          const listing = this.facts.catalogue.listings.get(name);
+          return listing?.number === number && !targetOf(this.facts, listing).has(this.facts.id);
+        }
+      },
+    },
+  },
+  {
+    name: 'deletes-without-read',
+    rule: 'G24',
+    configuration: 'hosts-move-lagging',
+    breaks: INVARIANTS.voterKept,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override hasReadSinceStop(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'removes-before-adding',
+    rule: 'G17',
+    configuration: 'hosts-create',
+    breaks: INVARIANTS.moveKeepsVoters,
+    mutation: {
+      LeaderRules: class extends LeaderRules {
+        protected override maySpare(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'reports-during-change',
+    rule: 'G20',
+    configuration: 'hosts-removal-joining',
+    breaks: INVARIANTS.removedHost,
+    mutation: {
+      LeaderRules: class extends LeaderRules {
+        protected override mayReport(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'leads-without-read',
+    rule: 'G17',
+    configuration: 'hosts-removal-new-leader',
+    breaks: INVARIANTS.removedHost,
+    mutation: {
+      LeaderRules: class extends LeaderRules {
+        protected override hasReadInTerm(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'admits-any-host',
+    rule: 'G17',
+    configuration: 'hosts-removal-joining',
+    breaks: INVARIANTS.removedHost,
+    mutation: {
+      LeaderRules: class extends LeaderRules {
+        override admits(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'commits-unreadable',
+    rule: 'G27',
+    configuration: 'hosts-restore-unreadable',
+    breaks: INVARIANTS.readable,
+    mutation: {
+      RestoreRules: class extends RestoreRules {
+        protected override isReadable(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'commits-on-one-host',
+    rule: 'G27',
+    configuration: 'hosts-restore',
+    breaks: INVARIANTS.replicated,
+    mutation: {
+      RestoreRules: class extends RestoreRules {
+        protected override isReplicated(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'removes-undrained-host',
+    rule: 'G18',
+    configuration: 'hosts-removal',
+    breaks: INVARIANTS.removedHost,
+    mutation: {
+      RemovalRules: class extends RemovalRules {
+        protected override mayRemove(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'trusts-old-report',
+    rule: 'G20',
+    configuration: 'hosts-removal-joining',
+    breaks: INVARIANTS.removedHost,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        override hasLeft({ report }: Listing, id: NodeId): boolean {
+          return report?.members.every((member) => member.id !== id) === true;
+        }
+      },
+    },
+  },
+  {
+    name: 'cancels-drained-removal',
+    rule: 'G18',
+    configuration: 'hosts-removal-cancelled',
+    breaks: INVARIANTS.removedHost,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        protected override mayCancel(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'concurrent-refills',
+    rule: 'G24',
+    configuration: 'hosts-refills',
+    breaks: INVARIANTS.converges,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        override apply(command: CatalogueCommand, entry: CatalogueEntry): CatalogueResult {
+          const listing = this.listings.get(NAME);
+          if (command.op !== 'refill' || listing === undefined) return super.apply(command, entry);
+          this.listings.set(NAME, { ...listing, refilling: undefined });
+          return super.apply({ ...command, revision: this.revisionOf(listing) }, entry);
+        }
+      },
+    },
+  },
+  {
+    name: 'waits-to-be-told',
+    rule: 'G24',
+    configuration: 'hosts-move-lagging',
+    breaks: INVARIANTS.converges,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override isGivenUp(): boolean {
+          return false;
+        }
+      },
+    },
+  },
+  {
+    name: 'refill-never-ends',
+    rule: 'G24',
+    configuration: 'hosts-refill-removal',
+    breaks: INVARIANTS.converges,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        override apply(command: CatalogueCommand, entry: CatalogueEntry): CatalogueResult {
+          return command.op === 'emptied' ? undefined : super.apply(command, entry);
+        }
+      },
+    },
+  },
+  {
+    name: 'forgets-the-policy',
+    rule: 'G20',
+    configuration: 'hosts-removal',
+    breaks: INVARIANTS.underReplicated,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        override apply(command: CatalogueCommand, entry: CatalogueEntry): CatalogueResult {
+          const result = super.apply(command, entry);
+          for (const [name, listing] of this.listings) this.listings.set(name, { ...listing, policy: undefined });
+          return result;
+        }
+      },
+    },
+  },
+  {
+    name: 'unlists-when-staged',
+    rule: 'G27',
+    configuration: 'hosts-restore-unreadable',
+    breaks: INVARIANTS.writeKept,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        override apply(command: CatalogueCommand, entry: CatalogueEntry): CatalogueResult {
+          if (command.op === 'stage') this.listings.delete(NAME);
+          return super.apply(command, entry);
+        }
+      },
+    },
+  },
+  {
+    name: 'create-on-removed-host',
+    rule: 'G18',
+    configuration: 'hosts-late-create',
+    breaks: INVARIANTS.removedHost,
+    mutation: { CatalogueState: ForgetsDepartures },
+  },
+  {
+    name: 'move-on-removed-host',
+    rule: 'G18',
+    configuration: 'hosts-late-move',
+    breaks: INVARIANTS.converges,
+    mutation: { CatalogueState: ForgetsDepartures },
+  },
+  {
+    name: 'restore-on-removed-host',
+    rule: 'G18',
+    configuration: 'hosts-late-restore',
+    breaks: INVARIANTS.replicated,
+    mutation: { CatalogueState: ForgetsDepartures },
+  },
+  {
+    name: 'move-ignores-refill',
+    rule: 'G17',
+    configuration: 'hosts-refill-incoming',
+    breaks: INVARIANTS.moveKeepsVoters,
+    mutation: {
+      LeaderRules: class extends LeaderRules {
+        protected override refillingVoters(): readonly NodeId[] {
+          return [];
+        }
+      },
+    },
+  },
+  {
+    name: 'retries-the-same-member',
+    rule: 'G17',
+    configuration: 'hosts-shrink',
+    breaks: INVARIANTS.converges,
+    mutation: {
+      LeaderRules: class extends LeaderRules {
+        protected override chooseStep(_: NameState, steps: readonly MemberStep[]): MemberStep | undefined {
+          return steps[0];
+        }
+      },
+    },
+  },
+  {
+    name: 'refill-leaves-one-voter',
+    rule: 'G24',
+    configuration: 'hosts-refill-damage',
+    breaks: INVARIANTS.refillKeepsVoters,
+    mutation: {
+      LeaderRules: class extends LeaderRules {
+        protected override leavesTwoVoters(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+];
+
+export function findHostBug({ configuration, breaks, mutation }: HostBug) {
+  const { story, states, seconds } = checkHosts(hostConfigurationNamed(configuration), { mutation });
+  const lines = story?.lines ?? [];
+  return { lines, isFound: lines.at(-1)?.startsWith(breaks) === true, states, seconds };
+}

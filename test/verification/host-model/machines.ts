@@ -1,0 +1,225 @@
+import { GraftError } from '../../../src/base/errors.js';
+import type { GroupNumber, NodeId } from '../../../src/base/names.js';
+import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.js';
+import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
+import { CopyRules } from '../../../src/core/host/copy-rules.js';
+import { HostCore } from '../../../src/core/host/host-core.js';
+import type {
+  HostCoreOptions,
+  HostEffect,
+  HostFacts,
+  HostInput,
+  HostRequest,
+  NameState,
+  Requester,
+} from '../../../src/core/host/host-io.js';
+import { LeaderRules } from '../../../src/core/host/leader-rules.js';
+import { RemovalRules } from '../../../src/core/host/removal-rules.js';
+import { RestoreRules } from '../../../src/core/host/restore-rules.js';
+import { type Configuration, Interned, NAME } from './state.js';
+
+const REAL_CLASSES = { CatalogueState, CopyRules, LeaderRules, RestoreRules, RemovalRules };
+/** The classes that a mutant replaces. */
+export type Mutation = Partial<typeof REAL_CLASSES>;
+
+const OPTIONS: HostCoreOptions = { balance: false, abandonAfterMs: 5_000 };
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** The catalogue after some entry. */
+export interface Catalogue {
+  readonly state: CatalogueState;
+  readonly hosts: readonly NodeId[];
+  readonly isUpgraded: boolean;
+  // The rest is history for the invariants, taken from the commands that were accepted.
+  /** The number of voters that the user has asked for. Undefined for all hosts. */
+  readonly asked: number | undefined;
+  /** The fewest voters that the user has ever asked the listed group to have. */
+  readonly fewestAsked: number;
+  readonly everListed: readonly GroupNumber[];
+  /** The groups that a removal or a committed restore has discarded. */
+  readonly discarded: readonly GroupNumber[];
+  readonly refilled: readonly NodeId[];
+  /** The hosts whose refill has neither ended nor been superseded by a new target. */
+  readonly unemptied: readonly NodeId[];
+  /** The oldest version under which the removal of a host has begun. */
+  readonly retiredIn: number | undefined;
+}
+
+/** A `HostCore` between two inputs. The time is always 0: when a timer fires, its deadline moves there. */
+export interface Core {
+  readonly name: NameState | undefined;
+  readonly removal: Requester;
+  readonly deadlines: { readonly name: number; readonly removal: number };
+  /** Whether the silent hosts have been so for `abandonAfterMs`. */
+  readonly hasWaited: boolean;
+}
+
+interface Handled {
+  readonly core: number;
+  readonly effects: readonly HostEffect[];
+}
+
+/** Runs the real code. A core or catalogue is part of many states, so each of its transitions is computed once. */
+export class Machines {
+  readonly cores = new Interned<Core>();
+  readonly catalogues = new Interned<Catalogue>();
+  readonly configurations = new Interned<Configuration>();
+  readonly requests = new Interned<HostRequest>();
+  readonly #classes: typeof REAL_CLASSES;
+  readonly #handled = new Map<string, Handled>();
+  readonly #applied = new Map<string, number | undefined>();
+
+  /** Id 0 is the empty core, catalogue or configuration. */
+  constructor(hosts: readonly NodeId[], mutation: Mutation) {
+    this.#classes = { ...REAL_CLASSES, ...mutation };
+    this.cores.idOf({
+      name: undefined,
+      removal: { attempt: undefined },
+      deadlines: { name: NEVER, removal: NEVER },
+      hasWaited: false,
+    });
+    this.configurations.idOf({ members: [], version: 0 });
+    this.catalogueId({
+      state: new this.#classes.CatalogueState(),
+      hosts,
+      isUpgraded: false,
+      asked: undefined,
+      fewestAsked: 0,
+      everListed: [],
+      discarded: [],
+      refilled: [],
+      unemptied: [],
+      retiredIn: undefined,
+    });
+  }
+
+  get handled(): number {
+    return this.#handled.size;
+  }
+
+  // ---------------------------------------------------------------- the core
+
+  /** @param factsKey is equal only for equal facts. */
+  handle(id: number, input: HostInput, factsKey: string, facts: () => HostFacts): Handled {
+    const key = `${id} ${factsKey} ${input.kind === 'changed' ? input.name : JSON.stringify(input)}`;
+    const known = this.#handled.get(key);
+    if (known !== undefined) return known;
+    const before = this.cores.at(id);
+    const core = this.revive(id, facts());
+    const { effects, nextDeadlineMs } = core.handle(input, 0);
+    const name = core.names.get(NAME);
+    // The count only sets the length of a backoff.
+    for (const copy of name?.copies ?? []) copy.failures = 0;
+    const deadlines = { ...before.deadlines, [input.name === undefined ? 'removal' : 'name']: nextDeadlineMs };
+    const handled = { core: this.cores.idOf({ ...before, name, removal: core.removal, deadlines }), effects };
+    this.#handled.set(key, handled);
+    return handled;
+  }
+
+  revive(id: number, facts: HostFacts): HostCore {
+    const { name, removal } = this.cores.at(id);
+    const core = new HostCore(facts, OPTIONS, {
+      copies: new this.#classes.CopyRules(facts),
+      leader: new this.#classes.LeaderRules(facts, OPTIONS),
+      restores: new this.#classes.RestoreRules(facts, OPTIONS),
+      removals: new this.#classes.RemovalRules(facts),
+    });
+    if (name !== undefined) core.names.set(NAME, { ...name, copies: name.copies.map((copy) => ({ ...copy })) });
+    Object.assign(core.removal, removal);
+    return core;
+  }
+
+  /** Returns the core once the deadline that it has asked for has come. */
+  afterDeadline(id: number, subject: 'name' | 'removal'): number {
+    const core = this.cores.at(id);
+    const dueMs = core.deadlines[subject];
+    const state = structuredClone(core[subject]);
+    expire(state, dueMs);
+    return this.cores.idOf({
+      ...core,
+      [subject]: state,
+      hasWaited: core.hasWaited || dueMs === OPTIONS.abandonAfterMs,
+    });
+  }
+
+  // ---------------------------------------------------------------- the catalogue
+
+  catalogueId(catalogue: Catalogue): number {
+    return this.catalogues.idOf(
+      catalogue,
+      JSON.stringify([catalogue, catalogue.state.index]) + contentOf(catalogue.state),
+    );
+  }
+
+  /** Returns the catalogue after a command: the same one if nothing has changed, and undefined if it is refused. */
+  apply(id: number, command: CatalogueCommand): number | undefined {
+    const key = `${id} ${JSON.stringify(command)}`;
+    if (!this.#applied.has(key)) this.#applied.set(key, this.#apply(id, command));
+    return this.#applied.get(key);
+  }
+
+  #apply(id: number, command: CatalogueCommand): number | undefined {
+    const before = this.catalogues.at(id);
+    const state = new this.#classes.CatalogueState();
+    state.load(before.state.head, [...before.state.listings.values()]);
+    // Nothing stores the index of a report, so runs that differ in their number of reports can be merged.
+    const index = state.index + (command.op === 'report' ? 0 : 1);
+    try {
+      state.apply(command, { index, timeMs: 0, machineVersion: before.isUpgraded ? 2 : 1 });
+    } catch (error) {
+      if (error instanceof GraftError) return undefined;
+      throw error;
+    }
+    if (contentOf(state) === contentOf(before.state)) return id;
+    return this.catalogueId({ ...before, state, ...historyAfter(before, command, index) });
+  }
+}
+
+function contentOf({ head, listings }: CatalogueState): string {
+  return JSON.stringify([{ ...head, index: 0 }, [...listings.values()]]);
+}
+
+function historyAfter(before: Catalogue, command: CatalogueCommand, index: number): Partial<Catalogue> {
+  const { everListed, hosts } = before;
+  const listing = (number: GroupNumber, asked: number | undefined): Partial<Catalogue> => {
+    return {
+      asked,
+      fewestAsked: asked ?? hosts.length,
+      everListed: [...everListed, number],
+      refilled: [],
+      unemptied: [],
+    };
+  };
+  switch (command.op) {
+    case 'create':
+      return listing(index, command.voters?.length);
+    case 'publish':
+      return listing(command.number, command.voters?.length);
+    case 'commit':
+      return { ...listing(command.number, before.state.reservations.get(NAME)?.voters?.length), discarded: everListed };
+    case 'remove':
+      return { discarded: everListed };
+    case 'move':
+      return {
+        unemptied: [],
+        asked: command.voters?.length,
+        fewestAsked: Math.min(before.fewestAsked, (command.voters ?? hosts).length),
+      };
+    case 'refill':
+      return { refilled: [...before.refilled, command.id], unemptied: [...before.unemptied, command.id] };
+    case 'emptied':
+      return { unemptied: before.unemptied.filter((id) => id !== command.id) };
+    case 'retire':
+      return { unemptied: [], retiredIn: before.retiredIn ?? (before.isUpgraded ? 2 : 1) };
+    default:
+      return {};
+  }
+}
+
+function expire(state: unknown, dueMs: number): void {
+  if (typeof state !== 'object' || state === null) return;
+  for (const [key, value] of Object.entries(state)) {
+    if (key.endsWith('AtMs') && value <= dueMs) Object.assign(state, { [key]: 0 });
+    else expire(value, dueMs);
+  }
+}

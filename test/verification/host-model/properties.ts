@@ -1,0 +1,32 @@
+import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.js';
+
+/** What must hold in every run. */
+export const INVARIANTS = {
+  voterKept: "a voter's copy is never deleted",
+  writeKept: 'no acknowledged write is lost',
+  readable: 'a committed restore is readable',
+  replicated: 'a committed restore is on a majority',
+  withheld: 'a restore serves nothing before it commits',
+  moveKeepsVoters: 'a move keeps the number of voters',
+  refillKeepsVoters: 'a refill leaves two voters',
+  underReplicated: 'missing voters are reported',
+  removedHost: 'a removed host is no member',
+  diverged: 'a diverged copy stays stopped',
+  foundedOnce: 'a founding voter is created once',
+  /** It follows that two groups of one name serve at once only with disjoint quorums. */
+  oneReplica: 'a host runs one replica of a name',
+  converges: 'the hosts converge',
+} as const;
+
+/** What a configuration can require to happen in some run, so that the invariants do not hold vacuously. */
+export type Situation =
+  | `${CatalogueCommand['op']} ${'applied' | 'refused'}`
+  | 'call refused'
+  | 'copy deleted'
+  | 'diverged copy deleted'
+  | 'member rejoined'
+  | 'member replaced'
+  | 'join denied'
+  | 'host removed'
+  | 'under-replicated'
+  | 'two groups serve';
