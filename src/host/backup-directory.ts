@@ -71,7 +71,7 @@ export interface HostRestore extends Pick<HostBackup, 'missing' | 'isStale' | 'i
   readonly restored: readonly string[];
   /** The groups that were left alone, since they exist and `replace` was not given. */
   readonly existing: readonly string[];
-  /** The groups that were created, and whose replica cannot start on the backup. */
+  /** The groups whose replica cannot start on the backup, or that no majority of their hosts could take. */
   readonly failed: readonly GroupFailure[];
   /** The groups whose `voters` named a host that this cluster lacks. They are placed on all hosts. */
   readonly unpinned: readonly string[];

@@ -60,7 +60,12 @@ export class GroupBackups<Group> {
     const copy = local ?? (await calls.find(parseGroupName(name), { signal }));
     // Opening would restart it, perhaps on a state that has diverged.
     if (copy.failure !== undefined) throw copy.failure;
-    await copy.open(signal);
+    if ((await copy.tryOpen(signal)) === undefined) {
+      assertOpen(this.#host, 'snapshot');
+      // A restore or a refill has replaced the copy meanwhile, or else this throws.
+      await calls.find(name, { signal });
+      return await this.#take(name, options);
+    }
     if (copy.replica === undefined) throw unknownGroup(name);
     const isFilling = stale === true && this.isFilling(name);
     return { stream: await copy.replica.backups.create(options), isFilling };
@@ -127,7 +132,9 @@ export class GroupBackups<Group> {
     name: string,
     at: number,
   ): Promise<void> {
-    const voters = this.#host.catalogue.machine.listings.get(name)?.voters;
+    const listing = this.#host.catalogue.machine.listings.get(name);
+    // A list that the removal of hosts has shortened would be restored as if the user had asked for so few copies.
+    const voters = listing?.policy ?? listing?.voters;
     let isWriting = false;
     try {
       const { stream, isFilling } = await this.#takeKnown(name, options);

@@ -2,10 +2,17 @@ import { GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import type { CheckedPlacement, Listing } from '../core/host/catalogue-records.js';
 import { unknownGroup } from '../core/host/catalogue-state.js';
-import { obstacleOf, refillRefusal, upgradeRefusal } from '../core/host/refusals.js';
+import { obstacleOf, refillRefusal, stalledRefill, upgradeRefusal } from '../core/host/refusals.js';
 import { within } from '../runtime/timeouts.js';
 import { type GroupCopy, notReady } from './group-copy.js';
-import { assertOpen, confirmReachability, type HostParts, lastingRefusal, settlingMs } from './host-parts.js';
+import {
+  assertOpen,
+  closedDuring,
+  confirmReachability,
+  type HostParts,
+  lastingRefusal,
+  settlingMs,
+} from './host-parts.js';
 import { notHere } from './local-groups.js';
 import { type MoveOptions, type OpenOptions, parsePlacement } from './options.js';
 import type { WaitLimits } from './reconciler.js';
@@ -98,8 +105,14 @@ export class GroupCalls<Group> {
     };
     const refusal = await lastingRefusal(this.#host, check, { signal });
     if (old.isDeleted) return;
-    if (refusal !== undefined) throw refusal;
-    await catalogue.propose({ op: 'refill', name, number, id, revision }, { signal }).catch((error: unknown) => {
+    const listing = this.#listingOf(old);
+    const stalled = listing && old.failure !== undefined ? stalledRefill(facts, listing) : undefined;
+    if (refusal !== undefined && stalled === undefined) throw refusal;
+    // Together, or a call that is still waiting on the other host would take the mark back.
+    await Promise.all([
+      stalled && catalogue.propose({ op: 'emptied', name, number, id: stalled, revision }, { signal }),
+      catalogue.propose({ op: 'refill', name, number, id, revision }, { signal }),
+    ]).catch((error: unknown) => {
       if (!(error instanceof GraftError && error.code === 'UNSAFE_CHANGE')) throw error;
     });
   }
@@ -124,6 +137,7 @@ export class GroupCalls<Group> {
     const isInTime = await reconciler.until(name, hasEnded, limits);
     if (failure !== undefined) throw failure;
     if (isInTime) return !isCancelled;
+    if (!this.#host.isOpen) throw closedDuring(id, `the refill of group ${describe(name)}`);
     const text = `the refill of group ${describe(name)} has not ended within ${settings.catalogue.timeoutMs} ms`;
     const advice = 'The refill goes on, and deletes the old copy only once the group can spare it';
     throw new GraftError('OUTCOME_UNKNOWN', `${text}: the group ${obstacleOf(facts, name)}. ${advice}`);
@@ -187,6 +201,6 @@ export class GroupCalls<Group> {
 }
 
 function refillCancelled(name: string): GraftError {
-  const text = `the refill of group ${describe(name)} was cancelled by a move or by the removal of a host`;
+  const text = `the refill of group ${describe(name)} was cancelled by a move, another refill or the removal of a host`;
   return new GraftError('BUSY', `${text}. Nothing was deleted: refill it again if that is still needed`);
 }

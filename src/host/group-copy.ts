@@ -194,6 +194,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
       const handle = await this.#callStart(options, aborts.signal);
       if (run.replica === undefined) throw wrongStart('has returned without starting a replica on its options');
       if (handle === undefined) throw wrongStart('has returned nothing');
+      if (!run.replica.isOpen) throw run.replica.failure ?? wrongStart('has returned a closed replica');
       this.#handle = handle;
       this.failure = undefined;
       run.isServing = true;

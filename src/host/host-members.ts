@@ -9,7 +9,7 @@ import { planChange } from '../core/membership/plan-change.js';
 import { MAX_MEMBERS, rosterOf } from '../core/membership/roster.js';
 import type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from '../replica/members.js';
 import type { Waiting } from '../runtime/timeouts.js';
-import { confirmReachability, type HostParts, lastingRefusal } from './host-parts.js';
+import { closedDuring, confirmReachability, type HostParts, lastingRefusal } from './host-parts.js';
 
 /**
  * The hosts of a cluster. They are the members of the catalogue, except that a removal only marks the host as retiring, and
@@ -83,7 +83,8 @@ export class HostMembers<Group> implements ReplicaMembers {
   }
 
   #unfinished(ids: readonly NodeId[]): GraftError {
-    const { facts, settings } = this.#host;
+    const { facts, isOpen, settings } = this.#host;
+    if (!isOpen) return closedDuring(facts.id, `the removal of ${ids.join(', ')}`);
     const text = `the removal of ${ids.join(', ')} has not ended within ${settings.catalogue.timeoutMs} ms`;
     if (!ids.some((id) => facts.catalogue.retirements.has(id))) {
       return new GraftError('OUTCOME_UNKNOWN', `${text}, and has been cancelled by adding the host again`);

@@ -29,6 +29,12 @@ export function assertOpen({ id, isOpen }: Pick<HostParts<unknown>, 'id' | 'isOp
   if (!isOpen) throw new GraftError('NODE_CLOSED', `${call} was called on host ${id}, which is closed or closing`);
 }
 
+/** For an operation that is stored in the catalogue, and so outlasts its call. */
+export function closedDuring(id: NodeId, operation: string): GraftError {
+  const text = `host ${id} has closed during ${operation}`;
+  return new GraftError('OUTCOME_UNKNOWN', `${text}, which is not cancelled: graft status shows how far it is`);
+}
+
 /** The time in which a leader is elected, and hosts notice each other's start or death. */
 export function settlingMs({ catalogue }: HostSettings): number {
   return 2 * catalogue.settings.timings.electionTimeoutMaxMs;

@@ -41,6 +41,11 @@ export function refillRefusal(facts: HostFacts, listing: Listing): GraftError | 
   if (filling !== undefined) {
     return refuse(`cannot spare this copy while the one on ${filling} is being filled. Try again when that has ended`);
   }
+  if (votes && others.length >= 2 && wanted.length < 2) {
+    const leaving = others.filter((id) => !wanted.includes(id)).join(' and ');
+    const advice = 'First move it back, or cancel the removal by adding the host again';
+    return refuse(`is leaving ${leaving}, and would then have no quorum without this copy. ${advice}`);
+  }
   if (votes && Math.min(others.length, wanted.length) < 2) {
     return refuse(
       'would have no quorum without this copy, so nobody could fill it again. Restore the group from a backup instead',
@@ -53,6 +58,17 @@ export function refillRefusal(facts: HostFacts, listing: Listing): GraftError | 
   if (hasReachableQuorum(facts, others)) return undefined;
   const silent = silentAmong(facts, others).join(', ');
   return refuse(`would have no quorum without this copy, since ${silent} does not answer. Start ${silent} first`);
+}
+
+/**
+ * Rule G24: the host whose refill has to give way to that of this host's failed copy. The group may be unable to remove that
+ * voter until this copy works again, so each refill would wait for the other.
+ */
+export function stalledRefill(facts: HostFacts, listing: Listing): NodeId | undefined {
+  const { refilling } = listing;
+  if (refilling === undefined || refilling === facts.id) return undefined;
+  const isOnlyObstacle = refillRefusal(facts, { ...listing, refilling: undefined }) === undefined;
+  return isOnlyObstacle && knownVoters(facts, listing).includes(refilling) ? refilling : undefined;
 }
 
 /** Rule G27: the old group should not stop for a restore that cannot be committed. */
