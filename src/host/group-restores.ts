@@ -1,4 +1,4 @@
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import { describe } from '../base/names.js';
 import type { CatalogueResult, CheckedPlacement, Restored } from '../core/host/catalogue-records.js';
@@ -189,7 +189,7 @@ export class GroupRestores<Group> {
     const listed = listings.get(name)?.number;
     if (listed === number) {
       await this.#untilSettled(restored, signal, () => true);
-      return undefined;
+      return copy?.failure === undefined ? undefined : failedAfterCommit(name, copy.failure);
     }
     // A catalogue that catches up may skip the time in which the restored group was listed. Only an older group disproves that.
     if (hasProposedCommit && (listed === undefined || listed > number)) throw superseded(name);
@@ -236,6 +236,12 @@ export class GroupRestores<Group> {
 function abandoned(name: string): GraftError {
   const text = `group ${describe(name)} was not restored, and nothing was replaced: no majority of its hosts got it in time`;
   return new GraftError('UNSAFE_CHANGE', `${text}. Look at the errors of those hosts, and restore it again`);
+}
+
+/** Any other code would promise that nothing was replaced. */
+function failedAfterCommit(name: string, cause: unknown): GraftError {
+  const text = `the restore of group ${describe(name)} has taken effect, but its replica has then failed: ${causeText(cause)}`;
+  return new GraftError('OUTCOME_UNKNOWN', `${text}. Fix that, or restore another backup`, { cause });
 }
 
 function superseded(name: string): GraftError {

@@ -132,6 +132,8 @@ export interface NodeBackend
   readonly closing: Promise<void> | undefined;
   transfer(term: Term, to: NodeId | undefined): Promise<NodeId>;
   stepDown(term: Term): Promise<void>;
+  /** A call of `untilLeader()` has to wait. */
+  leaderAwaited?(): void;
 }
 
 /** The methods of an {@link ElectionNode}, where they are documented. Checks the arguments and calls the backend. */
@@ -258,6 +260,7 @@ export class NodeApi implements ElectionNode {
   }
 
   async #nextLeader(signal: AbortSignal | undefined): Promise<NodeId> {
+    this.#backend.leaderAwaited?.();
     const { events } = this.#backend.reporter;
     let stopListening = (): void => undefined;
     const next = new Promise<NodeId>((resolve, reject) => {

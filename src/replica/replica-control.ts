@@ -106,7 +106,7 @@ export class ReplicaControl {
     return this.shell.failure;
   }
 
-  /** Whether a proposal or a read waits for the leader. */
+  /** Whether a proposal or a read waits for the leader, or `untilLeader()` for the release of a withheld replica. */
   get hasCallers(): boolean {
     return this.shell.hasCallers;
   }

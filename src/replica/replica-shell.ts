@@ -64,6 +64,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly members: MemberRequests;
   readonly group: RaftGroup;
   readonly environment: ReplicaEnvironment;
+  /** Set while the environment withholds this replica. */
+  #withheld: { isLeaderAwaited: boolean; readonly onRelease: (() => void)[] } | undefined;
   readonly control: ReplicaControl;
   readonly #peers: ReplicaPeers;
   readonly #drainTimeoutMs: number;
@@ -247,7 +249,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       this.#failure ??= error;
     });
     this.#restore(content);
-    if (environment.isWithheld) this.withhold();
+    if (environment.isWithheld) {
+      this.#withheld = { isLeaderAwaited: false, onRelease: [] };
+      this.withhold();
+    }
     this.control = new ReplicaControl(this, clock);
     environment.attach(this.control);
   }
@@ -257,7 +262,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   get hasCallers(): boolean {
-    return !this.proposals.isIdle || !this.reads.isIdle;
+    return !this.proposals.isIdle || !this.reads.isIdle || this.#withheld?.isLeaderAwaited === true;
   }
 
   get failure(): GraftError | undefined {
@@ -270,8 +275,21 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
 
   /** Serves the local callers and listeners that were held back. */
   release(): void {
+    for (const action of this.#withheld?.onRelease ?? []) action();
+    this.#withheld = undefined;
     this.disclose();
     this.reads.leaderChanged();
+  }
+
+  whenReleased(action: () => void): void {
+    if (this.#withheld === undefined) action();
+    else this.#withheld.onRelease.push(action);
+  }
+
+  leaderAwaited(): void {
+    if (this.#withheld === undefined) return;
+    this.#withheld.isLeaderAwaited = true;
+    this.environment.called();
   }
 
   override status(): NodeStatus {

@@ -81,6 +81,17 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
     return replica.#shell.space;
   }
 
+  /**
+   * Runs `action` as soon as the replica is not withheld.
+   * @internal
+   */
+  static whenReleased<Command, Result, Machine extends BasicMachine<Command, Result>>(
+    replica: Replica<Command, Result, Machine>,
+    action: () => void,
+  ): void {
+    replica.#shell.whenReleased(action);
+  }
+
   private constructor(
     settings: ReplicaSettings<Command, Result>,
     machine: Machine,

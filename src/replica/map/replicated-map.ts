@@ -6,7 +6,7 @@ import { describe } from '../../base/names.js';
 import { checkWaiting, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import type { SnapshotOptions } from '../backups.js';
 import { JsonCheck } from '../json-codec.js';
-import type { Replica } from '../replica.js';
+import { Replica } from '../replica.js';
 import { isThenable } from '../state-machine.js';
 import type { MapChange } from './change-history.js';
 import { HistoryWatcher, type MapWatcher, openChangeFeed } from './change-readers.js';
@@ -48,7 +48,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   /** Starts a replica of the map, as {@link Replica.start} does. */
   static async start<Value>(options: MapOptions): Promise<ReplicatedMap<Value>> {
     const map = new ReplicatedMap(await MapStore.start<Value>(options));
-    void map.#catchUp();
+    // A host would take an earlier read for one that its `start` function waits for, and commit a restore (rule G27).
+    Replica.whenReleased(map.#store.replica, () => void map.#catchUp());
     return map;
   }
 

@@ -90,3 +90,50 @@ test('a start that returns a closed replica fails, instead of being repeated in 
   await expect(hosts.settle(hosts.host('a').open('tenant'))).rejects.toThrow('has returned a closed replica');
   expect(starts).toBe(1);
 });
+
+describe('a restore whose start function goes on after the map has started', () => {
+  async function restoreWith(prepare) {
+    let isRestoring = false;
+    const start = async (options) => {
+      const map = await ReplicatedMap.start(options);
+      if (isRestoring) await prepare(map, options.clock);
+      return map;
+    };
+    // Longer than `settle` waits, so the restore cannot depend on it.
+    const hosts = await Hosts.start({ start, timeoutMs: 100_000 });
+    await write(hosts, 'a', 'tenant', 'saved');
+    const backup = await backupOf(hosts, 'a', 'tenant');
+    await write(hosts, 'a', 'tenant', 'live');
+    await hosts.untilResting();
+    isRestoring = true;
+    const outcome = await hosts.settle(outcomeOf(hosts.host('c').restore('tenant', backup, { replace: true })));
+    isRestoring = false;
+    return { hosts, outcome };
+  }
+
+  test('replaces nothing if that throws', async () => {
+    const { hosts, outcome } = await restoreWith(async (_map, clock) => {
+      await new Promise((resolve) => clock.setTimer(3_000, resolve));
+      throw new Error('old schema');
+    });
+    expect(outcome).toBe('old schema');
+    await hosts.clock.advance(3_000);
+    await expectPlan(hosts, 'tenant', 'live');
+  });
+
+  test.each([0, 3_000])('takes effect if that waits for a leader after %i ms', async (delayMs) => {
+    const { hosts, outcome } = await restoreWith(async (map, clock) => {
+      await new Promise((resolve) => clock.setTimer(delayMs, resolve));
+      await map.replica.election.untilLeader();
+    });
+    expect(outcome).toBe('ok');
+    await expectPlan(hosts, 'tenant', 'saved');
+  });
+
+  test('reports no success if that throws after a read', async () => {
+    const { outcome } = await restoreWith(async (map) => {
+      throw new Error(`cannot use ${await map.get('plan')}`);
+    });
+    expect(outcome).toBe('OUTCOME_UNKNOWN');
+  });
+});
