@@ -17,7 +17,9 @@ async function withTenant(voters = undefined) {
 describe('while the copy on b is corrupt', () => {
   async function withCorruptCopy() {
     const hosts = await withTenant();
-    await hosts.settle(hosts.host('b').peek('tenant').replica.takeSnapshot());
+    // A restored group has no entries that could stand in for its snapshot.
+    await hosts.settle(hosts.host('b').restore('tenant', await backupOf(hosts, 'a', 'tenant'), { replace: true }));
+    await hosts.untilResting();
     await hosts.settle(hosts.host('b').close());
     await hosts.damageSnapshots('b');
     await hosts.start('b');
