@@ -200,21 +200,21 @@ describe.each(SUBJECTS)('$name', (subject) => {
 
   test('of any bytes is read or refused as protobufjs reads or refuses it', () => {
     const outcomes = new Set<string>();
-    fc.assert(
-      fc.property(fc.oneof(changed, fc.uint8Array({ maxLength: 60 })), (payload) => {
-        const outcome = (readWith: typeof read) => {
-          try {
-            return readWith(subject, payload);
-          } catch {
-            return 'refused';
-          }
-        };
-        const expected = outcome(readByProtobufjs);
-        outcomes.add(typeof expected);
-        expect(outcome(read)).toEqual(expected);
-      }),
-      { numRuns: rounds({ quick: 30, all: 600 }) },
-    );
+    const agree = fc.property(fc.oneof(changed, fc.uint8Array({ maxLength: 60 })), (payload) => {
+      const outcome = (readWith: typeof read) => {
+        try {
+          return readWith(subject, payload);
+        } catch {
+          return 'refused';
+        }
+      };
+      const expected = outcome(readByProtobufjs);
+      outcomes.add(typeof expected);
+      expect(outcome(read)).toEqual(expected);
+    });
+    fc.assert(agree, { numRuns: rounds({ quick: 30, all: 600 }) });
+    // With some seeds, a few payloads all have the same outcome.
+    if (outcomes.size < 2) fc.assert(agree, { numRuns: 600 });
     // Bytes that are always refused, or never, would prove nothing.
     expect(outcomes).toEqual(new Set(['object', 'string']));
   });
