@@ -5,7 +5,6 @@ import type { Administered } from '../replica/admin.js';
 import type { DiskShareDeps } from '../replica/disk-share.js';
 import type { ReplicaSpace } from '../replica/disk-space.js';
 import type { StartedOptions } from '../replica/environment.js';
-import type { HostVersions } from '../replica/host-versions.js';
 import type { ReplicaPolicy } from '../replica/policy.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
 import type { Clock, Timer } from '../runtime/clock.js';
@@ -13,6 +12,7 @@ import { type DriverOwner, GroupDriver } from './group-driver.js';
 import type { HostDisk } from './host-disk.js';
 import type { HostLimits } from './host-limits.js';
 import type { HostLinks } from './host-links.js';
+import type { HostVersions } from './host-versions.js';
 import { LeaderSlots } from './leader-slots.js';
 import { type HostTask, RANK, type Rank, type RationedQueue } from './rationed-queue.js';
 import { type StartCheck, wrongStart } from './start-check.js';
@@ -30,7 +30,7 @@ export interface RunContext {
   readonly clock: Clock;
   readonly links: HostLinks;
   readonly limits: HostLimits;
-  readonly hostVersions: HostVersions;
+  readonly peerVersions: HostVersions;
   readonly disk: HostDisk;
   /** The groups without a leader. */
   readonly elections: RationedQueue<GroupRun>;
@@ -123,8 +123,8 @@ export class GroupRun implements DriverOwner {
     return own;
   }
 
-  get hostVersions(): HostVersions {
-    return this.#context.hostVersions;
+  get peerVersions(): HostVersions {
+    return this.#context.peerVersions;
   }
 
   get limits(): HostLimits {

@@ -3,7 +3,6 @@ import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import type { GroupsStatus } from '../base/states.js';
 import type { HostRequest } from '../core/host/host-io.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/environment.js';
-import { HostVersions } from '../replica/host-versions.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
 import { drawStorageId } from '../replica/replica-log.js';
 import type { Clock } from '../runtime/clock.js';
@@ -22,6 +21,7 @@ import { HostLimits } from './host-limits.js';
 import { HostLinks, type LinkListener } from './host-links.js';
 import { HostMembers } from './host-members.js';
 import { summarizeGroups } from './host-status.js';
+import { HostVersions } from './host-versions.js';
 import { LiveFacts } from './live-facts.js';
 import { LocalGroups } from './local-groups.js';
 import { type GroupOptions, type HostOptions, type HostSettings, parseHostOptions } from './options.js';
@@ -185,7 +185,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.groups = new LocalGroups({
       ...{ id, clock, rng, log, catalogue, links, start, elections: this.#elections, work: this.#work },
       limits: this.limits,
-      hostVersions: new HostVersions(() => this.facts.isUpgraded),
+      peerVersions: new HostVersions(() => this.facts.isUpgraded),
       disk,
       usedMachines: new WeakSet(),
       options: { ...forGroups, clock: clock.watchDelay === undefined ? clock : groupClock },

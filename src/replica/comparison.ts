@@ -74,7 +74,7 @@ export class ReplicaComparison {
   get awaitsVersions(): boolean {
     const { environment, state } = this.#deps;
     if (state.hasCommands) return false;
-    if (environment.hostVersions !== undefined) return this.#versions.isDeciding;
+    if (environment.peerVersions !== undefined) return this.#versions.isDeciding;
     if (!this.#isOpeningRound) return false;
     return this.#peers.some((peer) => this.#round?.answers.has(peer) !== true && this.#isReachable(peer));
   }

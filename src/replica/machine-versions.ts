@@ -5,8 +5,7 @@ import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import type { Comparison } from '../core/replication/messages.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { encodeMachineVersion } from '../wire/replica/codec.js';
-import type { VersionedGroup } from './host-versions.js';
-import type { ReplicaConditions } from './policy.js';
+import type { ReplicaConditions, VersionedGroup } from './policy.js';
 import type { ReplicatedState } from './replicated-state.js';
 
 export interface MachineVersionDeps {
@@ -51,7 +50,7 @@ export class MachineVersions implements VersionedGroup {
     this.#deps = deps;
     this.#lowestReported = deps.state.codeVersion;
     this.#lastIndexAtStart = deps.group.replicator?.position.index ?? 0;
-    if (!this.#isMap && deps.state.declaredVersion > 1) deps.environment.hostVersions?.groups.add(this);
+    if (!this.#isMap && deps.state.declaredVersion > 1) deps.environment.peerVersions?.groups.add(this);
   }
 
   get state(): MachineVersionDeps['state'] {
@@ -66,7 +65,7 @@ export class MachineVersions implements VersionedGroup {
   /** Whether this replica leads a host's group, and has yet to decide on a version that needs only a majority. */
   get isDeciding(): boolean {
     const { environment, group, state } = this.#deps;
-    if (environment.hostVersions === undefined || !this.couldRaise) return false;
+    if (environment.peerVersions === undefined || !this.couldRaise) return false;
     return this.#decidedIn !== group.elector.term && (this.#isMap || !state.hasCommands);
   }
 
@@ -98,7 +97,7 @@ export class MachineVersions implements VersionedGroup {
   }
 
   close(): void {
-    this.#deps.environment.hostVersions?.groups.delete(this);
+    this.#deps.environment.peerVersions?.groups.delete(this);
   }
 
   /** Only the library's map has a founding version. */
@@ -114,13 +113,13 @@ export class MachineVersions implements VersionedGroup {
   /** The version that a silent member of a host's group is taken to have; undefined if it is too early to tell. */
   #assumedVersion(answers: Answers): number | undefined {
     const { environment, group, state } = this.#deps;
-    const { hostVersions } = environment;
-    if (hostVersions === undefined) return undefined;
+    const { peerVersions } = environment;
+    if (peerVersions === undefined) return undefined;
     // The rest of the log may have the version already.
-    if (this.#isMap) return this.#isBlank || !this.isReplaying ? hostVersions.mapVersion : undefined;
+    if (this.#isMap) return this.#isBlank || !this.isReplaying ? peerVersions.mapVersion : undefined;
     const { electorate, settings } = group.elector;
     if (!this.#isBlank || !electorate.isQuorum([settings.id, ...answers.keys()])) return undefined;
-    const { version, isFinal } = hostVersions.precedentFor(state.declaredVersion);
+    const { version, isFinal } = peerVersions.precedentFor(state.declaredVersion);
     return isFinal || this.#endedRounds >= MAX_PRECEDENT_ROUNDS ? version : undefined;
   }
 
@@ -129,7 +128,7 @@ export class MachineVersions implements VersionedGroup {
     if (group.isTransferring) return;
     const { term } = group.elector;
     this.#decidedIn = term;
-    const founding = (this.#isMap ? environment.hostVersions?.mapVersion : undefined) ?? state.codeVersion;
+    const founding = (this.#isMap ? environment.peerVersions?.mapVersion : undefined) ?? state.codeVersion;
     const version = Math.min(common, this.#isBlank ? founding : state.declaredVersion);
     if (version <= Math.max(state.machineVersion, this.#raised?.term === term ? this.#raised.version : 1)) return;
     const before = group.replicator?.position.index ?? 0;

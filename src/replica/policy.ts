@@ -1,5 +1,5 @@
 import type { NodeId } from '../base/names.js';
-import type { HostVersions } from './host-versions.js';
+import type { ReplicatedState } from './replicated-state.js';
 
 /** The behaviour that differs between a replica on its own and one of thousands. */
 export interface ReplicaPolicy {
@@ -13,6 +13,23 @@ export interface ReplicaPolicy {
   readonly refusesReplacedLog: boolean;
 }
 
+/** A running group, whose version tells how far an upgrade of the user's code has come. */
+export interface VersionedGroup {
+  readonly state: Pick<ReplicatedState<unknown, unknown>, 'declaredVersion' | 'machineVersion' | 'hasCommands'>;
+  /** Whether it has yet to apply entries from before its start, which may raise its version. */
+  readonly isReplaying: boolean;
+}
+
+/** What can be assumed about the code of members that do not respond (rule 46, machine versions). */
+export interface PeerVersions {
+  /** The replicas of users' machines from which {@link precedentFor} concludes. */
+  readonly groups: Set<VersionedGroup>;
+  /** The highest version of a map that every member can apply. */
+  readonly mapVersion: number;
+  /** The version for a new cluster whose machine declares `declared`. It may still rise unless `isFinal`. */
+  precedentFor(declared: number): { readonly version: number; readonly isFinal: boolean };
+}
+
 /** The part of a `ReplicaEnvironment` that the components of a replica read. */
 export interface ReplicaConditions {
   readonly policy: ReplicaPolicy;
@@ -21,8 +38,8 @@ export interface ReplicaConditions {
    * it is false, it stays false.
    */
   readonly isWithheld: boolean;
-  /** Shared by the groups of a host. Without it, a machine version needs a response from every member. */
-  readonly hostVersions?: HostVersions | undefined;
+  /** Without it, a machine version needs a response from every member. */
+  readonly peerVersions?: PeerVersions | undefined;
   /** False if that member's process is known to be down. */
   isReachable(id: NodeId): boolean;
 }

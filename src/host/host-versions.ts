@@ -1,11 +1,4 @@
-import type { ReplicatedState } from './replicated-state.js';
-
-/** A running group, whose version tells how far an upgrade of the user's code has come. */
-export interface VersionedGroup {
-  readonly state: Pick<ReplicatedState<unknown, unknown>, 'declaredVersion' | 'machineVersion' | 'hasCommands'>;
-  /** Whether it has yet to apply entries from before its start, which may raise its version. */
-  readonly isReplaying: boolean;
-}
+import type { PeerVersions, VersionedGroup } from '../replica/policy.js';
 
 /** The highest version of a map that each release with hosts can apply. */
 const MAP_VERSION_OF = { '0.3': 2, '0.4': 3 } as const;
@@ -15,7 +8,7 @@ const MAP_VERSION_OF = { '0.3': 2, '0.4': 3 } as const;
  * a majority (docs/internals/replication.md, rule 46, machine versions). All of it follows from replicated state, and so
  * outlasts a restart.
  */
-export class HostVersions {
+export class HostVersions implements PeerVersions {
   /** The running groups that have a user's machine. Each adds itself, and deletes itself when it closes. */
   readonly groups = new Set<VersionedGroup>();
   readonly #areAllUpgraded: () => boolean;
