@@ -1,6 +1,12 @@
 import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.js';
 import type { HostFacts } from '../../../src/core/host/host-io.js';
-import { refillRefusal, removalRefusal, restoreRefusal, upgradeRefusal } from '../../../src/core/host/refusals.js';
+import {
+  refillRefusal,
+  removalRefusal,
+  restoreRefusal,
+  stalledRefill,
+  upgradeRefusal,
+} from '../../../src/core/host/refusals.js';
 import { foundGroup } from './raft.js';
 import { type Call, FOUNDING_STORAGE, type Host, idsOf, NAME, required } from './state.js';
 import type { Offer, World } from './world.js';
@@ -8,8 +14,18 @@ import type { Offer, World } from './world.js';
 // The calls of users, as src/host performs them: a read of the catalogue, the checks, and a proposal.
 
 export interface Operation {
-  /** `stay` cancels the removal of a host, and `kill` stops one for good. */
-  readonly kind: 'create' | 'move' | 'remove' | 'refill' | 'restore' | 'retire' | 'stay' | 'upgrade' | 'kill';
+  /** `preempt` cancels another host's refill, `stay` the removal of a host, and `kill` stops a host for good. */
+  readonly kind:
+    | 'create'
+    | 'move'
+    | 'remove'
+    | 'refill'
+    | 'preempt'
+    | 'restore'
+    | 'retire'
+    | 'stay'
+    | 'upgrade'
+    | 'kill';
   /** The voters, or the hosts that it concerns, one letter each. Default: a placement on all hosts. */
   readonly hosts?: string;
   /** The host on which it is called. Without one, it is checked and committed in a single step. */
@@ -41,6 +57,11 @@ export function commandOf({ kind, hosts }: Operation, facts: HostFacts): Catalog
     case 'refill':
       if (listing === undefined || upgradeRefusal(facts, kind) || refillRefusal(facts, listing)) return undefined;
       return { op: kind, name, number: listing.number, id, revision: catalogue.revisionOf(listing) };
+    case 'preempt': {
+      const stalled = listing && stalledRefill(facts, listing);
+      if (listing === undefined || stalled === undefined) return undefined;
+      return { op: 'emptied', name, number: listing.number, id: stalled, revision: catalogue.revisionOf(listing) };
+    }
     case 'restore':
       if ((listing && upgradeRefusal(facts, kind)) || restoreRefusal(facts, name, { voters })) return undefined;
       return { op: 'reserve', name, by: id, replace: true, limit: MAX_GROUPS };

@@ -376,6 +376,18 @@ const ROWS: readonly (Omit<HostConfiguration, keyof typeof DEFAULTS> & Partial<H
     mostFaults: 2,
     sometimes: ['member replaced', 'emptied applied'],
   },
+  {
+    name: 'hosts-refill-preempt',
+    purpose: 'a refill gives way to another one at any step',
+    setup: groupOn(),
+    script: [
+      { kind: 'refill', on: 'a' },
+      { kind: 'preempt', on: 'b' },
+      { kind: 'refill', on: 'b' },
+    ],
+    faults: ['crash'],
+    sometimes: ['call refused', 'emptied applied'],
+  },
 ];
 
 export const HOST_CONFIGURATIONS: readonly HostConfiguration[] = ROWS.map((row) => ({ ...DEFAULTS, ...row }));
