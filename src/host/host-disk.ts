@@ -1,5 +1,6 @@
 import { GraftError } from '../base/errors.js';
 import type { GroupNumber, NodeId } from '../base/names.js';
+import type { CopySize } from '../core/replication/cleaning.js';
 import {
   quorumShortage,
   SHORTAGE,
@@ -16,6 +17,7 @@ import { within } from '../runtime/timeouts.js';
 import type { SharedLog } from '../storage/shared/host-storage.js';
 import type { SharedVolume } from '../storage/shared/shared-volume.js';
 import { BATCH_BLOCK_BYTES } from '../storage/wal/batch-file.js';
+import { DiskStalls } from './disk-stalls.js';
 
 export interface HostDiskDeps {
   readonly id: NodeId;
@@ -43,6 +45,7 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
   sizedState = { bytes: 0 };
   readonly isPaused = false;
   budget: SharedDiskBudget | undefined;
+  readonly stalls = new DiskStalls<DiskShare>();
   readonly #deps: HostDiskDeps;
   readonly #shares = new Map<GroupNumber, DiskShare>();
   readonly #heldBack = new Set<DiskShare>();
@@ -62,6 +65,8 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
   #compactedBytes = 0;
   /** The least live and dead bytes that the log has had since it was last compacted, and reclaimed. */
   readonly #least = { live: 0, garbage: 0 };
+  /** What a snapshot could take at the last measurement. */
+  #roomBytes = Number.POSITIVE_INFINITY;
   #nextCompactionAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: HostDiskDeps) {
@@ -131,18 +136,23 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
     return true;
   }
 
-  async withRoom(entryBytes: number, take: () => Promise<void>, trim: () => Promise<void>): Promise<void> {
+  async withRoom(
+    { entryBytes, snapshotBytes }: CopySize,
+    take: () => Promise<void>,
+    trim: () => Promise<void>,
+  ): Promise<void> {
     const release = await this.#permits.acquire();
     try {
       const { volume } = this.#deps.log;
       this.#compactedBytes += entryBytes;
       // Until their segments are freed, compacted entries take space twice.
-      if (volume !== undefined && this.#compactedBytes > this.#burstBytes) {
+      if (volume !== undefined && (this.#compactedBytes > this.#burstBytes || snapshotBytes > this.#roomBytes)) {
         this.#compactedBytes = 0;
         await this.#reclaimIfTight(volume);
       }
       await this.#reclaiming;
-      await take();
+      // A snapshot that runs out of space could fail a write of the log too.
+      if (snapshotBytes <= this.#roomBytes) await take();
     } finally {
       release();
     }
@@ -154,6 +164,7 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
   leave(share: DiskShare): void {
     if (this.#shares.get(share.key) === share) this.#shares.delete(share.key);
     this.#heldBack.delete(share);
+    this.stalls.forget(share);
   }
 
   // ---------------------------------------------------------------- MeasuringGuard
@@ -177,7 +188,7 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
       this.#phase = 'makingRoom';
       if (urgent.length > 0) await this.#compactUrgently(urgent);
       reading = await this.#reclaimIfTight(volume);
-    }
+    } else this.stalls.update(this.#deps.clock.nowMs());
     this.budget = reading && sharedBudgetOf(reading);
     this.#checkedBytes = submittedBytes;
     this.#phase = 'idle';
@@ -196,6 +207,7 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
 
   async #measure(volume: SharedVolume): Promise<SharedDiskReading | undefined> {
     const reading = await volume.measure();
+    this.#roomBytes = reading === undefined ? Number.POSITIVE_INFINITY : roomOf(reading);
     if (reading === undefined) return undefined;
     const { isTight, slackBytes } = sharedBudgetOf(reading);
     this.#least.live = Math.min(this.#least.live, reading.liveBytes);
@@ -216,8 +228,7 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
     return volume.sizes().flatMap(({ group, entryBytes, snapshotBytes }) => {
       const share = this.#shares.get(group);
       if (share === undefined || entryBytes === 0 || this.#compacting.has(share)) return [];
-      // A snapshot that runs out of space could fail a write of the log too.
-      if (Math.min(share.sizedState?.bytes ?? snapshotBytes, snapshotBytes + entryBytes) > roomBytes) return [];
+      if (share.nextSnapshotBytes > roomBytes) return [];
       const isLong = entryBytes > Math.max(BATCH_BLOCK_BYTES, MIN_ENTRIES_SHARE * snapshotBytes);
       return isLong || share.mayHaveShrunk ? [share] : [];
     });
@@ -263,6 +274,11 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
     this.#least.garbage = after === undefined ? 0 : after.logBytes - Math.max(before.liveBytes, after.liveBytes);
     return after;
   }
+}
+
+/** Leaves the log space for short segments, but never all of the rest, since small snapshots are the way out of a full disk. */
+function roomOf({ freeBytes, segmentBytes }: SharedDiskReading): number {
+  return freeBytes - Math.min(freeBytes, segmentBytes) / 2;
 }
 
 function garbageOf({ logBytes, liveBytes }: SharedDiskReading): number {

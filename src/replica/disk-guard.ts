@@ -13,12 +13,24 @@ export interface DiskGuardDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'l
 
 /** What holds a replica's log back while its disk is short of space. {@link DiskGuard} describes the members. */
 export interface Guard {
-  sizedState: { readonly bytes: number } | undefined;
+  sizedState: { readonly bytes: number; readonly history?: { readonly bytes: number } } | undefined;
   readonly budget: DiskVerdict | undefined;
   readonly isPaused: boolean;
   /** True while the leader's snapshots have to be ignored as well as its entries. */
   readonly isLeftBehind?: boolean;
+  /** On a shared disk, the unapplied bytes of other replicas that cannot commit. The disk has measured them already. */
+  readonly stalledBytes?: number;
   checkIfGrown(): void;
+  /** Tells a shared disk that the backlog may be about to grow. */
+  watch?(backlog: Backlog): void;
+  /** On a shared disk, runs an optional snapshot in its turn, or skips it if there is no room. */
+  ifRoom?(take: () => Promise<void>): Promise<void>;
+}
+
+/** One replica's part in the `pending` and `unapplied` bytes of its limits. */
+export interface Backlog {
+  readonly pendingBytes: number;
+  readonly unappliedBytes: number;
 }
 
 export interface MeasuringGuard extends Guard {

@@ -1,7 +1,8 @@
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
+import type { CopySize } from '../core/replication/cleaning.js';
 import { type DiskVerdict, SHORTAGE } from '../core/replication/disk-budget.js';
-import { awaitFollowers, type Guard } from './disk-guard.js';
+import { awaitFollowers, type Backlog, type Guard } from './disk-guard.js';
 import { type DiskSpaceDeps, disksFull, HandOver, type ReplicaSpace, RUNBOOK, usageStatus } from './disk-space.js';
 import type { ReplicaLimits } from './limits.js';
 import { toGraftError } from './replica-log.js';
@@ -14,6 +15,12 @@ export interface DiskShareDeps extends DiskSpaceDeps {
 /** A disk that many replicas share, with one guard for all of them. */
 export interface SharedDisk {
   readonly budget: DiskVerdict | undefined;
+  /** Tracks the replicas that have a backlog and cannot commit. */
+  readonly stalls: {
+    watch(share: DiskShare, backlog: Backlog): void;
+    committed(share: DiskShare): void;
+    bytesBeside(share: DiskShare, kind: keyof Backlog): number;
+  };
   /** Whether new entries have to wait. If so, {@link DiskShare.resume} is called later. */
   holdsBack(share: DiskShare): boolean;
   checkIfGrown(): void;
@@ -22,8 +29,8 @@ export interface SharedDisk {
   shortageOf(id: NodeId): number;
   /** The worst shortage in the best quorum of the reachable voters. */
   shortageAmong(voters: readonly NodeId[]): number;
-  /** Calls `take` when a snapshot that replaces this many bytes of entries has its turn and room, and then `trim`. */
-  withRoom(entryBytes: number, take: () => Promise<void>, trim: () => Promise<void>): Promise<void>;
+  /** Calls `take` when the snapshot has its turn, unless it does not fit, and then `trim`. */
+  withRoom(size: CopySize, take: () => Promise<void>, trim: () => Promise<void>): Promise<void>;
   leave(share: DiskShare): void;
 }
 
@@ -82,10 +89,38 @@ export class DiskShare implements ReplicaSpace, Guard {
     return this.#deps.log.snapshot !== undefined && (this.sizedState?.bytes ?? 0) < this.#peakBytes;
   }
 
+  get stalledBytes(): number {
+    return this.#disk.stalls.bytesBeside(this, 'unappliedBytes');
+  }
+
+  /** An estimate. A machine of unknown size is assumed not to have grown, or its log might never be compacted. */
+  get nextSnapshotBytes(): number {
+    const { snapshot, diskBytes } = this.#deps.log;
+    const lastBytes = snapshot?.bytes ?? 0;
+    return Math.min(this.sizedState?.bytes ?? lastBytes, lastBytes + diskBytes);
+  }
+
+  watch(backlog: Backlog): void {
+    if (this.#isRunning) this.#disk.stalls.watch(this, backlog);
+  }
+
+  async ifRoom(take: () => Promise<void>): Promise<void> {
+    const { log } = this.#deps;
+    const size = { entryBytes: log.diskBytes, snapshotBytes: (log.snapshot?.bytes ?? 0) + log.diskBytes };
+    const takeIfRunning = async (): Promise<void> => {
+      if (this.#isRunning) await take();
+    };
+    await this.#disk.withRoom(size, takeIfRunning, () => Promise.resolve());
+  }
+
   refusal(): GraftError | undefined {
     if (this.sizedState === undefined && this.shortage !== SHORTAGE.none) return disksFull('BUSY');
     // Accepted commands are applied even if the disk is full by then, and each of many replicas stays below its own limit.
-    if (this.#deps.limits.pending.bytes <= 2 * (this.budget?.burstBytes ?? Infinity)) return undefined;
+    const maxBytes = 2 * (this.budget?.burstBytes ?? Infinity);
+    const excessBytes = this.#deps.limits.pending.bytes - maxBytes;
+    if (excessBytes <= 0) return undefined;
+    // Stalled commands may still be applied, so only a bounded amount of them is left out.
+    if (excessBytes <= Math.min(2 * maxBytes, this.#disk.stalls.bytesBeside(this, 'pendingBytes'))) return undefined;
     const text = 'the write was not applied, because more writes are pending than the disk has room for';
     return new GraftError('BUSY', `${text}: try again, or enlarge the disk (${RUNBOOK})`);
   }
@@ -100,6 +135,7 @@ export class DiskShare implements ReplicaSpace, Guard {
 
   checkIfGrown(): void {
     this.#peakBytes = Math.max(this.#peakBytes, this.sizedState?.bytes ?? 0);
+    this.#disk.stalls.committed(this);
     this.#disk.checkIfGrown();
     const isShort = (this.budget?.shortage ?? SHORTAGE.none) > SHORTAGE.none;
     if (isShort && this.#leads && this.shortage === SHORTAGE.none) {
@@ -142,8 +178,9 @@ export class DiskShare implements ReplicaSpace, Guard {
     const trim = (): Promise<void> => this.#trim(urgentFromMs);
     await taker.settled();
     const hasRecentSnapshot = taker.grownBytes < (log.snapshot?.bytes ?? 0);
+    const size = { entryBytes: log.diskBytes, snapshotBytes: this.nextSnapshotBytes };
     if (hasRecentSnapshot && !Number.isFinite(urgentFromMs)) await trim();
-    else await this.#disk.withRoom(log.diskBytes, () => this.#take(), trim);
+    else await this.#disk.withRoom(size, () => this.#take(), trim);
   }
 
   async #take(): Promise<void> {

@@ -11,6 +11,7 @@ import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
 import { Callers } from './callers.js';
 import type { ReplicaComparison } from './comparison.js';
+import type { Backlog } from './disk-guard.js';
 import type { ReplicaSpace } from './disk-space.js';
 import { LeaderDate, type LogTime } from './leader-date.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
@@ -59,7 +60,7 @@ const SMALL_COMMAND_BYTES = 256;
  * Commands that arrive together share one proposal, which becomes one entry (docs/internals/replication.md, rule 32,
  * batches). Retrying, writing, sending and deduplicating an entry cost far more than applying a small command.
  */
-export class Proposals<Result> {
+export class Proposals<Result> implements Backlog {
   readonly #deps: ProposalDeps;
   readonly #requests: LeaderRequests<OwnProposal<Result>, ProposalOutcome<Result>>;
   readonly #appender: ProposalAppender;
@@ -82,6 +83,14 @@ export class Proposals<Result> {
       unansweredCode: 'OUTCOME_UNKNOWN',
       deliver: (proposal, isRetry) => this.#deliverOwn(proposal, isRetry),
     });
+  }
+
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  get unappliedBytes(): number {
+    return this.#appender.unapplied.ownBytes;
   }
 
   get isIdle(): boolean {
@@ -128,6 +137,7 @@ export class Proposals<Result> {
     }
     // If this replica has stopped leading, the proposer retries with the next leader.
     if (!group.elector.isLeader(instantOf(clock))) return;
+    this.#deps.space?.guard.watch?.(this);
     const delivery = this.#deliver(message);
     if (!(delivery instanceof GraftError)) return;
     const { origin, serial } = message.batch;
@@ -184,6 +194,7 @@ export class Proposals<Result> {
   };
 
   #openBatch(): Batch<Result> {
+    this.#deps.space?.guard.watch?.(this);
     const freeBytes = Math.min(MAX_BATCH_BYTES, this.#deps.channel.maxDataBytes);
     const batch = { commands: [], callers: new Callers<Result>(), freeBytes, pendingBytes: 0 };
     this.#scheduleFlush({ isUrgent: this.#requests.isIdle || this.#unsent.length > 0 });
@@ -353,7 +364,9 @@ class ProposalAppender {
 
   get #isOutrunningDisk(): boolean {
     if (this.#groupBytes >= MAX_HELD.bytes || this.#group.length >= MAX_HELD.proposals) return true;
-    return this.#groupBytes + this.unapplied.bytes > (this.#deps.space?.guard.budget?.burstBytes ?? Infinity);
+    const guard = this.#deps.space?.guard;
+    const excessBytes = this.#groupBytes + this.unapplied.bytes - (guard?.budget?.burstBytes ?? Infinity);
+    return excessBytes > 0 && excessBytes > (guard?.stalledBytes ?? 0);
   }
 
   flush(): void {
@@ -399,6 +412,10 @@ export class UnappliedBytes {
 
   get bytes(): number {
     return this.#total.bytes;
+  }
+
+  get ownBytes(): number {
+    return this.#ownBytes;
   }
 
   add({ index }: LogPosition, bytes: number): void {

@@ -5,6 +5,7 @@ import { HostDisk } from '../../src/host/host-disk.js';
 import { DiskShare } from '../../src/replica/disk-share.js';
 import { DEFAULT_CLEANING } from '../../src/storage/shared/cleaner.js';
 import { SegmentedSharedLog } from '../../src/storage/shared/shared-log.js';
+import { SharedVolume } from '../../src/storage/shared/shared-volume.js';
 import { SmallDisk } from '../storage/small-disk.js';
 import { documentedHostBytes } from '../support/disk-formula.js';
 import { rounds } from '../support/rounds.js';
@@ -117,6 +118,22 @@ test('snapshots do not outrun a slow log on a small disk', async () => {
   expect(disks[0].refusedWrites).toBe(0);
 });
 
+test('no snapshot begins while a tight disk is being cleaned', async () => {
+  const { hosts, disks, map } = await start({ a: 2 ** 40 }, 1);
+  const check = vi.spyOn(HostDisk.prototype, 'check');
+  for (let count = 0; count < 200; count++) await hosts.settle(map('g0').set('key', count));
+  const cleaned = () => new Promise<void>((resolve) => hosts.clock.setTimer(500, resolve));
+  const reclaim = vi.spyOn(SharedVolume.prototype, 'reclaim').mockImplementationOnce(cleaned);
+  disks[0].capacity = disks[0].usedBytes + SEGMENT;
+  await hosts.until(() => reclaim.mock.calls.length > 0);
+  const take = vi.fn(async () => undefined);
+  const compaction = check.mock.contexts[0].withRoom({ entryBytes: 0, snapshotBytes: 0 }, take, async () => undefined);
+  await hosts.clock.advance(400);
+  expect(take).not.toHaveBeenCalled();
+  await hosts.settle(compaction);
+  expect(take).toHaveBeenCalledOnce();
+});
+
 test('mutant: without the guard, the disk runs out', async () => {
   vi.spyOn(HostDisk.prototype, 'check').mockResolvedValue();
   const { disks, fill } = await start({ a: MIB }, 4);
@@ -171,4 +188,40 @@ test('a backup is restored only if there is room for it', async () => {
   await hosts.clock.advance(1_000);
   await hosts.settle(host.restore('copy', backup));
   expect(await hosts.get('a', 'copy', 'k79')).toBe(VALUE);
+});
+
+test.each(['is down', 'has a disk that hangs'])(
+  'a group whose other voter %s does not use up the burst of a small disk',
+  async (fault) => {
+    const { hosts, disks, map } = await start({ a: 2 * MIB, b: 2 * MIB, c: 2 * MIB }, 0);
+    const stuck = await hosts.settle(hosts.host('a').open('stuck', { voters: ['a', 'c'] }));
+    await hosts.settle(hosts.host('a').open('healthy', { voters: ['a'] }));
+    await hosts.settle(stuck.set('key', 1));
+    await hosts.handTo('a', 'stuck');
+    if (fault === 'is down') hosts.kill('c');
+    else disks[2].beforeWrite = () => new Promise(() => undefined);
+    const [refusals, outcomes] = [new Set(), []];
+    for (let step = 0; step < 24; step++) {
+      for (let count = 0; count < 80; count++) stuck.set('key', VALUE).catch(({ code }) => refusals.add(code));
+      await hosts.clock.advance(500);
+      const write = map('healthy').set('key', VALUE);
+      outcomes.push(await hosts.settle(write.then(() => 'ok').catch(({ code }) => code)));
+    }
+    expect(refusals).toContain('BUSY');
+    expect(outcomes.slice(5)).toEqual(new Array(19).fill('ok'));
+  },
+);
+
+test.each([
+  ['an idle group', 300],
+  ['a group with a long log', 100],
+])('%s takes no snapshot that cannot fit, after another program has filled the disk', async (_what, entries) => {
+  const { hosts, disks, map } = await start({ a: 2 ** 40 }, 1);
+  for (let key = 0; key < entries; key++) await hosts.settle(map('g0').set(`k${key}`, 'x'.repeat(600_000 / entries)));
+  disks[0].capacity = disks[0].usedBytes + 2 * SEGMENT;
+  await hosts.clock.advance(30_000);
+  expect([disks[0].refusedWrites, hosts.errors]).toEqual([0, []]);
+  for (let key = 0; key < entries; key++) await hosts.settle(map('g0').delete(`k${key}`));
+  await hosts.clock.advance(15_000);
+  await hosts.settle(map('g0').set('more', VALUE));
 });
