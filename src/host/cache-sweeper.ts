@@ -10,7 +10,7 @@ const CACHE_BYTES = FULL_CACHES * 1_048_576;
 const ACTIVE_ENTRIES = { total: 524_288, minShare: 1_024 } as const;
 
 /**
- * Bounds the caches and log indexes of all groups of a host (docs/internals/groups.md, rule G12, bounds). It tracks only the
+ * Bounds the caches and log indexes of all groups of a host (docs/internals/groups.md, rule G12, bounds). It sweeps only the
  * groups that have applied an entry lately, and has no timer while there are none.
  */
 export class CacheSweeper implements CacheBudget {
@@ -19,7 +19,11 @@ export class CacheSweeper implements CacheBudget {
   readonly #active = new Map<Reclaimable, number | undefined>();
   /** The groups whose logs have yet to be checked. */
   readonly #toCompact = new Set<Reclaimable>();
-  #isCompacting = false;
+  /** The groups whose check has not ended. */
+  readonly #compacting = new Set<Reclaimable>();
+  /** The one of them that the others wait for. */
+  #current: Reclaimable | undefined;
+  readonly #all = new Set<Reclaimable>();
   /** What has been applied since the caches were last checked. */
   #bytes = 0;
   #timer: Timer | undefined;
@@ -28,7 +32,15 @@ export class CacheSweeper implements CacheBudget {
     this.#timers = timers;
   }
 
+  /** An estimate of the heap that all groups take. */
+  get heapBytes(): number {
+    let bytes = 0;
+    for (const group of this.#all) bytes += group.heapBytes;
+    return bytes;
+  }
+
   applied(group: Reclaimable, bytes: number): void {
+    this.#all.add(group);
     this.#active.set(group, undefined);
     this.#bytes += bytes;
     if (this.#bytes >= CACHE_BYTES) this.#releaseIfCrowded();
@@ -38,7 +50,8 @@ export class CacheSweeper implements CacheBudget {
   forget(group: Reclaimable): void {
     this.#active.delete(group);
     this.#toCompact.delete(group);
-    if (this.#active.size > 0) return;
+    this.#all.delete(group);
+    if (this.#active.size + this.#toCompact.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
   }
@@ -53,8 +66,9 @@ export class CacheSweeper implements CacheBudget {
       } else this.#active.set(group, progress);
     }
     this.#releaseIfCrowded();
-    this.#timer = this.#active.size === 0 ? undefined : this.#timers.setTimer(SWEEP_MS, this.#sweep);
-    if (!this.#isCompacting) void this.#compact();
+    void this.#compact();
+    const isDone = this.#active.size + this.#toCompact.size === 0;
+    this.#timer = isDone ? undefined : this.#timers.setTimer(SWEEP_MS, this.#sweep);
   };
 
   #releaseIfCrowded(): void {
@@ -62,14 +76,20 @@ export class CacheSweeper implements CacheBudget {
     if (this.#active.size > FULL_CACHES) for (const group of this.#active.keys()) group.release();
   }
 
-  /** One at a time, so that a snapshot which the disk or a user needs does not queue behind thousands of these. */
+  /**
+   * One at a time, so that a snapshot which the disk or a user needs does not queue behind thousands of these. Each sweep takes
+   * over from the one before, whose snapshot may hang.
+   */
   async #compact(): Promise<void> {
-    this.#isCompacting = true;
     for (const group of this.#toCompact) {
       this.#toCompact.delete(group);
+      if (this.#compacting.has(group)) continue;
+      this.#compacting.add(group);
+      this.#current = group;
       const share = Math.max(ACTIVE_ENTRIES.minShare, ACTIVE_ENTRIES.total / this.#active.size);
       await (this.#active.has(group) ? group.compactBeyond(share) : group.compactIdle());
+      this.#compacting.delete(group);
+      if (this.#current !== group) return;
     }
-    this.#isCompacting = false;
   }
 }

@@ -4,12 +4,17 @@ import { measureMemory } from 'node:vm';
 import { processLimits } from '../replica/map/map-size.js';
 import type { Clock, Timer } from '../runtime/clock.js';
 
+export interface HeapReading {
+  /** The live part of the heap, as a fraction of its limit. */
+  readonly usage: number;
+  readonly limitBytes: number;
+}
+
 interface HeapGaugeOptions {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
-  /** The usage from which the gauge asks for collections, instead of waiting for them. */
-  readonly highUsage: number;
-  /** Receives the live part of the heap, as a fraction of its limit. */
-  readonly onUsage: (usage: number) => void;
+  /** Whether the gauge has to ask for collections, instead of waiting for them. */
+  readonly isHigh: (reading: HeapReading) => boolean;
+  readonly onUsage: (reading: HeapReading) => void;
 }
 
 /** Collecting a larger heap in one pause could outlast a lease. V8 collects it incrementally, within about 20 seconds. */
@@ -52,10 +57,10 @@ export class HeapGauge {
 
   #onCollected(): void {
     if (this.#isClosed || (this.#isSmall && this.#isCollecting)) return;
-    const usage = this.#read();
+    const reading = this.#read();
     // What is allocated during an incremental collection survives it, and that can be much of a small heap.
-    if (this.#isSmall && !this.#isHigh && usage >= this.#options.highUsage) void this.#collect();
-    else this.#publish(usage, BACKOFF.minMs);
+    if (this.#isSmall && !this.#isHigh && this.#options.isHigh(reading)) void this.#collect();
+    else this.#publish(reading, BACKOFF.minMs);
   }
 
   async #collect(): Promise<void> {
@@ -70,20 +75,21 @@ export class HeapGauge {
     this.#publish(this.#read(), Math.min(BACKOFF.maxMs, Math.max(BACKOFF.minMs, BACKOFF.pauses * pauseMs)));
   }
 
-  #publish(usage: number, backoffMs: number): void {
-    const { clock, highUsage, onUsage } = this.#options;
-    this.#isHigh = usage >= highUsage;
+  #publish(reading: HeapReading, backoffMs: number): void {
+    const { clock, isHigh, onUsage } = this.#options;
+    this.#isHigh = isHigh(reading);
     if (!this.#isHigh) {
       this.#timer?.cancel();
       this.#timer = undefined;
     } else if (!this.#isCollecting) this.#timer ??= clock.setTimer(backoffMs, () => void this.#collect());
-    onUsage(usage);
+    onUsage(reading);
   }
 
   /** The young generation is left out, since it holds what has been allocated after the collection. */
-  #read(): number {
+  #read(): HeapReading {
     const old = getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('new_'));
-    return old.reduce((sum, space) => sum + space.space_used_size, 0) / this.#limitBytes;
+    const usedBytes = old.reduce((sum, space) => sum + space.space_used_size, 0);
+    return { usage: usedBytes / this.#limitBytes, limitBytes: this.#limitBytes };
   }
 }
 

@@ -4,13 +4,18 @@ import { SHORTAGE } from '../core/replication/disk-budget.js';
 import { type HeapShortage, type Heaps, heapFull } from '../replica/limits.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Reporter } from '../runtime/reporter.js';
-import { HeapGauge } from './heap-gauge.js';
+import { HeapGauge, type HeapReading } from './heap-gauge.js';
 
 /**
  * The live part of the heap at which each shortage begins. V8 starts the next collection at most halfway to the limit, so a
  * heap that was just below `full` is measured again before it is `exhausted`.
  */
 const USAGE = { full: 0.6, exhausted: 0.8 } as const;
+/**
+ * Groups that take less than this share of the free heap are not what fills it, so refusing them would only break the program.
+ * Their size is an estimate, which is not trusted from `maxUsage`.
+ */
+const SMALL_GROUPS = { share: 1 / 4, maxUsage: 0.9 } as const;
 /** A host with a full heap may pause for several beats, but a dead one must not block growth for good. */
 const FORGET_AFTER_MS = 10_000;
 
@@ -20,12 +25,14 @@ const FORGET_AFTER_MS = 10_000;
  */
 export class HostHeaps implements Heaps {
   readonly #clock: Clock;
+  readonly #groups: { readonly heapBytes: number };
   /** At most one entry for each other host. */
   readonly #ofPeers = new Map<NodeId, HeapShortage & { readonly atMs: number }>();
   #own: HeapShortage | undefined;
   #gauge: HeapGauge | undefined;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, groups: { readonly heapBytes: number }) {
+    this.#groups = groups;
     this.#clock = clock;
   }
 
@@ -36,15 +43,15 @@ export class HostHeaps implements Heaps {
   /** Starts to measure the heap, except in simulated time, where only the seed may determine an outcome. */
   start(id: NodeId, reporter: Pick<Reporter, 'log'>): void {
     if (this.#clock.watchDelay === undefined) return;
-    const onUsage = (usage: number): void => {
+    const onUsage = (reading: HeapReading): void => {
       const before = this.ownLevel;
-      this.measured(id, usage);
+      this.measured(id, reading);
       if (this.ownLevel === before) return;
-      const text = `the heap is ${Math.floor(100 * usage)}% full`;
+      const text = `the heap is ${Math.floor(100 * reading.usage)}% full`;
       if (this.#own === undefined) reporter.log('info', `${text}, and has room again`);
       else reporter.log('warn', `${text}, so the groups of this host refuse to grow`);
     };
-    this.#gauge = new HeapGauge({ clock: this.#clock, highUsage: USAGE.full, onUsage });
+    this.#gauge = new HeapGauge({ clock: this.#clock, isHigh: (reading) => this.#isShort(reading), onUsage });
   }
 
   close(): void {
@@ -52,9 +59,14 @@ export class HostHeaps implements Heaps {
   }
 
   /** Records the live part of this host's own heap. */
-  measured(host: NodeId, usage: number): void {
-    const level = usage >= USAGE.exhausted ? SHORTAGE.exhausted : SHORTAGE.full;
-    this.#own = usage >= USAGE.full ? { host, level } : undefined;
+  measured(host: NodeId, reading: HeapReading): void {
+    const level = reading.usage >= USAGE.exhausted ? SHORTAGE.exhausted : SHORTAGE.full;
+    this.#own = this.#isShort(reading) ? { host, level } : undefined;
+  }
+
+  #isShort({ usage, limitBytes }: HeapReading): boolean {
+    if (usage < USAGE.full) return false;
+    return usage >= SMALL_GROUPS.maxUsage || this.#groups.heapBytes >= SMALL_GROUPS.share * (1 - usage) * limitBytes;
   }
 
   /** Records the shortage in a beat of another host. */

@@ -25,7 +25,7 @@ export class HostLimits implements ReplicaLimits {
 
   constructor(clock: Clock) {
     this.caches = new CacheSweeper(clock);
-    this.heaps = new HostHeaps(clock);
+    this.heaps = new HostHeaps(clock, this.caches);
     this.turns = new ApplyTurns(clock);
   }
 }

@@ -1,10 +1,12 @@
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { ApplyQueue } from './apply-queue.js';
 import type { Checksums } from './checksums.js';
+import type { ReplicaComparison } from './comparison.js';
+import type { Guard } from './disk-guard.js';
 import type { Reclaimable } from './limits.js';
 import type { Proposals } from './proposals.js';
 import type { ReplicaLog } from './replica-log.js';
-import type { SnapshotTaker } from './snapshots.js';
+import type { Compaction, SnapshotTaker } from './snapshots.js';
 
 interface CacheDeps {
   readonly group: RaftGroup;
@@ -12,13 +14,20 @@ interface CacheDeps {
   readonly queue: Pick<ApplyQueue, 'applied'>;
   readonly checksums: Pick<Checksums, 'shrink'>;
   readonly proposals: Pick<Proposals<unknown>, 'forgetAccepted'>;
-  readonly taker: Pick<SnapshotTaker, 'takeSoon' | 'settled'>;
+  readonly taker: Pick<SnapshotTaker, 'takeSoon' | 'settled' | 'grownBytes'>;
+  readonly guard: Pick<Guard, 'ifRoom' | 'sizedState'>;
+  /** Undefined if checksums are not compared. */
+  readonly comparison: Pick<ReplicaComparison, 'status'> | undefined;
 }
 
 /** An idle replica may keep this many entries. The index of the log takes up to 40 bytes for each. */
 const IDLE_ENTRIES = 256;
 /** Limits write amplification: a large state is not written again to drop a few entries. */
 const SNAPSHOT_BYTES_PER_ENTRY = 4_096;
+/** What an idle replica takes besides its state. */
+const REPLICA_BYTES = 65_536;
+/** The assumed ratio of a machine's heap to its snapshot, and to the entries after that, many of which overwrite. */
+const HEAP_PER_BYTE = { snapshot: 4, entries: 2 } as const;
 
 /** Frees the memory that a replica holds besides its state (docs/internals/groups.md, rule G12, bounds). */
 export class ReplicaCaches implements Reclaimable {
@@ -34,6 +43,14 @@ export class ReplicaCaches implements Reclaimable {
     return peers.reduce((sum, peer) => sum + (group.replicator?.progressOf(peer)?.matchIndex ?? 0), queue.applied);
   }
 
+  get heapBytes(): number {
+    const { guard, log, taker } = this.#deps;
+    const { sizedState } = guard;
+    if (sizedState !== undefined) return REPLICA_BYTES + sizedState.bytes + (sizedState.history?.bytes ?? 0);
+    const recentBytes = HEAP_PER_BYTE.entries * Math.max(0, taker.grownBytes);
+    return REPLICA_BYTES + HEAP_PER_BYTE.snapshot * (log.snapshot?.bytes ?? 0) + recentBytes;
+  }
+
   release(): void {
     const { group, queue, checksums, proposals } = this.#deps;
     group.replicator?.evict(queue.applied);
@@ -42,19 +59,30 @@ export class ReplicaCaches implements Reclaimable {
   }
 
   async compactIdle(): Promise<void> {
-    const { group, queue, taker } = this.#deps;
+    const { comparison, group, queue, taker } = this.#deps;
     await taker.settled();
     // The term of an entry is known until it is compacted.
     if (group.replicator?.termOf(queue.applied - this.#worthwhileEntries) === undefined) return;
-    taker.takeSoon({ keepsEntries: false });
-    await taker.settled();
+    // If the state turns out to be wrong, corrected code needs the entries to rebuild it (rule 47, checksums).
+    const isVerified = (): boolean => (comparison?.status.verifiedIndex ?? Infinity) >= queue.applied;
+    await this.#takeIf(isVerified, { keepsEntries: false });
   }
 
   async compactBeyond(entries: number): Promise<void> {
-    const { log, queue, taker } = this.#deps;
-    if (queue.applied - (log.snapshot?.index ?? 0) < Math.max(entries, this.#worthwhileEntries)) return;
-    taker.takeSoon();
+    const { comparison, log, queue, taker } = this.#deps;
     await taker.settled();
+    if (queue.applied - (log.snapshot?.index ?? 0) < Math.max(entries, this.#worthwhileEntries)) return;
+    await this.#takeIf(() => comparison?.status.divergedAtIndex === undefined, { keepsEntries: true });
+  }
+
+  async #takeIf(isSafe: () => boolean, compaction: Compaction): Promise<void> {
+    const { guard, taker } = this.#deps;
+    const take = async (): Promise<void> => {
+      if (!isSafe()) return;
+      taker.takeSoon(compaction);
+      await taker.settled();
+    };
+    await (guard.ifRoom?.(take) ?? take());
   }
 
   get #worthwhileEntries(): number {

@@ -58,6 +58,8 @@ export interface ReplicaLimits {
 export interface Reclaimable {
   /** A number that changes while the replica applies entries, or a follower catches up from it. */
   readonly progress: number;
+  /** An estimate of the heap that the replica and its state take. */
+  readonly heapBytes: number;
   /** Empties the caches. */
   release(): void;
   /** Replaces the whole log by a snapshot, if it is long enough to be worth one. */

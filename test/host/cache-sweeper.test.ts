@@ -43,3 +43,16 @@ test('groups are compacted one at a time, and one that closes meanwhile is skipp
   await clock.advance(5_000);
   expect(calls()).toEqual([1, 0, 1]);
 });
+
+test('a snapshot that hangs delays the other groups by one sweep, is not repeated, and leaves no timer', async () => {
+  const { clock, setTimer, sweeper, groups } = sweeperOf(3);
+  groups[0].compactIdle.mockReturnValue(new Promise(() => undefined));
+  await clock.advance(15_001);
+  expect(groups.map(({ compactIdle }) => compactIdle.mock.calls.length)).toEqual([1, 1, 1]);
+  for (const group of groups) sweeper.applied(group, 0);
+  await clock.advance(20_000);
+  expect(groups.map(({ compactIdle }) => compactIdle.mock.calls.length)).toEqual([1, 2, 2]);
+  setTimer.mockClear();
+  await clock.advance(60_000);
+  expect(setTimer).not.toHaveBeenCalled();
+});

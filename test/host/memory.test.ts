@@ -2,6 +2,7 @@
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test, vi } from 'vitest';
 import { CacheSweeper } from '../../src/host/cache-sweeper.js';
+import { HostDisk } from '../../src/host/host-disk.js';
 import { HostHeaps } from '../../src/host/host-heaps.js';
 import { Replica, ReplicatedMap } from '../../src/host/index.js';
 import { Hosts, startKeepingDriver } from './hosts.js';
@@ -43,7 +44,9 @@ async function withHeaps() {
   const heaps = {};
   const start = (options, name) => {
     heaps[options.id] = options.rpc.environment.limits.heaps;
-    const machine = { apply: () => undefined, snapshot: () => [], restore: () => undefined };
+    const chunks = [];
+    const apply = (text) => void chunks.push(Buffer.from(text));
+    const machine = { apply, snapshot: () => chunks, restore: (all) => void chunks.splice(0, Infinity, ...all) };
     return name === 'own' ? Replica.start({ ...options, machine }) : ReplicatedMap.start(options);
   };
   const hosts = await Hosts.start({ start });
@@ -51,8 +54,8 @@ async function withHeaps() {
   const host = hosts.host('a');
   const own = await hosts.settle(host.open('own'));
   await hosts.untilResting();
-  const fill = async (id, usage) => {
-    heaps[id].measured(id, usage);
+  const fill = async (id, usage, limitBytes = 65_536) => {
+    heaps[id].measured(id, { usage, limitBytes });
     await hosts.clock.advance(200);
   };
   const outcome = (call) => hosts.settle(call.then(() => 'ok').catch(({ code }) => code));
@@ -99,4 +102,40 @@ test('mutant: if hosts ignore the shortage in beats, a full follower has to grow
   await fill('c', 0.9);
   await hosts.settle(map.set('new', 1));
   expect(await hosts.get('c', 'g0', 'new')).toBe(1);
+});
+
+test.each([
+  ['map', 'MAP_FULL'],
+  ['own', 'BUSY'],
+])(
+  'a program whose other data fills the heap can write to a small %s group, until that is large',
+  async (kind, code) => {
+    const { map, own, fill, outcome } = await withHeaps();
+    const value = 'x'.repeat(10_000);
+    const growAt = async (usage, key) => {
+      await fill('a', usage, 8 * 1_048_576);
+      return await outcome(kind === 'map' ? map.set(key, value) : own.propose(value));
+    };
+    expect([await growAt(0.7, 'a'), await growAt(0.85, 'b'), await growAt(0.92, 'c')]).toEqual(['ok', 'ok', code]);
+    for (let key = 0; key < 30; key++) await growAt(0.5, `k${key}`);
+    expect(await growAt(0.85, 'd')).toBe(code);
+  },
+);
+
+test.each([
+  ['keeps its log while its members differ, so that corrected code can replay it', true, 0],
+  ['takes its snapshot if checksums are not compared', false, 1],
+])('an idle group %s', async (_what, compareChecksums, snapshots) => {
+  // The simulated log is so small that cleaning would ask for snapshots too.
+  vi.spyOn(HostDisk.prototype, 'compact').mockReturnValue();
+  const start = (options) => {
+    const machine = { apply: () => options.id === 'a', snapshot: () => [], restore: () => undefined };
+    return Replica.start({ ...options, machine, compareChecksums });
+  };
+  const hosts = await Hosts.start({ start }, ['a', 'b']);
+  const group = await hosts.settle(hosts.host('a').open('own'));
+  for (let count = 0; count < 300; count++) await hosts.settle(group.propose(count));
+  await hosts.clock.advance(16_000);
+  expect(hosts.errors.some(({ code }) => code === 'REPLICAS_DIFFER')).toBe(compareChecksums);
+  for (const id of hosts.ids) expect(await hosts.snapshotsOf(id)).toHaveLength(snapshots);
 });

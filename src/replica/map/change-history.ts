@@ -80,6 +80,10 @@ export class ChangeHistory<Value> {
     this.#maxBytes = maxBytes;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** The lowest version from which a reader can resume. */
   get oldest(): number {
     return this.#oldest;
