@@ -45,6 +45,7 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
   sizedState = { bytes: 0 };
   readonly isPaused = false;
   budget: SharedDiskBudget | undefined;
+  roomBytes = Number.POSITIVE_INFINITY;
   readonly stalls = new DiskStalls<DiskShare>();
   readonly #deps: HostDiskDeps;
   readonly #shares = new Map<GroupNumber, DiskShare>();
@@ -65,8 +66,6 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
   #compactedBytes = 0;
   /** The least live and dead bytes that the log has had since it was last compacted, and reclaimed. */
   readonly #least = { live: 0, garbage: 0 };
-  /** What a snapshot could take at the last measurement. */
-  #roomBytes = Number.POSITIVE_INFINITY;
   #nextCompactionAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: HostDiskDeps) {
@@ -146,13 +145,13 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
       const { volume } = this.#deps.log;
       this.#compactedBytes += entryBytes;
       // Until their segments are freed, compacted entries take space twice.
-      if (volume !== undefined && (this.#compactedBytes > this.#burstBytes || snapshotBytes > this.#roomBytes)) {
+      if (volume !== undefined && (this.#compactedBytes > this.#burstBytes || snapshotBytes > this.roomBytes)) {
         this.#compactedBytes = 0;
         await this.#reclaimIfTight(volume);
       }
       await this.#reclaiming;
       // A snapshot that runs out of space could fail a write of the log too.
-      if (snapshotBytes <= this.#roomBytes) await take();
+      if (snapshotBytes <= this.roomBytes) await take();
     } finally {
       release();
     }
@@ -194,6 +193,13 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
     this.#phase = 'idle';
     this.#onChecked();
     for (const share of [...this.#heldBack]) if (this.#heldBack.delete(share)) share.resume();
+    this.#relieveFollowers();
+  }
+
+  #relieveFollowers(): void {
+    if ((this.#shares.get(0)?.exhaustedPeers.length ?? 0) === 0) return;
+    const urgentFromMs = this.#deps.clock.nowMs() + FOLLOWER_WAIT_MS;
+    for (const share of this.#shares.values()) if (share.canRelieveFollower) void share.compact(urgentFromMs);
   }
 
   get #burstBytes(): number {
@@ -207,7 +213,7 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
 
   async #measure(volume: SharedVolume): Promise<SharedDiskReading | undefined> {
     const reading = await volume.measure();
-    this.#roomBytes = reading === undefined ? Number.POSITIVE_INFINITY : roomOf(reading);
+    this.roomBytes = reading === undefined ? Number.POSITIVE_INFINITY : roomOf(reading);
     if (reading === undefined) return undefined;
     const { isTight, slackBytes } = sharedBudgetOf(reading);
     this.#least.live = Math.min(this.#least.live, reading.liveBytes);

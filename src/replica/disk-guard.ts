@@ -16,11 +16,11 @@ export interface Guard {
   sizedState: { readonly bytes: number; readonly history?: { readonly bytes: number } } | undefined;
   readonly budget: DiskVerdict | undefined;
   readonly isPaused: boolean;
-  /** True while the leader's snapshots have to be ignored as well as its entries. */
-  readonly isLeftBehind?: boolean;
   /** On a shared disk, the unapplied bytes of other replicas that cannot commit. The disk has measured them already. */
   readonly stalledBytes?: number;
   checkIfGrown(): void;
+  /** Whether a snapshot of this size from the leader has to be ignored. */
+  refusesSnapshot?(bytes: number): boolean;
   /** Tells a shared disk that the backlog may be about to grow. */
   watch?(backlog: Backlog): void;
   /** On a shared disk, runs an optional snapshot in its turn, or skips it if there is no room. */

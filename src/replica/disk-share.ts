@@ -15,6 +15,8 @@ export interface DiskShareDeps extends DiskSpaceDeps {
 /** A disk that many replicas share, with one guard for all of them. */
 export interface SharedDisk {
   readonly budget: DiskVerdict | undefined;
+  /** What a snapshot could take at the last measurement. */
+  readonly roomBytes: number;
   /** Tracks the replicas that have a backlog and cannot commit. */
   readonly stalls: {
     watch(share: DiskShare, backlog: Backlog): void;
@@ -34,6 +36,9 @@ export interface SharedDisk {
   leave(share: DiskShare): void;
 }
 
+/** A map that falls below this share of its peak is worth a new snapshot for a follower whose disk is exhausted. */
+const SHRUNK_SHARE = 3 / 4;
+
 /**
  * One replica's part in a shared disk (docs/internals/replication.md, rule 51, disk space). It has no timer and sends
  * nothing: each answer is derived from what the disk knows when it is asked.
@@ -49,6 +54,7 @@ export class DiskShare implements ReplicaSpace, Guard {
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   /** The largest size of the state since the last snapshot that was taken here. */
   #peakBytes = Number.POSITIVE_INFINITY;
+  #nextReportAtMs = Number.NEGATIVE_INFINITY;
   #isRunning = false;
 
   constructor(deps: DiskShareDeps, disk: SharedDisk, key: number) {
@@ -98,6 +104,32 @@ export class DiskShare implements ReplicaSpace, Guard {
     const { snapshot, diskBytes } = this.#deps.log;
     const lastBytes = snapshot?.bytes ?? 0;
     return Math.min(this.sizedState?.bytes ?? lastBytes, lastBytes + diskBytes);
+  }
+
+  /** Whether a follower that was left behind could free space with a new snapshot. It never gets as far as the deletes. */
+  get canRelieveFollower(): boolean {
+    const { replicator } = this.#deps.group;
+    if (!this.#leads || (this.sizedState?.bytes ?? Infinity) >= SHRUNK_SHARE * this.#peakBytes) return false;
+    const isBehind = (id: NodeId): boolean =>
+      (replicator?.progressOf(id)?.matchIndex ?? Infinity) < (replicator?.commitIndex ?? 0);
+    return this.exhaustedPeers.some(isBehind);
+  }
+
+  get exhaustedPeers(): readonly NodeId[] {
+    const peers = this.#deps.group.replicator?.configuration.peers ?? [];
+    return peers.filter((id) => this.#disk.shortageOf(id) === SHORTAGE.exhausted);
+  }
+
+  refusesSnapshot(bytes: number): boolean {
+    const { clock, log, reporter } = this.#deps;
+    if (this.isLeftBehind && bytes >= (log.snapshot?.bytes ?? 0) + log.diskBytes) return true;
+    if (bytes <= this.#disk.roomBytes) return false;
+    if (clock.nowMs() >= this.#nextReportAtMs) {
+      this.#nextReportAtMs = clock.nowMs() + BACKOFF_MS;
+      const text = `the disk has no room for the leader's snapshot of ${bytes} bytes`;
+      reporter.report(new GraftError('LOG_WRITE_FAILED', `${text}: free space or enlarge it (${RUNBOOK})`));
+    }
+    return true;
   }
 
   watch(backlog: Backlog): void {

@@ -225,3 +225,27 @@ test.each([
   await hosts.clock.advance(15_000);
   await hosts.settle(map('g0').set('more', VALUE));
 });
+
+test('a host that was left behind follows again once the keys are deleted', async () => {
+  const { hosts, disks, names, map, fill } = await start({ a: 2 ** 40, b: 2 ** 40, c: 1.25 * MIB }, 2);
+  await fill(60);
+  await hosts.clock.advance(5_000);
+  expect(hosts.host('c').status().diskUsage).toBeGreaterThan(1);
+  for (const name of names) for (let key = 0; key < 60; key++) await hosts.settle(map(name).delete(`k${key}`));
+  await hosts.clock.advance(25_000);
+  for (const name of names) await hosts.settle(hosts.host('c').peek(name).set('more', VALUE));
+  expect(disks[2].refusedWrites).toBe(0);
+});
+
+test('a host reports a snapshot of its leader that cannot fit, and installs it when there is room', async () => {
+  const { hosts, disks, fill } = await start({ a: 2 ** 40, b: 2 ** 40, c: MIB }, 1);
+  hosts.kill('c');
+  await fill(260);
+  await hosts.clock.advance(11_000);
+  await hosts.settle(hosts.start('c'));
+  await hosts.until(() => hosts.errors.some(({ id, code }) => id === 'c' && code === 'LOG_WRITE_FAILED'));
+  expect(disks[2].refusedWrites).toBe(0);
+  disks[2].capacity = 2 ** 40;
+  await hosts.clock.advance(15_000);
+  expect(await hosts.get('c', 'g0', 'k259')).toBe(VALUE);
+});
