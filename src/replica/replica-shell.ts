@@ -243,7 +243,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#snapshotReceiver = new SnapshotReceiver(deps);
     this.#repair = new LogRepair(deps, this.snapshotTaker, onFailure);
     const { proposals, snapshotTaker: taker } = this;
-    this.#caches = new ReplicaCaches({ group, log, queue, proposals, taker, checksums: state.checksums });
+    this.#caches = new ReplicaCaches({
+      ...{ group, log, queue, proposals, taker, checksums: state.checksums, guard: this.space.guard },
+      comparison: options.compareChecksums === false ? undefined : this.#comparison,
+    });
     this.#storedVerdict = content.quarantine;
     this.onFailure((error) => {
       this.#failure ??= error;
@@ -356,7 +359,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         this.loop.post({ kind: 'logMessage', message });
         return;
       case 'snapshotPart':
-        if (this.space.guard.isLeftBehind) return;
+        if (this.space.guard.refusesSnapshot?.(message.length)) return;
         // No leader has a snapshot of a later term than its own.
         if (message.last.term <= message.term) void this.#snapshotReceiver.onPart(message);
         return;
