@@ -28,14 +28,14 @@ const GUARD = 'cli/run/guard/guard';
  */
 const CHUNKS = {
   'chunks/election':
-    /^(?!\w+\/(?:pool|journal|raft|replication|replica|covers|segments|shared|nats|http|grpc|peer)\b|wire\/host\b)(?:base|core|wire|runtime|storage|transport|node|version)\b/,
+    /^(?!\w+\/(?:pool|journal|raft|replication|replica|covers|segments|shared|nats|http|grpc|peer)\b|(?:core|wire)\/host\b)(?:base|core|wire|runtime|storage|transport|node|version)\b/,
   'chunks/nats': /^transport\/nats\//,
   'chunks/http': /^transport\/http\//,
   'chunks/grpc': /^(?:transport\/grpc|wire\/peer)\//,
   'chunks/monitoring': /^(?:client|metrics)\//,
   'chunks/pool': /^(?:pool|core\/pool|wire\/pool|storage\/journal)\b/,
   'chunks/replica':
-    /^(?:replica|core\/(?:raft|replication|covers)|wire\/(?:replica|host)|storage\/(?:segments|shared))\b/,
+    /^(?:replica|host|core\/(?:raft|replication|covers|host)|wire\/(?:replica|host)|storage\/(?:segments|shared))\b/,
   // From here the worker is `../worker/main.js`, which users of bundlers rely on.
   'thread/user/threaded-node': /^thread\/(?!worker\/)/,
   'chunks/cli': /^cli\/(?!main)/,
