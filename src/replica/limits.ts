@@ -1,5 +1,6 @@
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
+import { SHORTAGE } from '../core/replication/disk-budget.js';
 import type { Clock } from '../runtime/clock.js';
 import { Permits } from '../runtime/concurrency.js';
 import { TransferPermits } from './transfer-permits.js';
@@ -48,10 +49,8 @@ export interface ReplicaLimits {
   readonly taking: Permits;
   /** The permits to send a snapshot. */
   readonly sending: TransferPermits;
-  /** Absent for a stand-alone replica, whose caches have bounds of their own. */
-  readonly caches?: CacheBudget;
-  /** Absent for a stand-alone replica. */
-  readonly heaps?: Heaps;
+  readonly caches: CacheBudget;
+  readonly heaps: Heaps;
 }
 
 /** The memory that a replica can give back. No method throws or rejects. */
@@ -105,6 +104,9 @@ export function ownLimits(clock: Pick<Clock, 'afterPendingInput'>): ReplicaLimit
       use: (apply, endsAtMs) =>
         apply(endsAtMs) ? undefined : new Promise((resolve) => clock.afterPendingInput(resolve)),
     },
+    // Its caches and its state have bounds of their own.
+    caches: { applied: () => undefined, forget: () => undefined },
+    heaps: { ownLevel: SHORTAGE.none, shortageOf: () => undefined },
     taking: new Permits(Number.POSITIVE_INFINITY),
     sending: new TransferPermits(Number.POSITIVE_INFINITY),
   };

@@ -182,7 +182,7 @@ export class Proposals<Result> implements Backlog {
   /** A map knows which of its commands add to it, and refuses them itself. */
   #heapRefusal({ length }: Uint8Array): GraftError | undefined {
     const { limits, space } = this.#deps;
-    const shortage = limits.heaps?.shortageOf(this.#isMember);
+    const shortage = limits.heaps.shortageOf(this.#isMember);
     if (shortage === undefined || space?.guard.sizedState !== undefined) return undefined;
     if (length <= SMALL_COMMAND_BYTES && shortage.level < SHORTAGE.exhausted) return undefined;
     return heapFull('BUSY', `the command of ${length} bytes`, shortage);

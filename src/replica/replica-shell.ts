@@ -191,7 +191,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       onApplied: (index, bytes) => {
         this.#comparison.applied(index);
         this.proposals.entryApplied(index);
-        if (this.#phase !== 'stopped') limits.caches?.applied(this.#caches, bytes);
+        if (this.#phase !== 'stopped') limits.caches.applied(this.#caches, bytes);
         environment.applied();
       },
     });
@@ -596,7 +596,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   /** Rejects the pending calls, applies and sends nothing more, and closes the channel. */
   #stopServing(): Promise<void> {
     this.#phase = 'stopped';
-    this.environment.limits.caches?.forget(this.#caches);
+    this.environment.limits.caches.forget(this.#caches);
     this.proposals.close();
     this.#comparison.close();
     this.space.close();

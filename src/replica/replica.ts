@@ -13,6 +13,7 @@ import type { Work } from '../runtime/work/leader-task.js';
 import { SNAPSHOT_OPTIONS, type SnapshotOptions } from './backups.js';
 import type { ReplicaSpace } from './disk-space.js';
 import { EnvironmentDriver, type ReplicaEnvironment } from './environment.js';
+import type { ReplicaLimits } from './limits.js';
 import type { ReplicaMembers } from './members.js';
 import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
 import type { ReplicaControl } from './replica-control.js';
@@ -79,6 +80,13 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
     replica: Replica<Command, Result, Machine>,
   ): ReplicaSpace {
     return replica.#shell.space;
+  }
+
+  /** @internal */
+  static limitsOf<Command, Result, Machine extends BasicMachine<Command, Result>>(
+    replica: Replica<Command, Result, Machine>,
+  ): ReplicaLimits {
+    return replica.#shell.environment.limits;
   }
 
   /**

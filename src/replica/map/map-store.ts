@@ -4,7 +4,6 @@ import { type Clock, calendarMs } from '../../runtime/clock.js';
 import { Host } from '../../runtime/host.js';
 import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { disksFull } from '../disk-space.js';
-import { EnvironmentDriver } from '../environment.js';
 import { jsonCodec, stringifyData } from '../json-codec.js';
 import { type HeapShortage, heapFull } from '../limits.js';
 import { Replica } from '../replica.js';
@@ -86,11 +85,11 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     const replica: MapReplica<Value> = await Replica.start({ codec, ...replication, machine });
     const space = Replica.spaceOf(replica);
     space.guard.sizedState = machine;
-    const heaps = replication.rpc instanceof EnvironmentDriver ? replication.rpc.environment.limits.heaps : undefined;
+    const { heaps } = Replica.limitsOf(replica);
     const isMember = (host: string): boolean => replica.members.peek().some(({ id }) => id === host);
-    machine.history.isHeapShort = heaps && (() => heaps.ownLevel > SHORTAGE.none);
+    machine.history.isHeapShort = () => heaps.ownLevel > SHORTAGE.none;
     return new MapStore({
-      heapShortage: heaps && (() => heaps.shortageOf(isMember)),
+      heapShortage: () => heaps.shortageOf(isMember),
       space,
       replica,
       machine,
