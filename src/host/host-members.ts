@@ -9,6 +9,7 @@ import { planChange } from '../core/membership/plan-change.js';
 import { MAX_MEMBERS, rosterOf } from '../core/membership/roster.js';
 import type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from '../replica/members.js';
 import type { Waiting } from '../runtime/timeouts.js';
+import { warn } from '../runtime/warnings.js';
 import { closedDuring, confirmReachability, type HostParts, lastingRefusal } from './host-parts.js';
 
 /**
@@ -58,12 +59,11 @@ export class HostMembers<Group> implements ReplicaMembers {
   }
 
   async remove(...given: readonly string[]): Promise<void> {
-    const { catalogue, clock, facts, reconciler, settings } = this.#host;
+    const { catalogue, facts, reconciler, settings } = this.#host;
     if (given.length === 0 || given.length > MAX_MEMBERS) {
       throw invalidOption('the number of ids to remove', given.length, `give 1 to ${MAX_MEMBERS}`);
     }
     const ids = given.map((id) => parseNodeId(id));
-    const endsAtMs = clock.nowMs() + settings.catalogue.timeoutMs;
     await confirmReachability(this.#host);
     const { retirements } = await catalogue.read();
     const remaining = (): NodeId[] => ids.filter((id) => catalogue.hosts.some((host) => host.id === id));
@@ -71,6 +71,7 @@ export class HostMembers<Group> implements ReplicaMembers {
     const plan = catalogue.list && planChange(rosterOf(catalogue.list), { ...change, address: undefined });
     // The catalogue has the right errors for unknown ids and for the last voter.
     if (plan?.kind !== 'step') return await this.#members.remove(...change.ids);
+    await this.#warnOfUnreportedLoss(remaining());
     const refusal = await lastingRefusal(this.#host, () => removalRefusal(facts, remaining()));
     if (refusal !== undefined) throw refusal;
     // Another removal may have begun since the read, so the catalogue checks again that a voter stays.
@@ -78,8 +79,28 @@ export class HostMembers<Group> implements ReplicaMembers {
     await catalogue.propose({ op: 'retire', ids: remaining(), voters });
     // A removed host gets no further configuration, so it knows of its own removal, but not of any that follow.
     const isDone = (): boolean => remaining().every((id) => id === facts.id && catalogue.control.view().isRemoved);
-    if (!(await reconciler.until(undefined, isDone, { timeoutMs: endsAtMs - clock.nowMs() })))
+    if (!(await reconciler.until(undefined, isDone, { timeoutMs: settings.catalogue.timeoutMs })))
       throw this.#unfinished(remaining());
+  }
+
+  /**
+   * Version 1 of the catalogue does not remember that a group has lost one of its `voters` (rule G31, upgrade). A cluster that
+   * has just been founded or upgraded is about to leave that version, which is worth waiting for.
+   */
+  async #warnOfUnreportedLoss(ids: readonly NodeId[]): Promise<void> {
+    const { facts } = this.#host;
+    const problem = await lastingRefusal(this.#host, () => {
+      const shrinking = facts.isUpgraded
+        ? []
+        : [...facts.catalogue.listings.values()].filter(({ voters }) => voters?.some((id) => ids.includes(id)));
+      if (shrinking.length === 0) return undefined;
+      const text = `removing ${ids.join(', ')} takes a copy from ${shrinking.length} of the groups (${nameSome(shrinking.map(({ name }) => name))})`;
+      return new GraftError(
+        'UPGRADE_NEEDED',
+        `${text}. The status will not show that, since not all hosts are upgraded: move them`,
+      );
+    });
+    if (problem !== undefined) warn(problem);
   }
 
   #unfinished(ids: readonly NodeId[]): GraftError {
