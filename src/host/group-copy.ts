@@ -104,7 +104,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   get view(): MembershipView | undefined {
     const replica = this.run?.replica;
     if (!replica?.isOpen || !replica.hasJoined) return undefined;
-    return { ...replica.view(), isStarting: this.#handle === undefined && !replica.hasCallers };
+    return { isStarting: this.#handle === undefined && !replica.hasCallers, ...replica.view() };
   }
 
   /** Resolves when the replica serves. One that has failed is started again, unless it has diverged. */

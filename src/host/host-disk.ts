@@ -90,6 +90,11 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
     void this.#shares.get(group)?.compact();
   }
 
+  /** Ends the catalogue's compaction. The groups close their own shares. */
+  close(): void {
+    this.#shares.get(0)?.close();
+  }
+
   get status(): ReplicaSpace['status'] {
     return this.#space?.status ?? {};
   }

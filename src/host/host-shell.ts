@@ -357,6 +357,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.#elections.close();
     this.#notices.close();
     await Promise.all([closingLinks, groups.close(), catalogue.close()]);
+    this.disk.close();
     await this.log.close().catch(() => undefined);
   }
 }

@@ -1,5 +1,6 @@
 import type { NodeId } from '../base/names.js';
 import { budgetOf, type DiskBudget, type DiskVerdict, logLimitsOf, SHORTAGE } from '../core/replication/disk-budget.js';
+import { timePassed } from '../runtime/timeouts.js';
 import type { LogVolume } from '../storage/segments/log-storage.js';
 import { toGraftError } from './replica-log.js';
 import { BACKOFF_MS, type SnapshotDeps, type SnapshotTaker } from './snapshots.js';
@@ -13,6 +14,8 @@ export interface DiskGuardDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'l
 
 /** What holds a replica's log back while its disk is short of space. {@link DiskGuard} describes the members. */
 export interface Guard {
+  /** Called after each input of the replica. */
+  afterStep?(): void;
   sizedState: { readonly bytes: number; readonly history?: { readonly bytes: number } } | undefined;
   readonly budget: DiskVerdict | undefined;
   readonly isPaused: boolean;
@@ -212,11 +215,13 @@ export class DiskGuard implements MeasuringGuard {
  * Gives followers a moment to fetch the entries that a trimming removes. Their disks may be as tight, and a snapshot would
  * need more of them.
  * @param margin how many of the snapshot's entries stay in the log.
+ * @param pause resolves when it is worth checking again.
  */
 export async function awaitFollowers(
   { clock, group, log }: Pick<DiskGuardDeps, 'clock' | 'group' | 'log'>,
   isAwaited: (peer: NodeId) => boolean,
   margin = 1,
+  pause: (untilMs: number) => Promise<void> = () => timePassed(clock, FOLLOWER_WAIT.pollMs),
 ): Promise<void> {
   const wouldBeStranded = (peer: NodeId): boolean => {
     const match = group.replicator?.progressOf(peer)?.matchIndex ?? Number.POSITIVE_INFINITY;
@@ -226,6 +231,6 @@ export async function awaitFollowers(
   };
   const endsAtMs = clock.nowMs() + FOLLOWER_WAIT.maxMs;
   while (group.replicator?.configuration.peers.some(wouldBeStranded) && clock.nowMs() < endsAtMs) {
-    await new Promise<void>((resolve) => clock.setTimer(FOLLOWER_WAIT.pollMs, resolve));
+    await pause(endsAtMs);
   }
 }

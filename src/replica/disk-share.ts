@@ -2,6 +2,7 @@ import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { CopySize } from '../core/replication/cleaning.js';
 import { type DiskVerdict, SHORTAGE } from '../core/replication/disk-budget.js';
+import { within } from '../runtime/timeouts.js';
 import { awaitFollowers, type Backlog, type Guard } from './disk-guard.js';
 import { type DiskSpaceDeps, disksFull, HandOver, type ReplicaSpace, RUNBOOK, usageStatus } from './disk-space.js';
 import type { ReplicaLimits } from './limits.js';
@@ -56,6 +57,8 @@ export class DiskShare implements ReplicaSpace, Guard {
   #peakBytes = Number.POSITIVE_INFINITY;
   #nextReportAtMs = Number.NEGATIVE_INFINITY;
   #isRunning = false;
+  /** Set while a compaction waits for the followers. */
+  #onStep: (() => void) | undefined;
 
   constructor(deps: DiskShareDeps, disk: SharedDisk, key: number) {
     this.#deps = deps;
@@ -200,8 +203,13 @@ export class DiskShare implements ReplicaSpace, Guard {
     await this.#compacting;
   }
 
+  afterStep(): void {
+    this.#onStep?.();
+  }
+
   close(): void {
     this.#isRunning = false;
+    this.#onStep?.();
     this.#disk.leave(this);
   }
 
@@ -225,11 +233,26 @@ export class DiskShare implements ReplicaSpace, Guard {
     const { clock, group, log, taker } = this.#deps;
     const isUrgent = Number.isFinite(urgentFromMs);
     const isUp = (peer: NodeId): boolean => this.#isRunning && this.#disk.isReachable(peer);
-    await awaitFollowers(this.#deps, (peer) => isUp(peer) && clock.nowMs() < urgentFromMs, 0);
+    await awaitFollowers(
+      this.#deps,
+      (peer) => isUp(peer) && clock.nowMs() < urgentFromMs,
+      0,
+      (untilMs) => this.#nextStep(Math.min(untilMs, urgentFromMs)),
+    );
     const isBehind = (peer: NodeId): boolean =>
       isUp(peer) && (group.replicator?.progressOf(peer)?.matchIndex ?? Infinity) < (log.snapshot?.index ?? 0);
     const keepsRetained = !isUrgent && group.replicator?.configuration.peers.some(isBehind) === true;
     if (this.#isRunning) await taker.trim({ keepsLastEntry: false, keepsRetained });
+  }
+
+  /** Resolves after the replica's next input, when it closes, or at that time. */
+  async #nextStep(untilMs: number): Promise<void> {
+    const { clock } = this.#deps;
+    const stepped = new Promise<void>((resolve) => {
+      this.#onStep = resolve;
+    });
+    await within(clock, Math.max(1, untilMs - clock.nowMs()), stepped);
+    this.#onStep = undefined;
   }
 
   get #leads(): boolean {

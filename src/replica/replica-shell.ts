@@ -158,7 +158,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       incarnation,
       location: ownLocation(clock),
       log: content,
-      membership: options.membership && { ...options.membership, gate: environment },
+      membership: options.membership && { gate: environment, ...options.membership },
       covers: environment.covers,
       stoppedAtMs: environment.stoppedAtMs,
     });
@@ -503,6 +503,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     super.afterStep();
     this.#channel.flush();
     this.reads.afterStep();
+    this.space.guard.afterStep?.();
     this.#comparison.resume();
   }
 

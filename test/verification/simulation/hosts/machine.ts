@@ -44,7 +44,6 @@ export interface HostProgram {
 export type HostProcess = SimulatedProcess<HostProgram>;
 
 export interface MachineListener extends HostReports {
-  isCalling(process: HostProcess): boolean;
   /** Whether the world has provoked this error, although no fault of the network or a disk could. */
   isProvoked(error: GraftError): boolean;
   onReplica(handle: Handle): void;
@@ -55,8 +54,6 @@ export interface MachineListener extends HostReports {
 }
 
 const HOSTS_CLUSTER_NAME = 'world';
-/** A call that polls notices within this time that its host has closed. */
-const LAST_POLL_MS = 101;
 const SEGMENT_BYTES = 16_384;
 /** The default asks the system for its memory, which is slow. */
 const MAP_BYTES = 1_048_576;
@@ -175,7 +172,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
     const close = async (): Promise<void> => {
       isCloseCalled = true;
       await host.close();
-      await timePassed(process.clock, this.#world.isCalling(process) ? LAST_POLL_MS : 1);
+      await timePassed(process.clock, 1);
       if (clock.pending > 0) this.#world.violate('close leaves no timer', `${this.id} has left ${clock.pending}`);
     };
     process.program = { host, close };
