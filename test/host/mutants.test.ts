@@ -196,3 +196,28 @@ withAndWithout(
     return await hosts.settle(map.get('k').catch(codeOf));
   },
 );
+
+withAndWithout(
+  'G17, a leader admits no host outside the target',
+  { well: 'c stays out', harm: 'c joins after it was reported as gone' },
+  async (isMutant) => {
+    const hosts = await Hosts.start(QUICK);
+    await hosts.handTo('a');
+    const map = await hosts.settle(hosts.host('b').open('x', { voters: ['b'] }));
+    await hosts.settle(map.set('k', 1));
+    if (isMutant) vi.spyOn(LeaderRules.prototype, 'admits').mockReturnValue(true);
+    // Host c learns of the move but not of its cancellation, and only then reaches the group's leader.
+    hosts.cut('b', 'c');
+    await hosts.settle(hosts.host('a').move('x', { voters: ['b', 'c'] }));
+    await hosts.until(() => hosts.host('c').peek('x') !== undefined);
+    hosts.cut('a', 'c');
+    await hosts.settle(hosts.host('a').move('x', { voters: ['b'] }));
+    await hosts.clock.advance(500);
+    hosts.network.heal();
+    hosts.cut('a', 'c');
+    const hasC = () => hosts.membersOf('x', 'b').length > 1;
+    const endMs = hosts.clock.nowMs() + 3_000;
+    await hosts.until(() => hasC() || hosts.clock.nowMs() >= endMs);
+    return hasC() ? 'c joins after it was reported as gone' : 'c stays out';
+  },
+);
