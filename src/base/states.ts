@@ -115,7 +115,7 @@ export interface ReplicaStatus {
   readonly divergedAtIndex?: number | undefined;
   /**
    * The disk space that it needs, as a share of what it can use. Above 1 its disk counts as full. Absent for a custom
-   * storage, on a host, and before release 0.4.
+   * storage, and before release 0.4. On a host it covers all groups.
    */
   readonly diskUsage?: number | undefined;
   /** True if it was recovered beside a working cluster, and waits for an operator's decision. Otherwise absent. */

@@ -12,14 +12,12 @@ import { type Clock, instantOf } from '../runtime/clock.js';
 import type { Reporter } from '../runtime/reporter.js';
 import type { Backups } from './backups.js';
 import type { MemberRequests } from './members.js';
-import type { SnapshotTaker } from './snapshots.js';
 
 /** The parts of a `ReplicaShell` that its control uses. */
 interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
   readonly group: RaftGroup;
   readonly members: MemberRequests;
   readonly backups: Backups;
-  readonly snapshotTaker: SnapshotTaker;
   readonly queue: { readonly applied: LogIndex };
   readonly machineVersion: number;
   readonly hasJoined: boolean;

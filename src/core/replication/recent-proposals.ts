@@ -2,8 +2,6 @@ import type { LogIndex } from './log.js';
 import type { CommandBatch, RequestId } from './messages.js';
 import { ProposalQueue, type RememberedProposal } from './proposal-queue.js';
 
-export type { RememberedProposal };
-
 /** The number of entries whose proposals are remembered. */
 const REMEMBERED = 65_536;
 

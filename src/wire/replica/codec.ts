@@ -5,7 +5,7 @@ import { listOf, MAX_ADDRESS_LENGTH } from '../../core/membership/roster.js';
 import type { SeatList } from '../../core/membership/seats.js';
 import type { LogEntry } from '../../core/replication/log.js';
 import type { CommandBatch, ReplicaMessage } from '../../core/replication/messages.js';
-import type { RememberedProposal } from '../../core/replication/recent-proposals.js';
+import type { RememberedProposal } from '../../core/replication/proposal-queue.js';
 import { readId, refuse } from '../fields.js';
 import { readPayload, WireReader, WireWriter } from '../protobuf.js';
 import * as wire from './replica.pb.js';
