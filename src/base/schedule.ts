@@ -20,9 +20,11 @@ export interface RunStatus {
   /** Counts from 1. */
   readonly attempt: number;
   readonly state: RunState;
+  /** Set if it was started by `trigger()`. `atMs` is then the time of the request. */
+  readonly isManual?: boolean | undefined;
 }
 
-/** A schedule as one instance knows it. Only its leader knows `last`, `nextMs` and `problem`. */
+/** A schedule as one instance knows it. Only its leader knows the optional fields. */
 export interface ScheduleStatus {
   readonly name: string;
   readonly pattern: string;
@@ -32,6 +34,16 @@ export interface ScheduleStatus {
   readonly nextMs?: number | undefined;
   /** The message of `SCHEDULE_BLOCKED`, while that lasts. */
   readonly problem?: string | undefined;
+  /** When a run last finished without an error, in milliseconds since 1970. */
+  readonly lastSuccessMs?: number | undefined;
+  /** When a run was last reported as `RUN_SKIPPED`, in milliseconds since 1970. */
+  readonly lastSkipMs?: number | undefined;
+  /** Why the last attempt that ended has failed, in at most 200 characters. A successful run clears it. */
+  readonly error?: string | undefined;
+  /** When the failed run in `last` is retried, in milliseconds since 1970. Absent if it has no retry left. */
+  readonly retryAtMs?: number | undefined;
+  /** For how long a run has been due without starting. Absent while that is less than a minute. */
+  readonly overdueMs?: number | undefined;
 }
 
 /** The stored state of a schedule. */
