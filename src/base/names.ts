@@ -131,3 +131,22 @@ function escapeUnits(text: string): string {
   for (let at = 0; at < text.length; at++) escaped += `\\u${text.charCodeAt(at).toString(16).padStart(4, '0')}`;
   return escaped;
 }
+
+export const MAX_ERROR_LENGTH = 200;
+/** Text beyond this is dropped before redaction, which bounds the cost of the regular expressions. */
+const MAX_SCANNED = 2_000;
+
+/**
+ * Makes untrusted text safe for a terminal or a log: one line of limited length, without control characters or the
+ * credentials of URLs, which database clients often put into their errors.
+ */
+export function shortLine(text: string, maxLength = MAX_ERROR_LENGTH): string {
+  const line = printable(
+    text
+      .slice(0, MAX_SCANNED)
+      .replace(/:\/\/[^\s/"]*@/g, '://***@')
+      .replace(/\s+/g, ' '),
+  );
+  // Also replaces half of a surrogate pair, which the cut may leave and UTF-8 cannot encode.
+  return (line.length > maxLength ? `${line.slice(0, maxLength - 1)}…` : line).replace(/\p{Cs}/gu, '?');
+}

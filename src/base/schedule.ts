@@ -1,14 +1,11 @@
-// The record of a schedule, and the decision of what its leader does next.
-//
-// Every change of the record is a compare-and-set, and a run starts only after the record says so. Two properties
-// follow. A finished run is never repeated, because `afterMs` has passed it. No run is missed unnoticed, because
-// `afterMs` advances only by starting a run or by a step that names what it skips. Neither depends on clocks agreeing.
+// The status and the stored record of a schedule. schedule-rules.ts decides how the record changes.
 import type { Term } from './messages.js';
+import { shortLine } from './names.js';
 
 const RUN_STATES = ['running', 'finished', 'failed', 'interrupted', 'abandoned'] as const;
 
 /**
- * `failed`: the job threw. `interrupted`: its leader stopped or was lost before the end was recorded. `abandoned`: it
+ * `failed`: the job threw or timed out. `interrupted`: its leader stopped or was lost before the end was recorded. `abandoned`: it
  * was interrupted, and is not repeated.
  */
 export type RunState = (typeof RUN_STATES)[number];
@@ -56,10 +53,25 @@ export interface ScheduleRecord {
   readonly timezone: string;
   /** Every run up to this time has been started or skipped. */
   readonly afterMs: number;
-  /** The first run after `afterMs`, if the pattern has one. */
+  /** The next run, if the pattern has one. */
   readonly nextMs: number | undefined;
   readonly last: RunStatus | undefined;
+  // Release 0.3 ignores the remaining fields, and drops them when it writes.
+  /** How many attempts of `last` have failed and were given a retry. */
+  readonly failures?: number | undefined;
+  readonly retryAtMs?: number | undefined;
+  /** The `scheduledAt` of a manual run that has not started yet. */
+  readonly requestedMs?: number | undefined;
+  /** The latest requests for a manual run, so that one which is sent again starts nothing. */
+  readonly requests?: readonly (readonly [id: string, atMs: number])[] | undefined;
+  readonly gaps?: readonly ScheduleGap[] | undefined;
+  readonly error?: string | undefined;
+  readonly lastSuccessMs?: number | undefined;
+  readonly lastSkipMs?: number | undefined;
 }
+
+/** No scheduled run strictly between these two times has ever been started. Gaps are disjoint, and end by `afterMs`. */
+export type ScheduleGap = readonly [afterMs: number, beforeMs: number];
 
 /** The times at which a job is due. */
 export interface Timetable {
@@ -74,114 +86,20 @@ export interface SchedulePolicy {
   readonly isLatestOnly: boolean;
   /** A run that is at least this late is skipped. */
   readonly catchUpMs: number;
-  /** How often an interrupted run is started in all. */
+  /** A run is abandoned when it has been interrupted this often. */
   readonly maxAttempts: number;
+  /** How often a failed run is retried. */
+  readonly retries: number;
+  /** The backoff before the first retry. */
+  readonly retryDelayMs: number;
+  /** For each attempt. */
+  readonly timeoutMs: number | undefined;
 }
 
-export interface ScheduleLeader {
-  readonly token: Term;
-  readonly timetable: Timetable;
-  readonly policy: SchedulePolicy;
-}
-
-/** The runs from `firstMs` up to, but not including, `beforeMs`. */
-export interface SkippedRuns {
-  readonly firstMs: number;
-  readonly beforeMs: number;
-  /** Whether `catchUpMs` has excluded some of them. */
-  readonly isTooLate: boolean;
-}
-
-export type ScheduleStep =
-  /** Write `record`. If `run` is given and the write succeeds, run the job. */
-  | {
-      readonly kind: 'write';
-      readonly record: ScheduleRecord;
-      readonly run?: RunStatus;
-      readonly skipped?: SkippedRuns | undefined;
-      readonly abandoned?: RunStatus;
-    }
-  | { readonly kind: 'wait'; readonly untilMs: number }
-  /** The record was written with a higher token. */
-  | { readonly kind: 'fenced'; readonly token: Term }
-  /** The record was written by a clock far ahead of this one. */
-  | { readonly kind: 'ahead'; readonly afterMs: number };
-
-/** A smaller difference between wall clocks only delays a run, and is not worth a report. */
-const MAX_SKEW_MS = 60_000;
-
-/**
- * Decides what the leader does next. It has no job running, so a run that the record shows as running was interrupted.
- * @param wallMs whole milliseconds since 1970.
- */
-export function nextScheduleStep(
-  record: ScheduleRecord | undefined,
-  leader: ScheduleLeader,
-  wallMs: number,
-): ScheduleStep {
-  const { token, timetable, policy } = leader;
-  if (record === undefined) return { kind: 'write', record: revised(0, leader, wallMs, undefined) };
-  if (record.token > token) return { kind: 'fenced', token: record.token };
-  const { version, afterMs, last } = record;
-  const isChanged = record.pattern !== timetable.pattern || record.timezone !== timetable.timezone;
-  // A new leader writes its token at once, which makes every delayed write of its predecessor fail.
-  if (record.token < token || isChanged || last?.state === 'running') {
-    // A new pattern applies from now, or from the first run that the old one has missed. Otherwise a change from daily
-    // to hourly would make up every hour since the last run.
-    const fromMs = isChanged ? Math.max(afterMs, Math.min(wallMs, (record.nextMs ?? wallMs + 1) - 1)) : afterMs;
-    const ended: RunStatus | undefined = last?.state === 'running' ? { ...last, state: 'interrupted' } : last;
-    return { kind: 'write', record: revised(version, leader, fromMs, ended) };
-  }
-  if (last?.state === 'interrupted') {
-    if (last.attempt >= policy.maxAttempts) {
-      const abandoned: RunStatus = { ...last, state: 'abandoned' };
-      return { kind: 'write', record: revised(version, leader, afterMs, abandoned), abandoned };
-    }
-    const run: RunStatus = { atMs: last.atMs, attempt: last.attempt + 1, state: 'running' };
-    return { kind: 'write', record: revised(version, leader, afterMs, run), run };
-  }
-  if (afterMs > wallMs + MAX_SKEW_MS) return { kind: 'ahead', afterMs };
-  const firstMs = timetable.next(afterMs) ?? Number.POSITIVE_INFINITY;
-  return firstMs > wallMs ? { kind: 'wait', untilMs: firstMs } : startDue(record, leader, firstMs, wallMs);
-}
-
-function startDue(record: ScheduleRecord, leader: ScheduleLeader, firstMs: number, wallMs: number): ScheduleStep {
-  const { timetable, policy } = leader;
-  const limitMs = wallMs - policy.catchUpMs;
-  const isTooLate = firstMs <= limitMs;
-  const earliestMs = isTooLate ? timetable.next(limitMs) : firstMs;
-  if (earliestMs === undefined || earliestMs > wallMs) {
-    const skipped = { firstMs, beforeMs: earliestMs ?? wallMs, isTooLate };
-    return { kind: 'write', record: revised(record.version, leader, limitMs, record.last), skipped };
-  }
-  const atMs = policy.isLatestOnly ? latestDue(timetable, earliestMs, wallMs) : earliestMs;
-  const run: RunStatus = { atMs, attempt: 1, state: 'running' };
-  const skipped = atMs > firstMs ? { firstMs, beforeMs: atMs, isTooLate } : undefined;
-  return { kind: 'write', record: revised(record.version, leader, atMs, run), run, skipped };
-}
-
-/** Bisects, since listing a week of runs of every second would block the event loop for minutes. */
-function latestDue(timetable: Timetable, dueMs: number, wallMs: number): number {
-  // `latestMs` is a due run, and none is due after `endMs`.
-  let [latestMs, endMs] = [dueMs, wallMs];
-  let probeMs = latestMs;
-  while (latestMs < endMs) {
-    const foundMs = timetable.next(probeMs);
-    if (foundMs !== undefined && foundMs <= endMs) latestMs = foundMs;
-    else endMs = probeMs;
-    probeMs = Math.floor((latestMs + endMs) / 2);
-  }
-  return latestMs;
-}
-
-function revised(
-  version: number,
-  { token, timetable }: ScheduleLeader,
-  afterMs: number,
-  last: RunStatus | undefined,
-): ScheduleRecord {
-  const { pattern, timezone } = timetable;
-  return { version: version + 1, token, pattern, timezone, afterMs, nextMs: timetable.next(afterMs), last };
+export function encodeScheduleRecord(record: ScheduleRecord): string {
+  const { last, retryAtMs } = record;
+  // Release 0.3 would drop a failed run that is waiting for its retry, but it repeats an interrupted one.
+  return JSON.stringify(retryAtMs === undefined ? record : { ...record, last: { ...last, state: 'interrupted' } });
 }
 
 /** Returns `undefined` unless `text` is the JSON of a record. */
@@ -198,7 +116,26 @@ export function parseScheduleRecord(text: string): ScheduleRecord | undefined {
   if (typeof pattern !== 'string' || typeof timezone !== 'string') return undefined;
   if ((nextMs !== undefined && !isTime(nextMs)) || (fields['last'] !== undefined && last === undefined))
     return undefined;
-  return { version, token, pattern, timezone, afterMs, nextMs, last };
+  const time = (name: string): number | undefined => (isTime(fields[name]) ? fields[name] : undefined);
+  const retryAtMs = last?.state === 'interrupted' ? time('retryAtMs') : undefined;
+  const hasFailed = last?.state === 'failed' || retryAtMs !== undefined;
+  const error = fields['error'] ?? (hasFailed ? 'its error was not recorded' : undefined);
+  return {
+    ...{ version, token, pattern, timezone, afterMs, nextMs, retryAtMs },
+    last: last && hasFailed ? { ...last, state: 'failed' } : last,
+    failures: isWhole(fields['failures']) ? fields['failures'] : undefined,
+    requestedMs: time('requestedMs'),
+    requests: readPairs(fields['requests'], (id) => typeof id === 'string'),
+    gaps: readPairs(fields['gaps'], isTime),
+    error: typeof error === 'string' ? shortLine(error) : undefined,
+    lastSuccessMs: time('lastSuccessMs'),
+    lastSkipMs: time('lastSkipMs'),
+  };
+}
+
+function readPairs<First>(list: unknown, isFirst: (value: unknown) => value is First): [First, number][] | undefined {
+  if (!Array.isArray(list)) return undefined;
+  return list.filter((pair) => Array.isArray(pair) && isFirst(pair[0]) && isTime(pair[1]));
 }
 
 /** Returns `undefined` unless `value` is a {@link RunStatus}. */
@@ -206,7 +143,8 @@ export function readRunStatus(value: unknown): RunStatus | undefined {
   const fields: Readonly<Record<string, unknown>> = Object(value);
   const { atMs, attempt } = fields;
   const state = RUN_STATES.find((each) => each === fields['state']);
-  return isTime(atMs) && isWhole(attempt) && state !== undefined ? { atMs, attempt, state } : undefined;
+  if (!isTime(atMs) || !isWhole(attempt) || state === undefined) return undefined;
+  return { atMs, attempt, state, ...(fields['isManual'] === true && { isManual: true }) };
 }
 
 /** The start of the year 10000. */

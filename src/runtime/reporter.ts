@@ -113,6 +113,12 @@ export class Reporter<Events extends { readonly asyncError: GraftError } = { rea
     this.guard('logger', () => writeLine(level, printable(`${name}: ${text}`), { ...common, ...fields }));
   }
 
+  /** For something that is no error, but must be seen. Without a logger it becomes a process warning. */
+  warn(text: string, fields: object): void {
+    if (this.#target.writeLine === undefined) warn({ message: text });
+    else this.log('warn', text, fields);
+  }
+
   /** Sets the log target, for an owner that learns its name after construction. */
   logTo(target: LogTarget): void {
     this.#target = target;

@@ -190,3 +190,37 @@ export class Attempt {
     this.#outer?.removeEventListener('abort', this.#outerAborted);
   }
 }
+
+/** Resolves after `ms` on these timers, or as soon as `signal` aborts. */
+export async function sleepUnlessAborted(timers: Timers, ms: number, signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return;
+  await new Promise<void>((resolve) => {
+    const end = (): void => {
+      timer.cancel();
+      signal.removeEventListener('abort', end);
+      resolve();
+    };
+    const timer = timers.setTimer(ms, end);
+    signal.addEventListener('abort', end);
+  });
+}
+
+/**
+ * Aborts when its parent does, until it is detached. `AbortSignal.any` cannot be detached, and would leave an
+ * entry in the parent for every run of a leadership that lasts for months.
+ */
+export class ChildSignal extends AbortController {
+  readonly #parent: AbortSignal | undefined;
+  readonly #follow = (): void => this.abort(this.#parent?.reason);
+
+  constructor(parent: AbortSignal | undefined) {
+    super();
+    this.#parent = parent;
+    if (parent?.aborted) this.#follow();
+    else parent?.addEventListener('abort', this.#follow);
+  }
+
+  detach(): void {
+    this.#parent?.removeEventListener('abort', this.#follow);
+  }
+}

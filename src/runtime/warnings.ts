@@ -3,7 +3,7 @@ import { printable } from '../base/names.js';
 import type { OnIgnored } from '../base/options.js';
 
 /** Emits `error` as a warning of the process, with the type `GraftWarning`. */
-export function warn(error: GraftError): void {
+export function warn(error: Pick<GraftError, 'message'> & Partial<GraftError>): void {
   process.emitWarning(printable(error.message), { type: 'GraftWarning', code: error.code });
 }
 

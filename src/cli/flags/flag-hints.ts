@@ -29,6 +29,8 @@ const SUBJECTS: Readonly<Record<string, readonly [pattern: RegExp, show?: Show]>
   schedule: [/^pattern is /],
   timezone: [/^timezone is /],
   'catch-up': [/^catchUpMs /],
+  'retry-delay': [/^retryDelayMs /],
+  'run-timeout': [/^timeoutMs /],
   prefix: [/^prefix is |cannot be asked: status 404/],
   peers: [/^peers\b|^an id among peers/, urls],
   endpoints: [/^endpoints\[/, urls],

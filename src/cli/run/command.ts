@@ -89,7 +89,7 @@ async function joinCluster(
     priority: flags.count('priority', { min: 0, max: 255 }),
     firstTerm: flags.count('first-term', { min: 1, max: MAX_FIRST_TERM }),
     rpc: await createDriver(call, 'run'),
-    handler: { asyncError: (error) => log.noteError(error) },
+    logger: log.logger,
   });
   metrics?.watch(node);
   node.on('leaderChange', ({ leader, term }) => log.note({ what: 'leader', leader, term }));

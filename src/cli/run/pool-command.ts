@@ -1,8 +1,7 @@
-import { GraftError } from '../../base/errors.js';
 import { parseElectionName } from '../../core/pool/ids.js';
 import { MAX_SHARDS } from '../../core/pool/shards.js';
 import { PoolMetrics } from '../../metrics/index.js';
-import { type LoggerLike, Pool } from '../../pool/index.js';
+import { Pool } from '../../pool/index.js';
 import { DEFAULT_PROMISE_MS, defaultMemberName, type KeeperOptions } from '../../pool/member/options.js';
 import type { Command, CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
@@ -92,7 +91,7 @@ export const poolRunCommand: Command = {
     const metrics = server?.prometheus && new PoolMetrics(server.prometheus);
     return await run.toEnd(async (options) => {
       const backend = await backendOf(call, `graft run ${name}/${member}`);
-      const pool = await Pool.join({ ...options, ...backend, name, member, logger: loggerTo(log) });
+      const pool = await Pool.join({ ...options, ...backend, name, member, logger: log.logger });
       metrics?.watchMember(pool);
       const marginsOf = flags.switch('jetstream') ? marginsOnJetstream : defaultMargins;
       return participantOf({ pool, candidacy, log, marginsOf });
@@ -155,15 +154,6 @@ function participantOf({ pool, candidacy, log, marginsOf }: ParticipantOptions):
     schedule: ({ cron, options }, job) => pool.schedule(nameOf(undefined), cron, job, options),
     close: () => pool.close(),
   };
-}
-
-/** Forwards errors to the log of `graft run`. They can occur before `Pool.join` resolves and listeners can be added. */
-function loggerTo(log: RunLog): LoggerLike {
-  const note = (_text: unknown, fields: unknown): void => {
-    const error: unknown = Reflect.get(Object(fields), 'err');
-    if (error instanceof GraftError) log.noteError(error);
-  };
-  return { debug: note, info: note, warn: note, error: note };
 }
 
 /** How long a cached pool status is reused. */

@@ -1,5 +1,6 @@
-import type { GraftError } from '../../base/errors.js';
+import { GraftError } from '../../base/errors.js';
 import { advise } from '../../base/remedies.js';
+import type { LoggerLike } from '../../runtime/logger.js';
 import type { Terminal } from '../output/terminal.js';
 import { COMMAND_ADVICE } from '../output/terminal-logger.js';
 import { clockTime } from '../text/time-text.js';
@@ -32,6 +33,22 @@ export class RunLog {
   /** Returns a log for the entries about one shard. */
   of(shard: number | undefined): RunLog {
     return shard === undefined ? this : new RunLog(this.#terminal, this.#id, shard);
+  }
+
+  /**
+   * A logger for the node or pool. It forwards errors, which can occur before listeners can be added, and what a schedule
+   * says about itself. The supervisor logs the single runs.
+   */
+  get logger(): LoggerLike {
+    const note = (text: unknown, fields: unknown): void => {
+      const { err, schedule, attempt } = Object(fields);
+      if (err instanceof GraftError) this.noteError(err);
+      else if (schedule !== undefined && attempt === undefined) {
+        // Drops the name of the node, which each entry has anyway.
+        this.note({ what: 'advice', message: String(text).replace(/^graft [^:]*: /, '') });
+      }
+    };
+    return { debug: note, info: note, warn: note, error: note };
   }
 
   noteError(error: GraftError): void {

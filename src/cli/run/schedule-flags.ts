@@ -5,6 +5,7 @@ import { type CronLike, DEFAULT_TIMEZONE, parseCron, timetableOf } from '../../r
 import {
   DEFAULT_CATCH_UP_MS,
   DEFAULT_MAX_ATTEMPTS,
+  DEFAULT_RETRY_DELAY_MS,
   parseScheduleCall,
   SCHEDULE_STORE,
   type ScheduleOptions,
@@ -19,7 +20,18 @@ export const SCHEDULE_FLAGS = {
   missed: { value: 'POLICY', help: 'which missed runs are made up: all, latest or skip', default: 'all' },
   'catch-up': { value: 'TIME', help: 'skip a run that is this late', default: `${DEFAULT_CATCH_UP_MS / 3_600_000}h` },
   interrupted: { value: 'POLICY', help: 'for an interrupted run: repeat or skip', default: 'repeat' },
-  'max-attempts': { value: 'N', help: 'how often a run is started at most', default: String(DEFAULT_MAX_ATTEMPTS) },
+  'max-attempts': {
+    value: 'N',
+    help: 'how often an interrupted run is started',
+    default: String(DEFAULT_MAX_ATTEMPTS),
+  },
+  retries: { value: 'N', help: 'how often a run that fails or times out is retried', default: '0' },
+  'retry-delay': {
+    value: 'TIME',
+    help: 'backoff before the first retry; it doubles',
+    default: `${DEFAULT_RETRY_DELAY_MS / 1_000}s`,
+  },
+  'run-timeout': { value: 'TIME', help: 'stop a run that takes this long: SIGTERM, then SIGKILL after --grace' },
   'schedule-store': { value: 'FILE', help: 'module whose default export records the runs; optional with --jetstream' },
 } as const satisfies Flags;
 
@@ -56,6 +68,9 @@ export async function readScheduleFlags(flags: FlagValues): Promise<ProgramSched
     catchUpMs: flags.durationMs('catch-up'),
     interrupted: readChoice(flags, 'interrupted', ['repeat', 'skip']),
     maxAttempts: flags.count('max-attempts', { min: 1, max: 1_000 }),
+    retries: flags.count('retries', { min: 0, max: 1_000 }),
+    retryDelayMs: flags.durationMs('retry-delay'),
+    timeoutMs: flags.durationMs('run-timeout'),
   };
   parseScheduleCall({ name: 'program', pattern, job: () => undefined, options: policies });
   const cron = await parseCron(pattern, flags.text('timezone'));

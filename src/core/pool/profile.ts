@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import { describe, type NodeId, printable } from '../../base/names.js';
+import { describe, MAX_ERROR_LENGTH, type NodeId, shortLine } from '../../base/names.js';
 import type { ElectionName, Session } from './ids.js';
 
 /** What a member tells others about itself, such as `{ address: 'http://10.0.0.7:8080' }`. */
@@ -53,7 +53,6 @@ export interface LeadingMember {
 /** The maximum length of metadata as JSON, in characters. */
 export const MAX_METADATA_LENGTH = 512;
 export const MAX_FAILURES = 20;
-export const MAX_ERROR_LENGTH = 200;
 
 /**
  * @returns the metadata as JSON; empty for `undefined`.
@@ -100,20 +99,4 @@ export function limitProfile({ metadata, isDraining, failures }: MemberProfile):
   };
 }
 
-/** Text beyond this is dropped before redaction, which bounds the cost of the regular expressions. */
-const MAX_SCANNED = 2_000;
-
-/**
- * Makes untrusted text safe for a terminal or a log: one line of limited length, without control characters or the
- * credentials of URLs, which database clients often put into their errors.
- */
-export function shortLine(text: string, maxLength = MAX_ERROR_LENGTH): string {
-  const line = printable(
-    text
-      .slice(0, MAX_SCANNED)
-      .replace(/:\/\/[^\s/"]*@/g, '://***@')
-      .replace(/\s+/g, ' '),
-  );
-  // Also replaces half of a surrogate pair, which the cut may leave and UTF-8 cannot encode.
-  return (line.length > maxLength ? `${line.slice(0, maxLength - 1)}…` : line).replace(/\p{Cs}/gu, '?');
-}
+export { MAX_ERROR_LENGTH, shortLine };

@@ -3,7 +3,7 @@ import type { WorkState } from '../../base/states.js';
 import type { ElectionName } from '../../core/pool/ids.js';
 import { MAX_FAILURES, type MemberProfile, shortLine, type WorkFailure } from '../../core/pool/profile.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { Leadership, Work } from '../../runtime/work/leader-task.js';
+import type { Leadership, SetFailing, Work } from '../../runtime/work/leader-task.js';
 
 /** How long a failure stays visible to operators if it does not recur. */
 const SHOWN_FOR_MS = 60_000;
@@ -60,9 +60,10 @@ export class OwnProfile {
   /** Runs the work of one leadership, and records its failure. */
   async observe(election: ElectionName, work: Work, leadership: Leadership): Promise<void> {
     let wasFailing = false;
-    const setFailing = (isFailing: boolean): void => {
+    const setFailing: SetFailing = (isFailing, reason) => {
       leadership.setFailing(isFailing);
-      if (isFailing && !wasFailing) this.#record(election, '');
+      if (isFailing && typeof reason === 'string') this.#record(election, shortLine(reason));
+      else if (isFailing && !wasFailing) this.#record(election, '');
       wasFailing = isFailing;
     };
     try {

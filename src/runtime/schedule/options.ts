@@ -5,6 +5,7 @@ import {
   checkValue,
   integerIn,
   invalidOption,
+  milliseconds,
   numberIn,
   type OptionRule,
   type OptionTable,
@@ -21,7 +22,7 @@ import type { CronLike } from './cron.js';
 export interface ScheduledRun extends Required<Omit<Leadership, 'setFailing'>> {
   /** The time for which the run was scheduled. It is the same in every attempt, so it can be an idempotency key. */
   readonly scheduledAt: Date;
-  /** 1, or more if the run was interrupted before. */
+  /** 1, or more if the run has failed or was interrupted before. */
   readonly attempt: number;
 }
 
@@ -38,7 +39,7 @@ export type ScheduledJob = (run: ScheduledRun) => unknown;
 export class RunInterrupted extends Error {}
 
 /**
- * Keeps one short string per schedule, durably, where all instances reach it. A call that rejects, or takes longer than
+ * Keeps one string of up to 2,048 characters per schedule, durably, where all instances reach it. A call that rejects, or takes longer than
  * five seconds, is retried; `signal` aborts when its result is not awaited any longer.
  */
 export interface ScheduleStore {
@@ -72,9 +73,18 @@ export interface ScheduleOptions extends Waiting {
   readonly interrupted?: 'repeat' | 'skip' | undefined;
   /**
    * How often an interrupted run is started in all, so that a job which kills its process does not do so forever. 1 to
-   * 1000. Default 10.
+   * 1000. Default 10. Attempts that fail count toward {@link ScheduleOptions.retries} instead.
    */
   readonly maxAttempts?: number | undefined;
+  /** How often a run that throws or times out is retried, also by a later leader. Later runs wait. 0 to 1000. Default 0. */
+  readonly retries?: number | undefined;
+  /** The backoff before the first retry. It doubles with each further one, up to an hour. Default 10000. */
+  readonly retryDelayMs?: number | undefined;
+  /**
+   * After this long, the `signal` and `lost` of an attempt abort, and it has failed if it then throws. A job that is still
+   * running `drainTimeoutMs` later is given up, and its leader steps down. Default: no timeout.
+   */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** The arguments of `schedule()`. */
@@ -87,6 +97,7 @@ export interface ScheduleCall {
 
 export const DEFAULT_CATCH_UP_MS: number = 7 * 86_400_000;
 export const DEFAULT_MAX_ATTEMPTS = 10;
+export const DEFAULT_RETRY_DELAY_MS = 10_000;
 /** With `missed: 'skip'`, a run still starts this late, since no timer or store is punctual. */
 const ON_TIME_MS = 10_000;
 const MAX_PATTERN_LENGTH = 256;
@@ -103,6 +114,9 @@ const SCHEDULE_OPTIONS: OptionTable<ScheduleOptions> = {
   catchUpMs: numberIn(1_000, Number.POSITIVE_INFINITY, 'milliseconds, from 1000'),
   interrupted: oneOf('repeat', 'skip'),
   maxAttempts: integerIn(1, 1_000),
+  retries: integerIn(0, 1_000),
+  retryDelayMs: milliseconds(1),
+  timeoutMs: milliseconds(1),
   signal: ABORT_SIGNAL,
 };
 
@@ -123,7 +137,9 @@ export function parseScheduleCall({ name, pattern, job, options }: ScheduleCall)
   }
   checkValue('job', job, ofType('function', 'give schedule() the function that is to run'));
   checkOptions(options, { call: 'schedule', prefix: '', names: SCHEDULE_OPTIONS });
-  const { timezone, missed = 'all', catchUpMs, interrupted, maxAttempts } = options;
+  const { timezone, missed = 'all', catchUpMs, interrupted, maxAttempts, retries, retryDelayMs, timeoutMs } = options;
+  if (retries === undefined && retryDelayMs !== undefined)
+    throw invalidOption('retryDelayMs', retryDelayMs, 'give retries too');
   if (typeof pattern !== 'string' && timezone !== undefined) throw unused('timezone', 'a Cron: give it to the Cron');
   if (missed === 'skip' && catchUpMs !== undefined) throw unused('catchUpMs', "missed: 'skip'");
   if (interrupted === 'skip' && maxAttempts !== undefined) throw unused('maxAttempts', "interrupted: 'skip'");
@@ -131,6 +147,9 @@ export function parseScheduleCall({ name, pattern, job, options }: ScheduleCall)
     isLatestOnly: missed !== 'all',
     catchUpMs: missed === 'skip' ? ON_TIME_MS : Math.ceil(catchUpMs ?? DEFAULT_CATCH_UP_MS),
     maxAttempts: interrupted === 'skip' ? 1 : (maxAttempts ?? DEFAULT_MAX_ATTEMPTS),
+    retries: retries ?? 0,
+    retryDelayMs: Math.ceil(retryDelayMs ?? DEFAULT_RETRY_DELAY_MS),
+    timeoutMs,
   };
 }
 

@@ -1,355 +1,329 @@
+// One leadership of one schedule.
+//
+//   Scheduler ─── schedule-rules  decides each change of the record
+//       ├──────── StoredRecord    reads it, and writes it with a compare-and-set
+//       ├──────── attemptJob      calls the job, with its timeout
+//       ├──────── RunRequests     the calls of trigger() that are not recorded yet
+//       └──────── SteadyDate, ScheduleLog
 import { BackOff } from '../../base/backoff.js';
 import { causeText, GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
+import type { Term } from '../../base/messages.js';
+import { describe, shortLine } from '../../base/names.js';
+import type { RunStatus, ScheduleRecord, ScheduleStatus } from '../../base/schedule.js';
 import {
   nextScheduleStep,
-  parseScheduleRecord,
-  type RunState,
-  type RunStatus,
-  type SchedulePolicy,
-  type ScheduleRecord,
-  type ScheduleStatus,
+  overdueMsOf,
+  type RunOutcome,
   type ScheduleStep,
-  type Timetable,
-} from '../../base/schedule.js';
-import { type Clock, calendarMs } from '../clock.js';
-import type { Reporter } from '../reporter.js';
-import type { Waiting } from '../timeouts.js';
-import type { Leadership, Work } from '../work/leader-task.js';
-import { RunInterrupted, type ScheduledJob, type ScheduleStore } from './options.js';
+  unlessFuture,
+  withOutcome,
+  withRequest,
+} from '../../base/schedule-rules.js';
+import type { Clock } from '../clock.js';
+import { ChildSignal, sleepUnlessAborted } from '../timeouts.js';
+import type { Leadership, SetFailing } from '../work/leader-task.js';
+import { type AttemptEnd, attemptJob } from './job-attempt.js';
+import type { ScheduledJob, ScheduleStore } from './options.js';
+import { RunRequests } from './run-requests.js';
+import { ScheduleLog, type ScheduleLogOptions, scheduleTime } from './schedule-log.js';
+import { SteadyDate } from './steady-date.js';
+import { StoredRecord } from './stored-record.js';
 
-const STORE_TIMEOUT_MS = 5_000;
-/** The timeout once leadership is lost. The instance cannot campaign until its work has returned. */
-const LAST_TRY_MS = 1_000;
 const STORE_BACKOFF = { firstMs: 50, maxMs: 2_000, resetAfterMs: Number.POSITIVE_INFINITY } as const;
 /** After the store has failed for this long, the leader steps down, since another instance may reach it. */
 const STEP_DOWN_AFTER_MS = 30_000;
-/** A few rejected writes are normal after a takeover or a lost response. */
-const MAX_CONFLICTS = 5;
 /** The longest timer. Timers do not follow a wall clock that is set, or a machine that is suspended. */
 const RECHECK_MS = 5_000;
 
-export interface SchedulerOptions {
-  readonly name: string;
+/** One call of `schedule()`. */
+export interface RegisteredSchedule extends ScheduleLogOptions {
   readonly job: ScheduledJob;
-  readonly timetable: Timetable;
-  readonly policy: SchedulePolicy;
   readonly store: ScheduleStore;
   readonly clock: Clock;
-  readonly reporter: Pick<Reporter, 'report' | 'log'>;
-}
-
-/** The value in the store. `record` is undefined if there is none, or if `text` is not a record. */
-interface Stored {
-  readonly text: string | undefined;
-  readonly record: ScheduleRecord | undefined;
+  readonly drainTimeoutMs: number;
+  /** Outlives a leadership: if this instance is elected again first, it still knows how the run has ended. */
+  open?: OpenRun | undefined;
 }
 
 /** A run that this instance has tried to record as running, and whose end is not recorded yet. */
 interface OpenRun {
   readonly start: ScheduleRecord;
-  /** What is to replace `start`: the record with the run's outcome, or the previous one if the job was not called. */
-  readonly end: ScheduleRecord;
+  /** Adds the run's outcome to the record, or undoes the start if the job was not called. */
+  readonly close: (running: ScheduleRecord) => ScheduleRecord;
 }
 
 /**
- * Runs one schedule while this instance leads. It performs the steps that `nextScheduleStep` decides, one at a time, so
- * runs never overlap. After any write that fails or whose outcome is unknown, it reads the record and decides again.
+ * Performs the steps that `nextScheduleStep` decides, one at a time, so that runs never overlap. After any write that
+ * fails or whose outcome is unknown, it reads the record and decides again.
  */
 export class Scheduler {
-  readonly #options: SchedulerOptions;
-  /** Undefined if the record has to be read. */
-  #stored: Stored | undefined;
-  /** Outlives a leadership: if this instance is elected again first, it still knows how the run has ended. */
-  #open: OpenRun | undefined;
-  #shown: ScheduleRecord | undefined;
+  readonly #schedule: RegisteredSchedule;
+  readonly #leadership: Required<Leadership>;
+  readonly #stored: StoredRecord;
+  readonly #requests: RunRequests;
+  readonly #log: ScheduleLog;
+  readonly #date: SteadyDate;
+  /** Ends the current wait. */
+  #wakeUp: AbortController | undefined;
   #problem: string | undefined;
-  #conflicts = 0;
   #outage: { readonly sinceMs: number; readonly backoff: BackOff } | undefined;
+  #hasHungJob = false;
+  #failingReason: string | undefined;
 
-  constructor(options: SchedulerOptions) {
-    this.#options = options;
+  constructor(schedule: RegisteredSchedule, leadership: Leadership) {
+    const { name, store, clock } = schedule;
+    this.#schedule = schedule;
+    this.#leadership = { ...leadership, lost: leadership.lost ?? leadership.signal };
+    this.#stored = new StoredRecord(name, store, clock);
+    this.#requests = new RunRequests(name, clock);
+    this.#log = new ScheduleLog(schedule);
+    this.#date = new SteadyDate(clock, (toMs) => this.#log.dateStepped(toMs));
   }
 
-  status(): ScheduleStatus {
-    const { name, timetable } = this.#options;
-    const { pattern, timezone } = timetable;
-    return { name, pattern, timezone, last: this.#shown?.last, nextMs: this.#shown?.nextMs, problem: this.#problem };
+  /** Undefined once it starts no more runs. */
+  get term(): Term | undefined {
+    const { term, signal, isLeader } = this.#leadership;
+    return !signal.aborted && isLeader() ? term : undefined;
   }
 
-  /** Throws if the store keeps failing. */
-  readonly work: Work = async (given) => {
-    const leadership = { ...given, lost: given.lost ?? given.signal };
-    const { signal, lost } = leadership;
+  status(): Omit<ScheduleStatus, 'name' | 'pattern' | 'timezone'> {
+    const [record, problem, wallMs] = [this.#stored.latest, this.#problem, this.#date.nowMs()];
+    if (record === undefined) return { problem };
+    const { last, nextMs, error, retryAtMs } = record;
+    return {
+      ...{ last, nextMs, problem, error, retryAtMs },
+      lastSuccessMs: unlessFuture(record.lastSuccessMs, wallMs),
+      lastSkipMs: unlessFuture(record.lastSkipMs, wallMs),
+      overdueMs: overdueMsOf(record, wallMs),
+    };
+  }
+
+  /** Resolves once the request is in the store. */
+  async trigger(id: string): Promise<Date> {
+    const recorded = this.#requests.add(id);
+    this.#wakeUp?.abort();
+    return await recorded;
+  }
+
+  /** Runs until leadership ends. Throws in order to step down. */
+  async run(): Promise<void> {
+    const schedule = this.#schedule;
+    const { signal, lost } = this.#leadership;
     try {
       // A handover waits until the end of the last run is recorded.
-      while (!signal.aborted || (this.#open !== undefined && !lost.aborted)) {
-        await this.#advance(leadership);
-        leadership.setFailing(this.#problem !== undefined || this.#shown?.last?.state === 'failed');
+      while (schedule.open === undefined ? !signal.aborted && !this.#hasHungJob : !lost.aborted) {
+        await this.#advance();
+        this.#showHealth();
       }
       // The write is fenced, so it is safe without a lease. It succeeds unless a successor has already taken over.
-      if (this.#open !== undefined) await this.#closeRun(this.#open, leadership).catch(() => undefined);
+      if (schedule.open !== undefined) await this.#closeRun(schedule.open).catch(() => undefined);
     } finally {
-      this.#stored = undefined;
-      this.#shown = undefined;
-      this.#problem = undefined;
-      this.#outage = undefined;
-      this.#conflicts = 0;
+      this.#requests.refuseAll(
+        new GraftError('NOT_LEADER', `this instance has stopped leading schedule ${schedule.name}`),
+      );
     }
-  };
+    // The hung job may wake up and write. Only a higher token for the next attempt lets a resource tell the two apart.
+    if (this.#hasHungJob) {
+      const text = `the job of schedule ${schedule.name} is still running ${schedule.drainTimeoutMs} ms after its timeout`;
+      throw new GraftError('WORK_FAILED', `${text}, and is given up: make it stop when signal aborts`);
+    }
+  }
 
-  async #advance(leadership: Required<Leadership>): Promise<void> {
+  async #advance(): Promise<void> {
+    const { open } = this.#schedule;
     try {
-      if (this.#open !== undefined) await this.#closeRun(this.#open, leadership);
-      else if (this.#stored === undefined) await this.#read(leadership);
-      else await this.#step(this.#stored, leadership);
+      await (open === undefined ? this.#step() : this.#closeRun(open));
     } catch (cause) {
-      this.#stored = undefined;
-      const stop = this.#stopSignal(leadership);
-      if (!stop.aborted) await this.#sleep(this.#noteFailure(cause, leadership), stop);
+      this.#stored.invalidate();
+      if (!this.#stop.aborted) await this.#sleep(this.#noteFailure(cause), this.#stop);
     }
   }
 
-  async #step({ text, record }: Stored, leadership: Required<Leadership>): Promise<void> {
-    const { timetable, policy, clock } = this.#options;
-    const { term: token, signal } = leadership;
+  async #step(): Promise<void> {
+    const { timetable, policy } = this.#schedule;
+    const { term: token, signal } = this.#leadership;
+    const { text, record } = await this.#stored.read(signal);
     // The lease has expired, and `signal` is about to abort.
-    if (!leadership.isLeader()) return await this.#sleep(STORE_BACKOFF.firstMs, signal);
+    if (this.term === undefined) return await this.#sleep(STORE_BACKOFF.firstMs, signal);
     if (text !== undefined && record === undefined) {
-      return await this.#block(`its record is unreadable, ${describe(text)}: delete it to start afresh`, leadership);
+      return await this.#block(`its record is unreadable, ${describe(text)}: delete it to start afresh`);
     }
-    const step = nextScheduleStep(record, { token, timetable, policy }, calendarMs(clock));
-    switch (step.kind) {
-      case 'write':
-        return await this.#perform(step, record, leadership);
-      case 'wait':
-        this.#recover();
-        leadership.setFailing(record?.last?.state === 'failed');
-        while (!signal.aborted && calendarMs(clock) < step.untilMs) {
-          await this.#sleep(Math.min(RECHECK_MS, step.untilMs - calendarMs(clock)), signal);
-        }
-        return;
-      case 'fenced':
-        return await this.#block(
-          `its record has the token ${step.token}, and this leader only ${token}. If another cluster or pool uses ` +
-            'this store, rename the schedule; if this one was recreated, delete the record',
-          leadership,
-        );
-      case 'ahead':
-        return await this.#block(
-          `its record is ahead of this machine's clock, at ${timeText(step.afterMs)}: correct the clock that is ` +
-            "wrong. If that was an earlier leader's, also delete the record",
-          leadership,
-        );
+    const wallMs = this.#date.nowMs();
+    const step = nextScheduleStep(record, { token, timetable, policy }, wallMs);
+    // Requests are also recorded while a job runs, so a stream of them need not delay its start.
+    if (step.kind === 'write') return await this.#perform(step, record);
+    if (step.kind === 'fenced') {
+      return await this.#block(
+        `its record has the token ${step.token}, and this leader only ${token}. If another cluster or pool uses ` +
+          'this store, rename the schedule; if this one was recreated, delete the record',
+      );
+    }
+    if (this.#requests.first !== undefined) return await this.#recordRequest();
+    if (step.kind === 'ahead') {
+      return await this.#block(
+        `its record is ahead of this machine's clock, at ${scheduleTime(step.afterMs)}: correct the clock that is ` +
+          "wrong. If that was an earlier leader's, also delete the record",
+      );
+    }
+    this.#recover();
+    if (record !== undefined) this.#log.idle(record, wallMs);
+    // If the date is set back, the record may be ahead of it, so that ends the wait too.
+    for (let nowMs = wallMs; nowMs >= wallMs && nowMs < step.untilMs; nowMs = this.#date.nowMs()) {
+      if (signal.aborted || this.#requests.first !== undefined) return;
+      this.#showHealth();
+      await this.#sleepUntilRequest(Math.min(RECHECK_MS, step.untilMs - nowMs), signal);
     }
   }
+
+  // ---------------------------------------------------------------- runs
 
   async #perform(
     { record, run, skipped, abandoned }: Extract<ScheduleStep, { readonly kind: 'write' }>,
     previous: ScheduleRecord | undefined,
-    leadership: Required<Leadership>,
   ): Promise<void> {
-    const { name, policy, reporter } = this.#options;
-    if (run !== undefined && previous !== undefined) this.#open = { start: record, end: previous };
-    if (!(await this.#write(record, leadership))) return;
-    if (abandoned !== undefined) {
-      const text = `the run of ${name} for ${timeText(abandoned.atMs)} was interrupted in attempt ${abandoned.attempt}`;
-      reporter.report(new GraftError('RUN_SKIPPED', `${text}, and is not repeated: check what it has left undone`));
+    const schedule = this.#schedule;
+    if (run !== undefined && previous !== undefined) {
+      this.#log.checkCatchUp(run, this.#date.nowMs());
+      schedule.open = { start: record, close: ({ version }) => ({ ...previous, version: version + 1 }) };
     }
+    if (!(await this.#write(record))) return;
+    if (abandoned !== undefined) this.#log.abandoned(abandoned);
     // A run that cannot start any more is handed to the next leader as it was, with the runs that it would skip.
-    if (run !== undefined && (leadership.signal.aborted || !leadership.isLeader())) return;
-    if (skipped !== undefined) {
-      const text = `${name} skips its runs from ${timeText(skipped.firstMs)} until before ${timeText(skipped.beforeMs)}`;
-      if (!skipped.isTooLate) reporter.log('info', text, { schedule: name });
-      else
-        reporter.report(new GraftError('RUN_SKIPPED', `${text}: the limit for a late start is ${policy.catchUpMs} ms`));
-    }
+    if (run !== undefined && this.term === undefined) return;
+    if (skipped !== undefined) this.#log.skipped(skipped);
     if (run === undefined) return;
-    leadership.setFailing(previous?.last?.state === 'failed');
-    const state = await this.#runJob(run, leadership);
-    this.#open = { start: record, end: { ...record, last: { ...run, state } } };
+    const end = await this.#runJob(run);
+    const { state, cause } = end;
+    const outcome: RunOutcome =
+      state === 'failed' ? { state, error: shortLine(causeText(cause)) || 'an error without a message' } : { state };
+    const endMs = this.#date.nowMs();
+    schedule.open = { start: record, close: (running) => withOutcome(running, outcome, schedule.policy, endMs) };
+    this.#hasHungJob = end.isHung === true;
+    this.#log.ended(run, end, schedule.open.close(record));
   }
 
-  async #runJob({ atMs, attempt }: RunStatus, leadership: Required<Leadership>): Promise<RunState> {
-    const { name, job, reporter } = this.#options;
-    const { term, isLeader } = leadership;
-    const what = `the run of ${name} for ${timeText(atMs)}`;
-    const fields = { schedule: name, scheduledAt: timeText(atMs), attempt, term };
-    // Each run has its own signals, so that listeners which a job leaves behind do not pile up.
-    const [signal, lost] = [new ChildSignal(leadership.signal), new ChildSignal(leadership.lost)];
-    reporter.log('debug', `${what} starts`, fields);
-    try {
-      await job({ scheduledAt: new Date(atMs), attempt, term, isLeader, signal: signal.signal, lost: lost.signal });
-      reporter.log('debug', `${what} has finished`, fields);
-      return 'finished';
-    } catch (cause) {
-      if (signal.signal.aborted || !isLeader() || cause instanceof RunInterrupted) {
-        reporter.log('warn', `${what} was interrupted: ${causeText(cause)}`, fields);
-        return 'interrupted';
-      }
-      reporter.report(new GraftError('WORK_FAILED', `${what} has failed: ${causeText(cause)}`, { cause }));
-      return 'failed';
-    } finally {
-      signal.detach();
-      lost.detach();
+  /** Records requests and watches for overdue runs until the job has ended. Never rejects. */
+  async #runJob(run: RunStatus): Promise<AttemptEnd> {
+    const { signal, term } = this.#leadership;
+    const ended = new ChildSignal(signal);
+    this.#showHealth();
+    this.#log.starts(run, term);
+    const attempt = attemptJob(run, this.#leadership, {
+      ...this.#schedule,
+      timeoutMs: this.#schedule.policy.timeoutMs,
+    });
+    void attempt.then(() => ended.abort('the job has ended'));
+    while (!ended.signal.aborted) {
+      if (this.#requests.first === undefined) await this.#sleepUntilRequest(RECHECK_MS, ended.signal);
+      // A failing store is no reason to step down while the job runs. The caller's timeout reports it.
+      else await this.#recordRequest().catch(() => this.#sleep(STORE_BACKOFF.maxMs, ended.signal));
+      if (!ended.signal.aborted) this.#log.checkOverdue(this.#stored.latest, this.#date.nowMs());
+      this.#showHealth();
     }
+    ended.detach();
+    return await attempt;
   }
 
   /** Records the end of a run, if the store shows its start. */
-  async #closeRun({ start, end }: OpenRun, leadership: Required<Leadership>): Promise<void> {
-    const { record } = this.#stored ?? (await this.#read(leadership));
+  async #closeRun({ start, close }: OpenRun): Promise<void> {
+    const { record } = await this.#stored.read(this.#stop);
     const { version, token } = record ?? { version: 0, token: start.token };
-    if (token === start.token && version === start.version) {
-      if (!(await this.#write({ ...end, version: start.version + 1 }, leadership))) return;
+    // Requests that were recorded during the run have raised the version.
+    if (token === start.token && version >= start.version && record?.last?.state === 'running') {
+      if (!(await this.#write(close(record)))) return;
     } else if (record !== undefined && token === start.token && version === start.version - 1) {
       // The start may still be in flight, or the read was stale. This write rules out the first, and fails in the
       // second case. Otherwise a run that never began, or one that has finished, could count as interrupted.
-      if (!(await this.#write({ ...record, version: start.version + 1 }, leadership))) return;
-    } else if (token <= start.token && version < start.version && this.#conflicts < MAX_CONFLICTS) {
+      if (!(await this.#write({ ...record, version: start.version + 1 }))) return;
+    } else if (token <= start.token && version < start.version && this.#stored.mayBeStale) {
       // The read was stale, unless the record was deleted.
-      return await this.#conflict(leadership);
+      return await this.#stored.conflict(this.#stop);
     }
-    this.#open = undefined;
+    this.#schedule.open = undefined;
     // Lets heartbeats through while runs are made up, in case neither the job nor the store ever waits.
-    await this.#sleep(0, leadership.signal);
+    await this.#sleep(0, this.#leadership.signal);
   }
 
-  // ---------------------------------------------------------------- the store
-
-  async #read(leadership: Required<Leadership>): Promise<Stored> {
-    const { name, store } = this.#options;
-    const text: unknown = (await this.#call((waiting) => store.read(name, waiting), leadership)) ?? undefined;
-    if (text !== undefined && typeof text !== 'string') {
-      throw new GraftError('INVALID_VALUE', `read() returned ${describe(text)}: return the string, or undefined`);
-    }
-    this.#stored = { text, record: text === undefined ? undefined : parseScheduleRecord(text) };
-    this.#shown = this.#stored.record;
-    return this.#stored;
+  async #recordRequest(): Promise<void> {
+    const { record } = await this.#stored.read(this.#stop);
+    const request = this.#requests.first;
+    if (request === undefined) return;
+    // A successor's record is not ours to change: it would never notice the request.
+    if (record?.token !== this.#leadership.term) return await this.#stored.conflict(this.#stop);
+    const requested = withRequest(record, request.id, this.#schedule.timetable, this.#date.nowMs());
+    request.isSent = true;
+    if (await this.#write(requested.record)) this.#requests.accept(request, requested.atMs);
   }
 
-  /** @returns false if the store holds something other than what was last read or written. */
-  async #write(record: ScheduleRecord, leadership: Required<Leadership>): Promise<boolean> {
-    const { name, store } = this.#options;
-    const [expected, text] = [this.#stored?.text, JSON.stringify(record)];
-    const isWritten: unknown = await this.#call((waiting) => store.replace(name, expected, text, waiting), leadership);
-    if (typeof isWritten !== 'boolean') {
-      throw new GraftError('INVALID_VALUE', `replace() returned ${describe(isWritten)}: return true or false`);
-    }
-    if (!isWritten) {
-      await this.#conflict(leadership);
-      return false;
-    }
-    this.#stored = { text, record };
-    this.#shown = record;
-    this.#recover();
-    return true;
-  }
-
-  async #conflict(leadership: Required<Leadership>): Promise<void> {
-    this.#stored = undefined;
-    this.#conflicts += 1;
-    if (this.#conflicts > MAX_CONFLICTS) {
-      throw new GraftError('INVALID_VALUE', 'replace() keeps rejecting the record that read() has returned');
-    }
-    await this.#sleep(STORE_BACKOFF.firstMs, this.#stopSignal(leadership));
-  }
-
-  /** Rejects after the timeout or at the {@link #stopSignal}, even if the store ignores its signal. */
-  async #call<Result>(call: (waiting: Waiting) => Promise<Result>, leadership: Required<Leadership>): Promise<Result> {
-    const stop = this.#stopSignal(leadership);
-    const timeoutMs = stop.aborted ? LAST_TRY_MS : STORE_TIMEOUT_MS;
-    const child = new ChildSignal(stop.aborted ? undefined : stop);
-    const { signal } = child;
-    const timer = this.#options.clock.setTimer(timeoutMs, () => {
-      child.abort(new GraftError('NO_ANSWER', `no response within ${timeoutMs} ms`));
-    });
-    try {
-      return await new Promise<Result>((resolve, reject) => {
-        signal.addEventListener('abort', () => reject(signal.reason));
-        Promise.resolve(call({ signal })).then(resolve, reject);
-      });
-    } finally {
-      timer.cancel();
-      child.detach();
-    }
-  }
-
-  #stopSignal({ signal, lost }: Required<Leadership>): AbortSignal {
-    return this.#open === undefined ? signal : lost;
+  async #write(record: ScheduleRecord): Promise<boolean> {
+    const isWritten = await this.#stored.write(record, this.#stop);
+    if (isWritten) this.#recover();
+    return isWritten;
   }
 
   // ---------------------------------------------------------------- problems
+
+  #showHealth(): void {
+    const { problem, error, overdueMs } = this.status();
+    const reason = problem ?? error ?? (overdueMs === undefined ? undefined : 'a run is overdue');
+    if (reason === this.#failingReason) return;
+    this.#failingReason = reason;
+    const setFailing: SetFailing = this.#leadership.setFailing;
+    setFailing(reason !== undefined, reason);
+  }
 
   /**
    * @returns the delay before the next attempt.
    * @throws GraftError `SCHEDULE_BLOCKED` once another instance should try.
    */
-  #noteFailure(cause: unknown, leadership: Leadership): number {
-    const { name, clock } = this.#options;
+  #noteFailure(cause: unknown): number {
+    const { name, clock } = this.#schedule;
     const reason = `its store has failed: ${causeText(cause)}`;
-    if (this.#outage === undefined) this.#report(`${reason}; retrying`, leadership, cause);
+    if (this.#outage === undefined) this.#report(`${reason}; retrying`, cause);
     this.#outage ??= { sinceMs: clock.nowMs(), backoff: new BackOff(STORE_BACKOFF) };
     if (clock.nowMs() - this.#outage.sinceMs < STEP_DOWN_AFTER_MS) return this.#outage.backoff.next(0);
     throw new GraftError('SCHEDULE_BLOCKED', `schedule ${name} cannot run, since ${reason}`, { cause });
   }
 
   /** Waits for an operator. Stepping down would not help, since every leader finds the same record. */
-  async #block(reason: string, leadership: Leadership): Promise<void> {
+  async #block(reason: string): Promise<void> {
     this.#outage = undefined;
-    this.#report(reason, leadership);
-    this.#stored = undefined;
-    await this.#sleep(RECHECK_MS, leadership.signal);
+    this.#requests.refuseAll(this.#report(reason));
+    this.#stored.invalidate();
+    await this.#sleepUntilRequest(RECHECK_MS, this.#leadership.signal);
   }
 
-  #report(reason: string, { setFailing }: Leadership, cause?: unknown): void {
-    const text = `schedule ${this.#options.name} cannot run, since ${reason}`;
-    if (text === this.#problem) return;
-    this.#problem = text;
-    setFailing(true);
-    this.#options.reporter.report(new GraftError('SCHEDULE_BLOCKED', text, { cause }));
+  #report(reason: string, cause?: unknown): GraftError {
+    const { name, reporter } = this.#schedule;
+    const error = new GraftError('SCHEDULE_BLOCKED', `schedule ${name} cannot run, since ${reason}`, { cause });
+    if (error.message === this.#problem) return error;
+    this.#problem = error.message;
+    this.#showHealth();
+    reporter.report(error);
+    return error;
   }
 
   #recover(): void {
     this.#problem = undefined;
     this.#outage = undefined;
-    this.#conflicts = 0;
   }
 
-  /** Resolves after `ms` on the owner's clock, or as soon as `signal` aborts. */
-  async #sleep(ms: number, signal: AbortSignal): Promise<void> {
-    if (signal.aborted) return;
-    await new Promise<void>((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        signal.removeEventListener('abort', end);
-        resolve();
-      };
-      const timer = this.#options.clock.setTimer(ms, end);
-      signal.addEventListener('abort', end);
-    });
-  }
-}
+  // ---------------------------------------------------------------- waiting
 
-/**
- * Aborts when its parent does, until it is detached. `AbortSignal.any` cannot be detached, and would leave an
- * entry in the parent for every run of a leadership that lasts for months.
- */
-class ChildSignal extends AbortController {
-  readonly #parent: AbortSignal | undefined;
-  readonly #follow = (): void => this.abort(this.#parent?.reason);
-
-  constructor(parent: AbortSignal | undefined) {
-    super();
-    this.#parent = parent;
-    if (parent?.aborted) this.#follow();
-    else parent?.addEventListener('abort', this.#follow);
+  /** Ends a call of the store. */
+  get #stop(): AbortSignal {
+    return this.#schedule.open === undefined ? this.#leadership.signal : this.#leadership.lost;
   }
 
-  detach(): void {
-    this.#parent?.removeEventListener('abort', this.#follow);
+  /** Like {@link #sleep}, but a request for a manual run also ends it. */
+  async #sleepUntilRequest(ms: number, signal: AbortSignal): Promise<void> {
+    const wakeUp = new ChildSignal(signal);
+    this.#wakeUp = wakeUp;
+    await this.#sleep(ms, wakeUp.signal);
+    wakeUp.detach();
   }
-}
 
-function timeText(ms: number): string {
-  return new Date(ms).toISOString();
+  #sleep(ms: number, signal: AbortSignal): Promise<void> {
+    return sleepUnlessAborted(this.#schedule.clock, ms, signal);
+  }
 }

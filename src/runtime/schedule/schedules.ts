@@ -1,19 +1,24 @@
 import { GraftError } from '../../base/errors.js';
+import type { Term } from '../../base/messages.js';
 import { invalidOption } from '../../base/options.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
+import { calendarMs } from '../clock.js';
 import type { Reporter } from '../reporter.js';
+import { untilAborted, type Waiting } from '../timeouts.js';
 import type { LeadOptions } from '../work/lead-options.js';
 import type { Work } from '../work/leader-task.js';
 import { parseCron, timetableOf } from './cron.js';
 import { parseScheduleCall, type ScheduleCall, type ScheduleStore } from './options.js';
-import { Scheduler } from './scheduler.js';
+import { ScheduleLog } from './schedule-log.js';
+import { type RegisteredSchedule, Scheduler } from './scheduler.js';
 
 /** A member's report lists all its schedules in one NATS message. */
 export const MAX_SCHEDULES = 500;
 
 /** The node or pool that a schedule runs on. */
 export interface ScheduleOwner {
-  readonly reporter: Pick<Reporter, 'clock' | 'report' | 'log'>;
+  readonly reporter: Pick<Reporter, 'clock' | 'report' | 'log' | 'warn'>;
+  readonly drainTimeoutMs?: number;
   /** The default of the option `store`. */
   readonly store?: ScheduleStore | undefined;
   /** The pending or completed shutdown. */
@@ -21,11 +26,20 @@ export interface ScheduleOwner {
   lead(name: string, work: Work, options: LeadOptions): Promise<void>;
 }
 
+export interface TriggerOptions extends Waiting {
+  /** A request that repeats one of the last eight ids gets the same result, also from a later leader. */
+  readonly id?: string | undefined;
+  /** Only the leader of this term accepts the request. */
+  readonly term?: Term | undefined;
+}
+
 /** The pending calls of `schedule()` on one node or pool. Each is leader work, done by a {@link Scheduler}. */
 export class Schedules {
   readonly #owner: ScheduleOwner;
-  /** A name has no scheduler while croner is loading. */
-  readonly #schedulers = new Map<string, Scheduler | undefined>();
+  /** A name has no value while croner is loading. */
+  readonly #registered = new Map<string, RegisteredSchedule | undefined>();
+  readonly #leading = new Map<string, Scheduler>();
+  #triggers = 0;
 
   constructor(owner: ScheduleOwner) {
     this.#owner = owner;
@@ -33,8 +47,30 @@ export class Schedules {
 
   /** The field `schedules` of a status. It is absent if there are none. */
   status(): { readonly schedules?: readonly ScheduleStatus[] } {
-    const schedules = [...this.#schedulers.values()].flatMap((scheduler) => scheduler?.status() ?? []);
+    const schedules = [...this.#registered].flatMap(([name, schedule]) => {
+      if (schedule === undefined) return [];
+      const { pattern, timezone } = schedule.timetable;
+      return { name, pattern, timezone, ...this.#leading.get(name)?.status() };
+    });
     return schedules.length === 0 ? {} : { schedules };
+  }
+
+  /**
+   * Requests a manual run of a schedule that this instance leads. Resolves with its `scheduledAt` once that is durable.
+   * @throws GraftError `INVALID_OPTION`, `NOT_LEADER`, `BUSY` or `SCHEDULE_BLOCKED` if nothing was recorded; otherwise
+   *   `OUTCOME_UNKNOWN`.
+   */
+  async trigger(name: string, { id, term, signal }: TriggerOptions = {}): Promise<Date> {
+    signal?.throwIfAborted();
+    if (!this.#registered.has(name))
+      throw invalidOption("the schedule's name", name, 'give one that was passed to schedule()');
+    const scheduler = this.#leading.get(name);
+    const ownTerm = scheduler?.term;
+    if (scheduler === undefined || ownTerm === undefined || (term ?? ownTerm) !== ownTerm) {
+      throw new GraftError('NOT_LEADER', `this instance does not lead schedule ${name}: trigger it on its leader`);
+    }
+    this.#triggers += 1;
+    return await untilAborted(scheduler.trigger(id ?? `${ownTerm}.${this.#triggers}`), signal);
   }
 
   /** Settles as `lead()` does. */
@@ -47,21 +83,27 @@ export class Schedules {
       const advice = 'only a pool on JetStream has a place for the record of runs. See docs/guide/schedules.md';
       throw new GraftError('INVALID_OPTION', `schedule ${name} needs the option store: ${advice}`);
     }
-    if (this.#schedulers.has(name)) throw invalidOption("the schedule's name", name, 'it is already in use');
-    if (this.#schedulers.size >= MAX_SCHEDULES) {
+    if (this.#registered.has(name)) throw invalidOption("the schedule's name", name, 'it is already in use');
+    if (this.#registered.size >= MAX_SCHEDULES) {
       throw new GraftError('INVALID_OPTION', `schedule ${name} is one too many: the limit is ${MAX_SCHEDULES}`);
     }
-    this.#schedulers.set(name, undefined);
+    this.#registered.set(name, undefined);
     try {
       const timetable = timetableOf(typeof pattern === 'string' ? await parseCron(pattern, timezone) : pattern);
       const closing = owner.closing();
       if (closing !== undefined) return await closing;
-      const { reporter } = owner;
-      const scheduler = new Scheduler({ name, job, timetable, policy, store, clock: reporter.clock, reporter });
-      this.#schedulers.set(name, scheduler);
-      await owner.lead(name, scheduler.work, { signal, retry: true });
+      const { reporter, drainTimeoutMs = 5_000 } = owner;
+      const schedule = { name, job, timetable, policy, store, clock: reporter.clock, reporter, drainTimeoutMs };
+      this.#registered.set(name, schedule);
+      new ScheduleLog(schedule).nextRuns(calendarMs(reporter.clock));
+      const work: Work = async (leadership) => {
+        const scheduler = new Scheduler(schedule, leadership);
+        this.#leading.set(name, scheduler);
+        await scheduler.run().finally(() => this.#leading.delete(name));
+      };
+      await owner.lead(name, work, { signal, retry: true });
     } finally {
-      this.#schedulers.delete(name);
+      this.#registered.delete(name);
     }
   }
 }

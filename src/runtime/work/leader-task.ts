@@ -34,6 +34,9 @@ export interface Leadership {
   readonly setFailing: (isFailing: boolean) => void;
 }
 
+/** `setFailing` as schedules call it. A pool shows the reason to operators. */
+export type SetFailing = (isFailing: boolean, reason?: string) => void;
+
 /** Runs while the node leads, and at no other time. */
 export type Work = (leadership: Leadership) => Promise<void> | void;
 

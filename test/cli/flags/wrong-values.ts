@@ -120,6 +120,9 @@ export const WRONG_VALUES: Readonly<Record<string, readonly WrongValues[]>> = {
   interrupted: [{ values: ['some'], with: SCHEDULE }],
   'catch-up': [{ values: [...TIMES, '0ms'], with: SCHEDULE }],
   'max-attempts': [{ values: [...COUNTS, '0'], with: SCHEDULE }],
+  retries: [{ values: [...COUNTS, '1001'], with: SCHEDULE }],
+  'retry-delay': [{ values: [...TIMES, '0ms'], with: `${SCHEDULE} --retries=1` }],
+  'run-timeout': [{ values: [...TIMES, '0ms'], with: SCHEDULE }],
   'schedule-store': [{ values: ['$NEW', '$JUNK', '$FOLDER'], with: SCHEDULE }],
 
   log: [{ values: ['$FOLDER', '$JUNK', '$JUNK/below'], exit: 7 }],

@@ -1,7 +1,8 @@
 import { Cron } from 'croner';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { nextScheduleStep, type Timetable } from '../../../src/base/schedule.js';
+import type { Timetable } from '../../../src/base/schedule.js';
+import { nextScheduleStep } from '../../../src/base/schedule-rules.js';
 import { parseCron, timetableOf } from '../../../src/runtime/schedule/cron.js';
 
 function runsOf({ next }: Timetable, from: string, count: number): readonly string[] {

@@ -263,15 +263,23 @@ describe('a blocked schedule', () => {
   });
 });
 
-describe('a job due every second, through 50 kills, pauses and handovers, with skewed clocks and an unreliable store', () => {
+describe('a job that fails, hangs and is triggered by hand, through 50 kills, pauses and handovers, with skewed clocks and an unreliable store', () => {
   /** @returns what has gone wrong. */
-  async function play(seed: number, mutant?: 'writes are not conditional' | 'missed runs are skipped') {
+  async function play(seed: number, mutant?: string) {
     const stage = new Stage();
     const rng = seededRng(seed);
     const upTo = (max: number) => rng.next() * max;
     const harms: string[] = [];
     const returned = new Set<number>();
     const recorded = new Set<number>();
+    /** The runs that the store has ever held for each request, and those that were confirmed to a caller. */
+    const runsOf = new Map<string, number>();
+    const confirmed: number[] = [];
+    const forgotten = {
+      'retries are not stored': 'retryAtMs',
+      'requests are not stored': 'requestedMs',
+      'ids are not stored': 'requests',
+    }[mutant];
     let isCalm = false;
     const chance = (share: number) => !isCalm && rng.next() < share;
     const start = () => {
@@ -292,17 +300,26 @@ describe('a job due every second, through 50 kills, pauses and handovers, with s
             const isWritten = await stage.store.replace(name, compared, text);
             const last = stage.store.record?.last;
             if (last?.state === 'finished') recorded.add((last.atMs - EPOCH_MS) / 1_000);
+            for (const [id, atMs] of stage.store.record?.requests ?? []) {
+              if ((runsOf.get(id) ?? atMs) !== atMs) harms.push(`request ${id} was repeated`);
+              runsOf.set(id, atMs);
+            }
             return isWritten;
           }),
       };
       const instance = stage.start({
         store,
         maxAttempts: 1_000,
+        retries: 1_000,
+        retryDelayMs: 300,
+        timeoutMs: 1_000,
         wallOffsetMs: stage.lastTerm === 0 ? 0 : upTo(4_000) - 2_000,
         ...(mutant === 'missed runs are skipped' && { missed: 'latest' }),
         job: async (run, it) => {
           const second = secondOf(run);
           if (recorded.has(second)) harms.push(`${second} was repeated`);
+          if (chance(0.1)) throw new Error('smtp is down');
+          if (chance(0.05)) await (chance(0.2) ? new Promise(() => undefined) : it.workUnless(run.signal, 60_000));
           await (rng.next() < 0.5 ? it.work(upTo(400)) : it.workUnless(run.signal, upTo(400)));
           returned.add(second);
         },
@@ -311,7 +328,10 @@ describe('a job due every second, through 50 kills, pauses and handovers, with s
     };
     let leader = start().elect();
     await stage.clock.advanceUntil(() => stage.started.length > 0, 30_000);
-    for (const _fault of range(1, 50)) {
+    for (const fault of range(1, 50)) {
+      // Each request goes to two leaders in a row, as if its response were lost.
+      await stage.clock.advance(1);
+      void leader.trigger({ id: String(fault >> 1) }).then((at) => typeof at === 'number' && confirmed.push(at));
       await stage.clock.advance(upTo(4_000));
       const [former, kind] = [leader, rng.next()];
       if (kind < 0.4) await former.handOver();
@@ -326,12 +346,18 @@ describe('a job due every second, through 50 kills, pauses and handovers, with s
         });
       }
       await stage.clock.advance(kind < 0.4 ? 5 : upTo(2_000));
+      const { record } = stage.store;
+      if (record?.[forgotten] !== undefined) {
+        if (forgotten === 'retryAtMs') record.last.state = 'failed';
+        stage.store.text = JSON.stringify({ ...record, [forgotten]: undefined });
+      }
       leader = (kind >= 0.7 && kind < 0.85 && rng.next() < 0.5 ? former : start()).elect();
     }
     isCalm = true;
     const lastDue = Math.floor(stage.clock.nowMs() / 1_000);
-    await stage.clock.advanceUntil(() => [...recorded].some((second) => second >= lastDue), 300_000);
-    const lost = range(stage.started[0] ?? 1, lastDue).filter((second) => !returned.has(second));
+    await stage.clock.advanceUntil(() => [...recorded].some((second) => second >= lastDue + 5), 300_000);
+    expect(confirmed.length).toBeGreaterThan(10);
+    const lost = [...range(stage.started[0] ?? 1, lastDue), ...confirmed].filter((second) => !returned.has(second));
     return [...harms, ...lost.map((second) => `${second} was lost`)];
   }
 
@@ -344,6 +370,9 @@ describe('a job due every second, through 50 kills, pauses and handovers, with s
   test.each([
     ['writes are not conditional', /was repeated/],
     ['missed runs are skipped', /was lost/],
+    ['retries are not stored', /was lost/],
+    ['requests are not stored', /was lost/],
+    ['ids are not stored', /request \d+ was repeated/],
   ] as const)('mutant: if %s, a run %s', async (mutant, harm) => {
     let harms = '';
     for (const seed of seeds) if (!harm.test(harms)) harms = (await play(seed, mutant)).join();

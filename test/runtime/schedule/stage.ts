@@ -75,6 +75,8 @@ export class Stage {
 export class Instance {
   readonly clock: NodeClock;
   readonly errors: GraftError[] = [];
+  readonly warnings: string[] = [];
+  readonly infos: string[] = [];
   readonly tasks: LeaderTasks;
   readonly schedules: Schedules;
   readonly #stage: Stage;
@@ -82,7 +84,11 @@ export class Instance {
 
   constructor(stage: Stage, { pattern = every(1), job, wallOffsetMs = 0, ...options }: InstanceOptions) {
     const clock = new NodeClock(stage.clock, { wallOffsetMs });
-    const reporter = new Reporter({ clock, events: { asyncError: true } });
+    const writeLine = (level, text, { err }) => {
+      if (level === 'warn' && err === undefined) this.warnings.push(text);
+      if (level === 'info') this.infos.push(text);
+    };
+    const reporter = new Reporter({ clock, events: { asyncError: true }, name: 'test', writeLine });
     reporter.events.on('asyncError', (error) => this.errors.push(error));
     this.#stage = stage;
     this.clock = clock;
@@ -96,6 +102,7 @@ export class Instance {
     });
     this.schedules = new Schedules({
       reporter,
+      drainTimeoutMs: 5_000,
       store: stage.store,
       closing: () => undefined,
       lead: (_name, work, leadOptions) => this.tasks.run(work, this.term, parseLead(work, leadOptions)),
@@ -109,6 +116,18 @@ export class Instance {
 
   get codes(): readonly string[] {
     return this.errors.map(({ code }) => code);
+  }
+
+  get status() {
+    return this.schedules.status().schedules?.[0];
+  }
+
+  /** Resolves with the scheduled second of the run, or with the code of the error. */
+  trigger(options = {}): Promise<number | string> {
+    return this.schedules.trigger('report', options).then(
+      (at) => (+at - EPOCH_MS) / 1_000,
+      ({ code }) => code,
+    );
   }
 
   elect(): this {

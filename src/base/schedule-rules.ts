@@ -1,0 +1,255 @@
+// What the leader of a schedule does next, as pure functions of the record and the date.
+//
+// Every change of the record is a compare-and-set, and a run starts only after the record says so. Two properties
+// follow. A finished run is never repeated, because `afterMs` has passed it and no gap contains it. No run is missed
+// unnoticed, because `afterMs` advances only by starting a run or by a step that names what it skips. Neither depends on
+// clocks agreeing.
+import type { Term } from './messages.js';
+import type { RunStatus, ScheduleGap, SchedulePolicy, ScheduleRecord, Timetable } from './schedule.js';
+
+export interface ScheduleLeader {
+  readonly token: Term;
+  readonly timetable: Timetable;
+  readonly policy: SchedulePolicy;
+}
+
+/** The runs from `firstMs` up to, but not including, `beforeMs`. */
+export interface SkippedRuns {
+  readonly firstMs: number;
+  readonly beforeMs: number;
+  /** Whether `catchUpMs` has excluded some of them. */
+  readonly isTooLate: boolean;
+}
+
+export type ScheduleStep =
+  /** Write `record`. If `run` is given and the write succeeds, run the job. */
+  | {
+      readonly kind: 'write';
+      readonly record: ScheduleRecord;
+      readonly run?: RunStatus;
+      readonly skipped?: SkippedRuns | undefined;
+      readonly abandoned?: RunStatus;
+    }
+  | { readonly kind: 'wait'; readonly untilMs: number }
+  /** The record was written with a higher token. */
+  | { readonly kind: 'fenced'; readonly token: Term }
+  /** The record was written by a clock far ahead of this one. */
+  | { readonly kind: 'ahead'; readonly afterMs: number };
+
+export type RunOutcome =
+  | { readonly state: 'finished' | 'interrupted' }
+  | { readonly state: 'failed'; readonly error: string };
+
+/** A smaller difference between wall clocks only delays a run, and is not worth a report. */
+const MAX_SKEW_MS = 60_000;
+const OVERDUE_MS = 60_000;
+/** The backoff stops doubling here. */
+const MAX_RETRY_DELAY_MS = 3_600_000;
+/** Shorter skips are routine with `missed: 'latest'`, and would push the gap of a wrong date out of the record. */
+const MIN_GAP_MS = 3_600_000;
+const MAX_GAPS = 4;
+export const MAX_RUN_REQUESTS = 8;
+
+/**
+ * Decides what the leader does next. It has no job running, so a run that the record shows as running was interrupted.
+ * @param wallMs whole milliseconds since 1970.
+ */
+export function nextScheduleStep(
+  record: ScheduleRecord | undefined,
+  leader: ScheduleLeader,
+  wallMs: number,
+): ScheduleStep {
+  const { token, timetable } = leader;
+  const { pattern, timezone } = timetable;
+  if (record === undefined) {
+    const times = { afterMs: wallMs, nextMs: timetable.next(wallMs) };
+    return { kind: 'write', record: { version: 1, token, pattern, timezone, ...times, last: undefined } };
+  }
+  if (record.token > token) return { kind: 'fenced', token: record.token };
+  const { last, requestedMs } = record;
+  const cursorMs = cursorOf(record, wallMs);
+  const isChanged = record.pattern !== pattern || record.timezone !== timezone;
+  // A new leader writes its token at once, which makes every delayed write of its predecessor fail.
+  if (record.token < token || isChanged || last?.state === 'running') {
+    // A new pattern applies from now, or from the first run that the old one has missed. Otherwise a change from daily
+    // to hourly would make up every hour since the last run.
+    const fromMs = isChanged ? Math.max(cursorMs, Math.min(wallMs, (record.nextMs ?? wallMs + 1) - 1)) : cursorMs;
+    const ended: RunStatus | undefined = last?.state === 'running' ? { ...last, state: 'interrupted' } : last;
+    const moved = withCursor(record, timetable, { toMs: fromMs, wallMs });
+    return { kind: 'write', record: revised(moved, { token, pattern, timezone, last: ended }) };
+  }
+  const unfinished = continueLastRun(record, leader.policy, wallMs);
+  if (unfinished !== undefined) return unfinished;
+  const nextMs = timetable.next(cursorMs);
+  const isDue = nextMs !== undefined && nextMs <= wallMs;
+  // Manual and scheduled runs alternate, so that neither a catch-up nor a stream of requests starves the other.
+  if (requestedMs !== undefined && !(isDue && last?.isManual)) {
+    const run: RunStatus = { atMs: requestedMs, attempt: 1, state: 'running', isManual: true };
+    return { kind: 'write', record: revised(record, { last: run, requestedMs: undefined, failures: undefined }), run };
+  }
+  if (cursorMs > wallMs + MAX_SKEW_MS) return { kind: 'ahead', afterMs: cursorMs };
+  if (isDue) return startDue(record, leader, nextMs, wallMs);
+  // The status shows `nextMs`, which changes when the date enters or leaves a gap.
+  const isInGap = (ms: number | undefined): boolean => ms !== undefined && ms <= record.afterMs;
+  if (isInGap(nextMs) !== isInGap(record.nextMs)) return { kind: 'write', record: revised(record, { nextMs }) };
+  return { kind: 'wait', untilMs: nextMs ?? Number.POSITIVE_INFINITY };
+}
+
+/** Repeats, retries or abandons the last run. Later runs wait for it, so that they stay in order. */
+function continueLastRun(record: ScheduleRecord, policy: SchedulePolicy, wallMs: number): ScheduleStep | undefined {
+  const { last, retryAtMs, failures = 0 } = record;
+  if (last === undefined || (last.state !== 'interrupted' && retryAtMs === undefined)) return undefined;
+  if (retryAtMs === undefined && last.attempt - failures >= policy.maxAttempts) {
+    const abandoned: RunStatus = { ...last, state: 'abandoned' };
+    return { kind: 'write', record: revised(record, { last: abandoned, lastSkipMs: wallMs }), abandoned };
+  }
+  // A retry that is further away than its whole backoff was dated by a clock that was ahead.
+  if (
+    retryAtMs !== undefined &&
+    wallMs < retryAtMs &&
+    retryAtMs - wallMs <= backoffMs(policy, failures) + MAX_SKEW_MS
+  ) {
+    return { kind: 'wait', untilMs: retryAtMs };
+  }
+  const run: RunStatus = { ...last, attempt: last.attempt + 1, state: 'running' };
+  return { kind: 'write', record: revised(record, { last: run, retryAtMs: undefined }), run };
+}
+
+function backoffMs({ retryDelayMs }: SchedulePolicy, failures: number): number {
+  return Math.max(retryDelayMs, Math.min(retryDelayMs * 2 ** (failures - 1), MAX_RETRY_DELAY_MS));
+}
+
+function startDue(record: ScheduleRecord, leader: ScheduleLeader, firstMs: number, wallMs: number): ScheduleStep {
+  const { timetable, policy } = leader;
+  const limitMs = wallMs - policy.catchUpMs;
+  const isTooLate = firstMs <= limitMs;
+  const lastSkipMs = isTooLate ? wallMs : record.lastSkipMs;
+  const earliestMs = isTooLate ? timetable.next(limitMs) : firstMs;
+  if (earliestMs === undefined || earliestMs > wallMs) {
+    const skipped = { firstMs, beforeMs: earliestMs ?? wallMs, isTooLate };
+    const moved = withCursor(record, timetable, { toMs: limitMs, wallMs, skipped });
+    return { kind: 'write', record: revised(moved, { lastSkipMs }), skipped };
+  }
+  const atMs = policy.isLatestOnly ? latestDue(timetable, earliestMs, wallMs) : earliestMs;
+  const run: RunStatus = { atMs, attempt: 1, state: 'running' };
+  const skipped = atMs > firstMs ? { firstMs, beforeMs: atMs, isTooLate } : undefined;
+  const moved = withCursor(record, timetable, { toMs: atMs, wallMs, skipped });
+  return { kind: 'write', record: revised(moved, { last: run, failures: undefined, lastSkipMs }), run, skipped };
+}
+
+/** Bisects, since listing a week of runs of every second would block the event loop for minutes. */
+function latestDue(timetable: Timetable, dueMs: number, wallMs: number): number {
+  // `latestMs` is a due run, and none is due after `endMs`.
+  let [latestMs, endMs] = [dueMs, wallMs];
+  let probeMs = latestMs;
+  while (latestMs < endMs) {
+    const foundMs = timetable.next(probeMs);
+    if (foundMs !== undefined && foundMs <= endMs) latestMs = foundMs;
+    else endMs = probeMs;
+    probeMs = Math.floor((latestMs + endMs) / 2);
+  }
+  return latestMs;
+}
+
+// ---------------------------------------------------------------- wrong dates
+
+/**
+ * The gap in which the schedule continues, if the record is ahead of this date.
+ *
+ * A leader whose date is three months ahead skips three months of runs. Its successor cannot tell whether that clock or
+ * its own is the wrong one, so it must not set `afterMs` back: it could repeat finished runs. Starting runs that were
+ * only ever skipped is safe in both cases.
+ */
+export function activeGap({ afterMs, gaps }: ScheduleRecord, wallMs: number): ScheduleGap | undefined {
+  if (afterMs <= wallMs + MAX_SKEW_MS) return undefined;
+  return gaps?.find(([fromMs, beforeMs]) => fromMs <= wallMs + MAX_SKEW_MS && wallMs < beforeMs);
+}
+
+/** The next run is the first one after this time. */
+function cursorOf(record: ScheduleRecord, wallMs: number): number {
+  return activeGap(record, wallMs)?.[0] ?? record.afterMs;
+}
+
+interface CursorMove {
+  readonly toMs: number;
+  readonly wallMs: number;
+  readonly skipped?: SkippedRuns | undefined;
+}
+
+function withCursor(
+  record: ScheduleRecord,
+  timetable: Timetable,
+  { toMs, wallMs, skipped }: CursorMove,
+): ScheduleRecord {
+  const active = activeGap(record, wallMs);
+  const gaps = (record.gaps ?? []).filter((gap) => gap !== active);
+  if (active !== undefined) gaps.push([toMs, active[1]]);
+  if (skipped !== undefined && skipped.beforeMs - skipped.firstMs >= MIN_GAP_MS) {
+    gaps.push([cursorOf(record, wallMs), toMs]);
+  }
+  return {
+    ...record,
+    afterMs: Math.max(record.afterMs, toMs),
+    nextMs: timetable.next(toMs),
+    gaps: gaps.length === 0 ? undefined : gaps.slice(-MAX_GAPS),
+  };
+}
+
+/** An event that a wrong clock has dated in the future would look recent to an alert for months. */
+export function unlessFuture(atMs: number | undefined, wallMs: number): number | undefined {
+  return atMs !== undefined && atMs <= wallMs + MAX_SKEW_MS ? atMs : undefined;
+}
+
+// ---------------------------------------------------------------- outcomes and requests
+
+/** The record after the attempt that it shows as running has ended at `wallMs`. */
+export function withOutcome(
+  record: ScheduleRecord,
+  outcome: RunOutcome,
+  policy: SchedulePolicy,
+  wallMs: number,
+): ScheduleRecord {
+  const last = record.last && { ...record.last, state: outcome.state };
+  const ended = revised(record, { last, lastSkipMs: unlessFuture(record.lastSkipMs, wallMs) });
+  if (outcome.state === 'finished') return { ...ended, error: undefined, failures: undefined, lastSuccessMs: wallMs };
+  if (outcome.state !== 'failed') return ended;
+  const failures = (record.failures ?? 0) + 1;
+  if (failures > policy.retries) return { ...ended, error: outcome.error };
+  return { ...ended, error: outcome.error, failures, retryAtMs: wallMs + backoffMs(policy, failures) };
+}
+
+/**
+ * Records a request for a manual run. If a failed run is waiting for its retry, that retry is brought forward instead:
+ * an operator who has repaired the mail server wants one report, not two.
+ * @returns the record to write, also for a known `id`, since only a write proves that a read was current.
+ */
+export function withRequest(
+  record: ScheduleRecord,
+  id: string,
+  timetable: Timetable,
+  wallMs: number,
+): { readonly record: ScheduleRecord; readonly atMs: number } {
+  const known = record.requests?.find(([each]) => each === id);
+  if (known !== undefined) return { record: revised(record, {}), atMs: known[1] };
+  const retried = record.retryAtMs === undefined ? undefined : record.last;
+  const atMs = retried?.atMs ?? record.requestedMs ?? unusedTime(record, timetable, wallMs);
+  const requests = [...(record.requests ?? []), [id, atMs] as const].slice(-MAX_RUN_REQUESTS);
+  const change = retried === undefined ? { requestedMs: atMs } : { retryAtMs: wallMs };
+  return { record: revised(record, { ...change, requests }), atMs };
+}
+
+/** Jobs use `scheduledAt` as an idempotency key, so a manual run must not share it with another run. */
+function unusedTime({ last }: ScheduleRecord, timetable: Timetable, wallMs: number): number {
+  const atMs = Math.max(wallMs, (unlessFuture(last?.atMs, wallMs) ?? 0) + 1);
+  return timetable.next(atMs - 1) === atMs ? atMs + 1 : atMs;
+}
+
+/** For how long a run or a retry has been due without starting, if that is long enough to be a problem. */
+export function overdueMsOf({ nextMs, retryAtMs, requestedMs }: ScheduleRecord, wallMs: number): number | undefined {
+  const lateMs = wallMs - Math.min(nextMs ?? wallMs, retryAtMs ?? wallMs, requestedMs ?? wallMs);
+  return lateMs >= OVERDUE_MS ? lateMs : undefined;
+}
+
+function revised(record: ScheduleRecord, changes: Partial<ScheduleRecord>): ScheduleRecord {
+  return { ...record, ...changes, version: record.version + 1 };
+}

@@ -1,0 +1,66 @@
+import { GraftError } from '../../base/errors.js';
+import { MAX_RUN_REQUESTS } from '../../base/schedule-rules.js';
+import type { Timers } from '../clock.js';
+
+const TIMEOUT_MS = 10_000;
+
+export interface RunRequest {
+  readonly id: string;
+  /** Set once a write has carried it. From then on it may be in the store. */
+  isSent: boolean;
+  readonly result: Promise<Date>;
+  readonly settle: (result: Date | GraftError) => void;
+}
+
+/** The calls of `trigger()` that one leadership has yet to record, the oldest first. */
+export class RunRequests {
+  readonly #name: string;
+  readonly #timers: Timers;
+  readonly #pending = new Map<string, RunRequest>();
+
+  constructor(name: string, timers: Timers) {
+    this.#name = name;
+    this.#timers = timers;
+  }
+
+  get first(): RunRequest | undefined {
+    return this.#pending.values().next().value;
+  }
+
+  /** Resolves with the `scheduledAt` of the run. */
+  async add(id: string): Promise<Date> {
+    const known = this.#pending.get(id);
+    if (known !== undefined) return await known.result;
+    if (this.#pending.size >= MAX_RUN_REQUESTS) {
+      throw new GraftError('BUSY', `schedule ${this.#name} is recording ${MAX_RUN_REQUESTS} requests: try again later`);
+    }
+    let settle: RunRequest['settle'] = () => undefined;
+    const result = new Promise<Date>((resolve, reject) => {
+      settle = (outcome) => (outcome instanceof GraftError ? reject(outcome) : resolve(outcome));
+    });
+    const request: RunRequest = { id, isSent: false, result, settle };
+    this.#pending.set(id, request);
+    const timer = this.#timers.setTimer(TIMEOUT_MS, () => {
+      // A write that is still in flight could land unnoticed. So the request stays until one has succeeded.
+      if (!request.isSent) this.#pending.delete(id);
+      const text = `the store of schedule ${this.#name} has not recorded the request within ${TIMEOUT_MS} ms`;
+      refuse(request, new GraftError('SCHEDULE_BLOCKED', text));
+    });
+    return await result.finally(() => timer.cancel());
+  }
+
+  accept(request: RunRequest, atMs: number): void {
+    this.#pending.delete(request.id);
+    request.settle(new Date(atMs));
+  }
+
+  refuseAll(error: GraftError): void {
+    for (const request of this.#pending.values()) refuse(request, error);
+    this.#pending.clear();
+  }
+}
+
+function refuse({ isSent, settle }: RunRequest, error: GraftError): void {
+  const text = `${error.message}. The run may still start: check the status before you trigger it again`;
+  settle(isSent ? new GraftError('OUTCOME_UNKNOWN', text) : error);
+}
