@@ -7,7 +7,12 @@ import { obstacleOf, removalRefusal } from '../core/host/refusals.js';
 import { groupsInTheWay } from '../core/host/removal-rules.js';
 import { planChange } from '../core/membership/plan-change.js';
 import { MAX_MEMBERS, rosterOf } from '../core/membership/roster.js';
-import type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from '../replica/members.js';
+import {
+  type AddMemberOptions,
+  memberChangeError,
+  type ReplicaMembers,
+  type UpdateMemberOptions,
+} from '../replica/members.js';
 import type { Waiting } from '../runtime/timeouts.js';
 import { warn } from '../runtime/warnings.js';
 import { closedDuring, confirmReachability, type HostParts, lastingRefusal } from './host-parts.js';
@@ -67,10 +72,13 @@ export class HostMembers<Group> implements ReplicaMembers {
     await confirmReachability(this.#host);
     const { retirements } = await catalogue.read();
     const remaining = (): NodeId[] => ids.filter((id) => catalogue.hosts.some((host) => host.id === id));
-    const change = { action: 'remove', ids: [...new Set([...ids, ...retirements.keys()])], role: 'voter' } as const;
-    const plan = catalogue.list && planChange(rosterOf(catalogue.list), { ...change, address: undefined });
-    // The catalogue has the right errors for unknown ids and for the last voter.
-    if (plan?.kind !== 'step') return await this.#members.remove(...change.ids);
+    const leaving = [...new Set([...ids, ...retirements.keys()])];
+    const change = { action: 'remove', ids: leaving, role: 'voter', address: undefined } as const;
+    const plan = catalogue.list && planChange(rosterOf(catalogue.list), change);
+    if (plan?.kind === 'done') return;
+    // The request must not go to the catalogue's leader for its error. After a concurrent add() or promotion, it would be
+    // valid there, and remove hosts that are not drained.
+    if (plan?.kind === 'refused') throw memberChangeError({ outcome: plan.reason, ids: plan.ids }, change, 0);
     await this.#warnOfUnreportedLoss(remaining());
     const refusal = await lastingRefusal(this.#host, () => removalRefusal(facts, remaining()));
     if (refusal !== undefined) throw refusal;

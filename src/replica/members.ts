@@ -179,11 +179,11 @@ export class MemberRequests implements ReplicaMembers {
       }, signal);
     } catch (error) {
       const hasTimedOut = error instanceof GraftError && error.code === 'OUTCOME_UNKNOWN' && !this.#isClosed;
-      throw (hasTimedOut && call.latest !== undefined && errorFor(call.latest, change, timeoutMs)) || error;
+      throw (hasTimedOut && call.latest !== undefined && memberChangeError(call.latest, change, timeoutMs)) || error;
     } finally {
       this.#calls.delete(serial);
     }
-    const error = errorFor(answer, change, timeoutMs);
+    const error = memberChangeError(answer, change, timeoutMs);
     if (error !== undefined) throw error;
     return answer;
   }
@@ -203,7 +203,11 @@ export class MemberRequests implements ReplicaMembers {
 }
 
 /** The error for a refusal, or for the last answer before a timeout. */
-function errorFor({ outcome, ids }: ChangeAnswer, change: MemberChange, timeoutMs: number): GraftError | undefined {
+export function memberChangeError(
+  { outcome, ids }: Pick<ChangeAnswer, 'outcome' | 'ids'>,
+  change: MemberChange,
+  timeoutMs: number,
+): GraftError | undefined {
   const named = ids.join(', ');
   const what = `${change.action} ${change.ids.join(', ')}`;
   switch (outcome) {

@@ -1,5 +1,5 @@
 // Operations on groups and hosts during a rolling upgrade from 413ddf5 (docs/internals/groups.md, rule G31, upgrade).
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test, vi } from 'vitest';
 import {
   addHost,
   backupOf,
@@ -140,7 +140,9 @@ describe.each([
     await write(hosts, 'a', 'shrunk', 'live', { voters: ['a', 'c', 'd'] });
     hosts.kill('d');
     await hosts.clock.advance(FAILOVER_MS);
+    using warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
     await hosts.settle(hosts.host(id).members.remove('d'));
+    expect(/removing d takes a copy .*"shrunk"/.test(warnings.mock.calls.join())).toBe(id === 'b');
     expect([votingHosts(hosts, id), hosts.membersOf('all'), hosts.membersOf('shrunk')]).toEqual([
       THREE,
       THREE,

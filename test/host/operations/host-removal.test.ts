@@ -102,3 +102,17 @@ test('add() cancels a removal, and gives the host back to a group that has alrea
   await untilPlaced(hosts, 'everywhere', FIVE_HOSTS);
   await untilHealthy(hosts);
 });
+
+test('a removal that a concurrent add() makes valid does not skip draining', async () => {
+  const outcomes = new Set();
+  for (let delayMs = 0; !outcomes.has('UNKNOWN_MEMBER'); delayMs++) {
+    const hosts = await Hosts.start();
+    await write(hosts, 'c', 'tenant', 'gold', { voters: ['c'] });
+    await hosts.handTo('b');
+    const removal = outcomeOf(hosts.host('a').members.remove('c', 'd'));
+    await hosts.clock.advance(delayMs);
+    await hosts.settle(hosts.host('b').members.add('d', { role: 'learner' }));
+    outcomes.add(await hosts.settle(removal));
+    expect(votingHosts(hosts, 'b'), `after ${delayMs} ms`).toEqual(['a', 'b', 'c']);
+  }
+});
