@@ -21,8 +21,8 @@ export const drainCommand: Command = {
   usage: '--pool NAME --member NAME [--resume] [options]',
   details: [
     'The member lets its work finish, hands over its shards and elections, and takes none until --resume or a restart,',
-    'even if no other member can. The command waits until it leads nothing. This needs the same permissions as',
-    'graft step-down --pool (see docs/guide/pools.md).',
+    'even if no other member can. The command waits until it leads nothing and all its work has returned. This needs',
+    'the same permissions as graft step-down --pool (see docs/guide/pools.md).',
   ],
   examples: ['graft drain --pool orders --member web-7', 'graft drain --pool orders --member web-7 --resume'],
   flags: [
@@ -54,12 +54,16 @@ export const drainCommand: Command = {
     let overview = await poll();
     checkMember(overview, pool, member);
     const begunMs = performance.now();
+    // A member that is blocked by its work drops out of the overview, and must not count as drained.
+    let confirmed = 0;
     for (;;) {
       const selected = overview.members.filter((each) => each.member === member);
       const unconfirmed = selected.filter((each) => each.isDraining !== isDraining);
       const tookMs = Math.round(performance.now() - begunMs);
-      const isDone = selected.length > 0 && unconfirmed.length === 0 && (!isDraining || ledBy(selected) === 0);
-      if (isDone) {
+      confirmed = Math.max(confirmed, selected.length - unconfirmed.length);
+      const isUnconfirmed = unconfirmed.length > 0 || confirmed === 0;
+      const obstacle = isDraining ? obstacleOf(selected, confirmed) : undefined;
+      if (!isUnconfirmed && obstacle === undefined) {
         const text = isDraining ? `${member} is drained, and leads nothing until --resume` : `${member} has resumed`;
         terminal.result({ member, isDraining, tookMs }, [`${text} (${tookMs} ms)`]);
         if (overview.members.every((each) => each.isDraining))
@@ -67,13 +71,12 @@ export const drainCommand: Command = {
         return EXIT.done;
       }
       if (client.refusal !== undefined) throw client.refusal;
-      const isUnconfirmed = unconfirmed.length > 0 || selected.length === 0;
       if (isUnconfirmed && tookMs > Math.min(limitMs, CONFIRM_WITHIN_MS)) {
         const text = `${member} has not confirmed the request: it has exited, is blocked, or runs a release that cannot drain`;
         throw new GraftError('NO_ANSWER', text);
       }
       if (tookMs > limitMs) {
-        const text = `${member} is draining, but still leads ${ledBy(selected)} after ${durationText(limitMs)}: wait, or raise --timeout`;
+        const text = `${member} is draining, but ${obstacle} after ${durationText(limitMs)}: wait, or raise --timeout`;
         throw new GraftError('NO_ANSWER', text);
       }
       for (const { session } of unconfirmed) client.requestDrain(pool, session, isDraining);
@@ -83,8 +86,13 @@ export const drainCommand: Command = {
   },
 };
 
-function ledBy(members: readonly MemberOverview[]): number {
-  return members.reduce((sum, { led }) => sum + led, 0);
+/** Why these draining members are not drained yet, if they are not. */
+function obstacleOf(members: readonly MemberOverview[], expected: number): string | undefined {
+  if (members.length < expected) return 'has exited or is blocked, so its work may still run';
+  const led = members.reduce((sum, each) => sum + each.led, 0);
+  if (led > 0) return `still leads ${led}`;
+  const unfinished = members.flatMap((each) => each.unfinished ?? []);
+  return unfinished.length > 0 ? `its work on ${unfinished.join(', ')} still runs` : undefined;
 }
 
 function checkMember({ members, memberCount, outdated }: PoolOverview, pool: PoolName, member: NodeId): void {

@@ -56,6 +56,14 @@ export const MAX_FAILURES = 20;
 export const MAX_ERROR_LENGTH = 200;
 
 /**
+ * The `error` of a {@link WorkFailure} that stands for work that should end and has not returned. It `isFailing` once the
+ * leadership is over. Voters of release 0.3 relay failures but would drop a new field, so this text is part of the protocol.
+ */
+export const UNFINISHED_WORK = 'the work was told to stop, and is still running';
+/** The maximum number of such entries in a profile. They come first. */
+export const MAX_UNFINISHED = 10;
+
+/**
  * @returns the metadata as JSON; empty for `undefined`.
  * @throws GraftError `INVALID_OPTION`. The message has no values, which may be confidential.
  */

@@ -1,0 +1,105 @@
+import { type ElectionName, isElectionName } from '../../core/pool/ids.js';
+import { MAX_UNFINISHED, UNFINISHED_WORK, type WorkFailure } from '../../core/pool/profile.js';
+import type { Clock } from '../../runtime/clock.js';
+import type { ScheduledJob } from '../../runtime/schedule/options.js';
+import { onAbort } from '../../runtime/timeouts.js';
+
+interface Run {
+  readonly election: ElectionName;
+}
+
+/**
+ * The work functions of a member that have not returned. Leadership says nothing about that: it ends after
+ * `drainTimeoutMs`, or with the lease, whether or not the work has.
+ */
+export class RunningWork {
+  readonly #clock: Clock;
+  readonly #onChange: () => void;
+  readonly #runs = new Set<Run>();
+  /** The runs that have outlasted their leadership, and since when. */
+  readonly #overdue = new Map<Run, number>();
+  #isDraining = false;
+  #drained: Promise<void> | undefined;
+  #resolveDrained: (() => void) | undefined;
+
+  /** @param onChange called when {@link unfinished} may have changed. */
+  constructor(clock: Clock, onChange: () => void) {
+    this.#clock = clock;
+    this.#onChange = onChange;
+  }
+
+  get hasOverdue(): boolean {
+    return this.#overdue.size > 0;
+  }
+
+  /** Registers a run, and returns the function to call when it has returned. */
+  add(election: ElectionName, lost: AbortSignal | undefined): () => void {
+    const run = { election };
+    this.#runs.add(run);
+    if (this.#isDraining) this.#onChange();
+    const stopListening = onAbort(lost, () => {
+      this.#overdue.set(run, this.#clock.nowMs());
+      this.#onChange();
+    });
+    return () => {
+      stopListening();
+      this.#runs.delete(run);
+      if (this.#overdue.delete(run) || this.#isDraining) this.#onChange();
+      if (this.#runs.size === 0) this.#endWait();
+    };
+  }
+
+  /** Registers each run of a job too, since the scheduler stops waiting for one that ignores its timeout. */
+  track(schedule: string, job: ScheduledJob): ScheduledJob {
+    // The scheduler rejects invalid arguments.
+    if (typeof job !== 'function' || !isElectionName(schedule)) return job;
+    return async (run) => {
+      const returned = this.add(schedule, run.lost);
+      try {
+        await job(run);
+      } finally {
+        returned();
+      }
+    };
+  }
+
+  setDraining(isDraining: boolean): void {
+    this.#isDraining = isDraining;
+    if (!isDraining) this.#endWait();
+  }
+
+  /** Resolves once all work has returned, or the member has resumed. */
+  async untilDrained(): Promise<void> {
+    if (!this.#isDraining || this.#runs.size === 0) return;
+    this.#drained ??= new Promise((resolve) => {
+      this.#resolveDrained = resolve;
+    });
+    await this.#drained;
+  }
+
+  /**
+   * The entries for the member's profile. A draining member lists its work from the start: if that blocks the event
+   * loop, the leases expire without a further heartbeat, and the member would look drained.
+   */
+  unfinished(): WorkFailure[] {
+    const listed = new Map<ElectionName, Run>();
+    for (const runs of [this.#overdue.keys(), this.#isDraining ? this.#runs : []]) {
+      for (const run of runs) {
+        if (listed.size === MAX_UNFINISHED) break;
+        if (!listed.has(run.election)) listed.set(run.election, run);
+      }
+    }
+    const nowMs = this.#clock.nowMs();
+    return [...listed.values()].map((run) => ({
+      election: run.election,
+      error: UNFINISHED_WORK,
+      agoMs: Math.floor(nowMs - (this.#overdue.get(run) ?? nowMs)),
+      isFailing: this.#overdue.has(run),
+    }));
+  }
+
+  #endWait(): void {
+    this.#resolveDrained?.();
+    this.#drained = undefined;
+  }
+}

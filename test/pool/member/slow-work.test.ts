@@ -1,0 +1,58 @@
+// Work that outlasts drainTimeoutMs, on simulated voters.
+import { expect, test } from 'vitest';
+import { VoterClient } from '../../../src/pool/client/pool-client.js';
+import { NodeClock } from '../../../src/testing/clock/node-clock.js';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
+import { PoolSim } from '../pool-sim.js';
+
+async function working(kind: string) {
+  const sim = new PoolSim();
+  await sim.startVoters();
+  const { pool } = await sim.join('a');
+  let finish: (() => void) | undefined;
+  const work = () =>
+    new Promise<void>((resolve) => {
+      finish ??= resolve;
+    });
+  void pool.lead(kind === 'an election' ? 'job' : { name: 'tenant', shards: ['acme'] }, work);
+  await sim.clock.advanceUntil(() => finish !== undefined, 20_000);
+  if (kind === 'a removed shard') pool.setShards('tenant', []);
+  return { sim, pool, finish: () => finish?.() };
+}
+
+test.each(['an election', 'a shard', 'a removed shard'])('drain() waits for %s', async (kind) => {
+  const { sim, pool, finish } = await working(kind);
+  let drained = 0;
+  const drain = () => pool.drain().then(() => ++drained);
+  const first = drain();
+  await sim.clock.advance(8_000);
+  const second = drain();
+  await sim.clock.advance(2_000);
+  expect(drained).toBe(0);
+  finish();
+  await sim.run(Promise.all([first, second]));
+});
+
+test('a signal or a resume ends the wait for hung work', async () => {
+  const { sim, pool } = await working('a shard');
+  const stop = new AbortController();
+  const [aborted, resumed] = [pool.drain({ signal: stop.signal }), pool.drain()];
+  await sim.clock.advance(8_000);
+  stop.abort(new Error('enough'));
+  await expect(aborted).rejects.toThrow('enough');
+  pool.resume();
+  await sim.run(resumed);
+});
+
+test('a draining member reports its work before it is overdue, which is no problem yet', async () => {
+  const { sim, pool } = await working('a shard');
+  const { signal } = new AbortController();
+  const driver = new MockRpcDriver(sim.network, { clock: new NodeClock(sim.clock) });
+  const client = await sim.run(VoterClient.open(driver, pool.name, signal));
+  void pool.drain();
+  await sim.clock.advance(500);
+  const { members, problems } = await sim.run(client.overview(pool.name, { timeoutMs: 20_000, signal }));
+  expect(members).toMatchObject([{ isDraining: true, led: 1, unfinished: ['tenant.acme'] }]);
+  expect(problems).toEqual([]);
+  await sim.run(client[Symbol.asyncDispose]());
+});
