@@ -3,6 +3,7 @@ import { GraftError } from '../../base/errors.js';
 import { describe, isNodeId, MAX_NAME_LENGTH } from '../../base/names.js';
 import { checkOptions, integerIn, type OptionTable, required } from '../../base/options.js';
 import { type ElectionName, parseElectionName } from './ids.js';
+import { givenShardName, isGivenShardName, MAX_SHARD_NAME_LENGTH, storedShardName } from './shard-names.js';
 
 /** A shard within its group: its number or its name. A name that reads as a number is that number. */
 export type ShardKey = number | string;
@@ -12,7 +13,7 @@ export interface ShardGroup {
   readonly group: ElectionName;
   /** The number of shards. Without {@link names}, they are numbered from 0. */
   readonly shards: number;
-  /** The names of the shards, without duplicates, in any order. May be empty. */
+  /** The stored names of the shards (see shard-names.ts), without duplicates, in any order. May be empty. */
   readonly names?: readonly string[] | undefined;
   /** While set, the member hands its shards over and takes none, even if nobody else can. */
   readonly isDraining?: boolean | undefined;
@@ -46,10 +47,8 @@ export const MAX_SHARDS = 1_000_000;
 /** Per member (rule P11). Every heartbeat names them all. */
 export const MAX_GROUPS = 100;
 
-// With these three limits, a heartbeat that is full of claims and carries one list of names fits into one message.
 /** Per group. */
 export const MAX_SHARD_NAMES = 1_000;
-export const MAX_SHARD_NAME_LENGTH = 64;
 /** Per member, in all its offers. It refuses further shards by ignoring their invitations. */
 export const MAX_REFUSED = 400;
 
@@ -75,8 +74,9 @@ export interface Shards {
 /** A group of shards with names, such as tenant ids, as given to `Pool.lead`. */
 export interface NamedShards extends Omit<Shards, 'shards'> {
   /**
-   * At most 1000 different names, in any order, each of 1 to 64 letters, digits, `_` and `-`. Shard `acme` is the
-   * election `<name>.acme`. The list may be empty, and `Pool.setShards` changes it.
+   * At most 1000 different names, in any order, each of 1 to 64 printable ASCII characters without spaces. Shard
+   * `acme.com` is the election `<name>.acme.com`. If `name` has a dot, only letters, digits, `_` and `-` are allowed.
+   * The list may be empty, and `Pool.setShards` changes it.
    */
   readonly shards: readonly string[];
 }
@@ -102,7 +102,7 @@ export function parseShards(given: Shards | NamedShards): ShardGroup {
   return { group, shards, maxMoves };
 }
 
-/** Returns the group with a copy of this list. @throws GraftError `INVALID_OPTION`. */
+/** Returns the group with the stored names of this list. @throws GraftError `INVALID_OPTION`. */
 export function withShardNames(group: ShardGroup, given: readonly string[]): ShardGroup {
   const invalid = (text: string) => new GraftError('INVALID_OPTION', text);
   if (!Array.isArray(given)) throw invalid(`shards is ${describe(given)}: give an array of names, such as ['acme']`);
@@ -111,16 +111,30 @@ export function withShardNames(group: ShardGroup, given: readonly string[]): Sha
       `shards has ${given.length} names, and the limit is ${MAX_SHARD_NAMES}: hash the names to numbered shards instead`,
     );
   }
-  const maxLength = Math.min(MAX_SHARD_NAME_LENGTH, MAX_NAME_LENGTH - group.group.length - 1);
+  const room = MAX_NAME_LENGTH - group.group.length - 1;
+  const maxLength = Math.min(MAX_SHARD_NAME_LENGTH, room);
   const names = new Set<string>();
   for (const [index, name] of given.entries()) {
-    if (!isShardName(name) || name.length > maxLength) {
+    if (!isGivenShardName(name) || name.length > maxLength) {
       throw invalid(
-        `shards[${index}] is ${describe(name)}: a shard's name is a string of 1 to ${maxLength} letters, digits, '_' and '-'`,
+        `shards[${index}] is ${describe(name)}: a shard's name is a string of 1 to ${maxLength} printable ASCII characters without spaces`,
       );
     }
-    if (names.has(name)) throw invalid(`shards names ${describe(name)} twice: remove one`);
-    names.add(name);
+    const stored = storedShardName(name);
+    if (stored !== name && group.group.includes('.')) {
+      throw invalid(
+        `shards[${index}] is ${describe(name)}: the group's name ${group.group} has a dot, so a shard's name may have only ` +
+          "letters, digits, '_' and '-'. Use a group without a dot",
+      );
+    }
+    if (stored.length > room) {
+      throw invalid(
+        `shards[${index}] is ${describe(name)}, which takes ${stored.length} characters when escaped, and the group's ` +
+          `name leaves ${room}: shorten either name`,
+      );
+    }
+    if (names.has(stored)) throw invalid(`shards names ${describe(name)} twice: remove one`);
+    names.add(stored);
   }
   return { ...group, shards: names.size, names: [...names] };
 }
@@ -146,8 +160,9 @@ export function shardKeyOf(name: string): ShardKey {
   return SHARD.test(name) ? Number(name) : name;
 }
 
+/** Whether this is a valid stored name. */
 export function isShardName(name: unknown): name is string {
-  return isNodeId(name) && name.length <= MAX_SHARD_NAME_LENGTH;
+  return isNodeId(name) && givenShardName(name).length <= MAX_SHARD_NAME_LENGTH;
 }
 
 /** No leading zeros, so that no shard has two names. */

@@ -42,6 +42,8 @@ export interface ShardSpread {
   readonly holders: readonly ShardHolder[];
   /** Set if the shards have names instead of numbers. */
   readonly isNamed?: boolean | undefined;
+  /** Set in an operator's overview if the names of some shards have other characters, such as dots. */
+  readonly hasEscapedNames?: boolean | undefined;
 }
 
 export interface ShardHolder {

@@ -3,6 +3,7 @@ import type { Term } from '../../base/messages.js';
 import type { WorkState } from '../../base/states.js';
 import type { ElectionName } from '../../core/pool/ids.js';
 import type { MemberCall } from '../../core/pool/member-io.js';
+import { escapedElection } from '../../core/pool/shard-names.js';
 import type { Timers } from '../../runtime/clock.js';
 import type { LeadSettings } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
@@ -33,6 +34,11 @@ export class WorkRegistry {
 
   constructor(deps: ElectionWorkDeps) {
     this.#deps = deps;
+  }
+
+  /** Finds the work by the name that users know, or by the stored one. */
+  find(name: string): ElectionWork | undefined {
+    return this.all.get(name) ?? this.all.get(escapedElection(name) ?? name);
   }
 
   getOrCreate(election: ElectionName): ElectionWork {
@@ -66,6 +72,10 @@ export class ElectionWork {
       isLeader: (term) => term === this.term,
       changed: ({ state }) => this.#onStateChange(state),
     });
+  }
+
+  get election(): ElectionName {
+    return this.#election;
   }
 
   /** The fencing token while this member leads, checked against the clock. */

@@ -1,5 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { ElectionName } from '../../core/pool/ids.js';
+import { givenShardName } from '../../core/pool/shard-names.js';
 import {
   compareNames,
   electionOf,
@@ -41,6 +42,8 @@ export interface ShardedWorkDeps {
   readonly profile: OwnProfile;
   readonly member: AnyPoolMember;
   readonly works: WorkRegistry;
+  /** Throws if a name in the group clashes with another election of the member. */
+  readonly checkNames: (group: ShardGroup) => void;
 }
 
 /** One call of `lead()` for a shard group: runs the work once for each shard that this member leads. */
@@ -64,6 +67,10 @@ export class ShardedWork {
     this.#work = work;
     this.#options = options;
     this.#deps = deps;
+  }
+
+  get group(): ShardGroup {
+    return this.#group;
   }
 
   /** Takes part until {@link stop} is called or `signal` aborts; see `Pool.lead`. */
@@ -91,6 +98,7 @@ export class ShardedWork {
     }
     const changed = withShardNames(this.#group, names);
     if (this.#stopping !== undefined) return;
+    this.#deps.checkNames(changed);
     this.#join(changed);
     const listed = new Set(changed.names);
     for (const [shard, work] of this.#shards) {
@@ -114,7 +122,7 @@ export class ShardedWork {
     const { works } = this.#deps;
     const election = electionOf(this.#group.group, shard);
     this.#blocked.add(shard);
-    await work.close(`shard ${shard} was removed from the list`, undefined);
+    await work.close(`shard ${givenShardName(shard)} was removed from the list`, undefined);
     if (works.all.get(election) === work) works.all.delete(election);
     await this.#unblockAfterEnd(shard);
   }
@@ -166,7 +174,7 @@ export class ShardedWork {
       (failure: unknown) => {
         shardEnds.delete(election);
         this.#failure ??= failure;
-        void this.stop(`the work on shard ${shard} has failed`);
+        void this.stop(`the work on shard ${givenShardName(shard)} has failed`);
       },
     );
     shardEnds.set(election, end);
@@ -193,8 +201,8 @@ export class ShardedWork {
   #workOn(election: ElectionName, name: string): Work {
     const work: Work = (leadership) => {
       if (this.#group.names !== undefined) {
-        const ledShards = () => this.#ledShards().sort(compareNames);
-        return (this.#work as NamedShardWork)({ shard: name, ledShards, ...leadership });
+        const ledShards = () => this.#ledShards().map(givenShardName).sort(compareNames);
+        return (this.#work as NamedShardWork)({ shard: givenShardName(name), ledShards, ...leadership });
       }
       const ledShards = () =>
         this.#ledShards()

@@ -84,7 +84,8 @@ describe('named shards', () => {
 
   test.each([
     [['acme', 'acme'], /names "acme" twice/],
-    [['acme.com'], /shards\[0\] is "acme.com"/],
+    [['acme inc'], /shards\[0\] is "acme inc"/],
+    [['.'.repeat(64)], /takes 192 characters when escaped, and the group's name leaves 121/],
     [[17], /shards\[0\] is 17: a shard's name is a string/],
     [new Set(['acme']), /give an array/],
     [Array.from({ length: 1_001 }, (_, index) => `t${index}`), /1001 names, and the limit is 1000/],

@@ -1,5 +1,6 @@
 import { GraftError } from '../../../base/errors.js';
 import type { ElectionName } from '../../../core/pool/ids.js';
+import { storedElections } from '../../../core/pool/shard-names.js';
 import type { Clock, Timers } from '../../../runtime/clock.js';
 import { onAbort, untilAborted } from '../../../runtime/timeouts.js';
 import type { FoundLeader, LeaderHint, LeaderSource } from './leader-source.js';
@@ -31,6 +32,8 @@ export interface LeaderDirectoryDeps {
 }
 
 interface Entry {
+  /** The elections that the name can mean. */
+  readonly stored: readonly ElectionName[];
   leader: FoundLeader | undefined;
   /** False before the first lookup, and after one that failed. */
   isKnown: boolean;
@@ -41,7 +44,7 @@ interface Entry {
 /** Caches the leaders of the elections that the application has asked about, and keeps them up to date. */
 export class LeaderDirectory {
   readonly #deps: LeaderDirectoryDeps;
-  /** The least recently used first. */
+  /** By given name, the least recently used first. */
   readonly #entries = new Map<ElectionName, Entry>();
   readonly #closed = new AbortController();
   /** Lookups run one after another, so that an older result never replaces a newer one. */
@@ -114,7 +117,13 @@ export class LeaderDirectory {
   }
 
   #follow(election: ElectionName): Entry {
-    const entry = this.#entries.get(election) ?? { leader: undefined, isKnown: false, usedMs: 0, watchers: new Set() };
+    const entry = this.#entries.get(election) ?? {
+      stored: storedElections(election),
+      leader: undefined,
+      isKnown: false,
+      usedMs: 0,
+      watchers: new Set(),
+    };
     if (!this.#entries.delete(election) && this.#entries.size >= MAX_FOLLOWED) this.#evict();
     this.#entries.set(election, entry);
     entry.usedMs = this.#deps.clock.nowMs();
@@ -141,8 +150,10 @@ export class LeaderDirectory {
       if (usedMs <= unusedMs && watchers.size === 0) this.#entries.delete(election);
     }
     try {
-      const outdated = new Set(await this.#deps.member.leaders.outdated([...this.#entries.keys()]));
-      const due = [...this.#entries].filter(([election, { isKnown }]) => !isKnown || outdated.has(election));
+      const outdated = new Set(await this.#deps.member.leaders.outdated(storedOf(this.#entries)));
+      const due = [...this.#entries].filter(
+        ([, { isKnown, stored }]) => !isKnown || stored.some((each) => outdated.has(each)),
+      );
       await Promise.all(due.map(([election, entry]) => this.#lookUp(election, entry)));
     } catch (error) {
       this.#fail(this.#entries, error);
@@ -165,9 +176,9 @@ export class LeaderDirectory {
 
   async #update(entries: ReadonlyMap<ElectionName, Entry>): Promise<void> {
     this.#nextLookUp = undefined;
-    const found = await this.#deps.member.leaders.lookUp([...entries.keys()]);
+    const found = await this.#deps.member.leaders.lookUp(storedOf(entries));
     for (const [election, entry] of entries) {
-      entry.leader = found.get(election);
+      entry.leader = entry.stored.map((each) => found.get(each)).find((leader) => leader !== undefined);
       entry.isKnown = true;
       for (const watcher of entry.watchers) watcher.notify(election);
     }
@@ -186,6 +197,10 @@ export class LeaderDirectory {
       if (!isOutage) this.#entries.delete(election);
     }
   }
+}
+
+function storedOf(entries: ReadonlyMap<ElectionName, Entry>): readonly ElectionName[] {
+  return [...entries.values()].flatMap(({ stored }) => stored);
 }
 
 /** One call of `watchLeaders`. It queues elections, not changes, so a slow reader skips to the latest leader. */

@@ -1,0 +1,40 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { givenShardName, storedShardName } from '../../../src/core/pool/shard-names.js';
+import { PoolSim } from '../pool-sim.js';
+
+const idle = () => undefined;
+
+test('a name of release 0.3 is stored as it is, and no other name is stored like one', () => {
+  fc.assert(
+    fc.property(fc.oneof(fc.stringMatching(/^[!-~]{1,64}$/), fc.stringMatching(/^[_2e5f.]{1,64}$/)), (name) => {
+      const stored = storedShardName(name);
+      if (/^[\w-]+$/.test(name)) expect(stored).toBe(name);
+      else expect(stored).toMatch(/^[\w-]{65,}$/);
+      expect(givenShardName(stored)).toBe(name);
+    }),
+  );
+});
+
+test('the stored form is fixed, since journals and buckets hold it', () => {
+  expect(storedShardName('Ann_b-1@x.org')).toBe('Ann_5fb-1_40x_2eorg'.padEnd(65, '_'));
+});
+
+test.each([
+  ['acme.com', 'tenant.acme.com'],
+  ['acme.com', { name: 'tenant.acme', shards: ['com'] }],
+  ['eu.0', { name: 'tenant.eu', shards: 1 }],
+])('shard %s and %j are independent elections, and no member may have both', async (shard, other) => {
+  const sim = new PoolSim();
+  await sim.startVoters();
+  const [{ pool: a }, { pool: b }] = [await sim.join('a'), await sim.join('b')];
+  const group = { name: 'tenant', shards: [shard] };
+  void a.lead(group, idle);
+  void b.lead(other, idle);
+  await sim.clock.advanceUntil(() => [a, b].every((pool) => pool.isLeader(`tenant.${shard}`)), 10_000);
+  await expect(a.lead(other, idle)).rejects.toThrow(/would name both/);
+  await expect(b.lead(group, idle)).rejects.toThrow(/would name both/);
+  void b.lead({ name: 'tenant', shards: [] }, idle);
+  expect(() => b.setShards('tenant', [shard])).toThrow(/would name both/);
+  await expect(b.lead({ name: 'eu.tenant', shards: [shard] }, idle)).rejects.toThrow(/a group without a dot/);
+});
