@@ -66,7 +66,7 @@ const expensive = [
   'test/transport/peers/{election,links,peer-gone,unreachable}.test.ts',
   'test/transport/nats/{delivery,exit,slow-names,transient-failures}.test.ts',
   'test/verification/fuzz/fuzz.test.ts',
-  'test/pool/jetstream/{command-line,routing,shards}.test.ts',
+  'test/pool/jetstream/{command-line,routing,shards,tenants}.test.ts',
   'test/verification/model/{model,reachability,symmetry}.test.ts',
   'test/package/ensure.test.ts',
   'test/core/pool/rules/many-shards.test.ts',

@@ -5,6 +5,7 @@ import type { PoolMessage } from '../core/pool/messages.js';
 import type { Clock } from '../runtime/clock.js';
 import { Host, SharedParts } from '../runtime/host.js';
 import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
+import { MAX_FRAGMENTED_BYTES, withFragments } from '../transport/fragments.js';
 import { TypedChannel } from '../transport/typed-channel.js';
 import type { ControlMessage } from '../wire/pool/codec.js';
 import { decodePoolMessage, encodePoolMessage } from '../wire/pool/codec.js';
@@ -20,14 +21,17 @@ export interface PoolChannelOptions extends Omit<ChannelContext, 'receive' | 'pe
 
 /** Opens the channel of a member, a voter or a client. Settles as `ChannelDriver.openChannel` does. */
 export function openPoolChannel({ driver, receive, signal, ...context }: PoolChannelOptions): Promise<PoolChannel> {
-  const codec = { encode: encodePoolMessage, decode: (payload: Uint8Array) => decodePoolMessage(payload) };
+  const codec = {
+    encode: encodePoolMessage,
+    decode: (payload: Uint8Array) => decodePoolMessage(payload, MAX_FRAGMENTED_BYTES),
+  };
   const route = (message: PoolMessage | ControlMessage, subject: string): void => {
     if (receive(message, subject)) return;
     const text = `malformed pool message: the ${message.kind} was published to ${describe(subject)}, where it does not belong`;
     throw new GraftError('MALFORMED_MESSAGE', text);
   };
   const permissions = 'the permissions that pools need are in docs/guide/pools.md';
-  return TypedChannel.onSubjects(driver, { ...context, codec, receive: route, permissions }, signal);
+  return TypedChannel.onSubjects(withFragments(driver), { ...context, codec, receive: route, permissions }, signal);
 }
 
 /**

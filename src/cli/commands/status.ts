@@ -1,7 +1,7 @@
 import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
 import type { CallLimit, ClusterClient, ClusterStatus } from '../../client/index.js';
 import { mayBeStalled, STALL_MS } from '../../client/problems.js';
-import { parseElectionName } from '../../core/pool/ids.js';
+import { parseGivenElection } from '../../core/pool/shard-names.js';
 import { VoterClient } from '../../pool/client/pool-client.js';
 import {
   isDegraded,
@@ -97,7 +97,7 @@ export const poolStatusCommand: Command = {
   exits: ['noLeader', 'degraded', 'unreachable'],
   async run(call) {
     const named = call.flags.text('election');
-    const election = named === undefined ? undefined : parseElectionName(named);
+    const election = named === undefined ? undefined : parseGivenElection(named);
     await using query = await PoolQuery.open(call);
     const overview = await query.overview(call.signal, election);
     if (election !== undefined) {

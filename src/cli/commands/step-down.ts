@@ -1,6 +1,11 @@
 import { GraftError } from '../../base/errors.js';
+import { parseNodeId } from '../../base/names.js';
 import { STEP_DOWN_LIMIT_MS } from '../../client/cluster-client.js';
-import { parseElectionName, parsePoolName } from '../../core/pool/ids.js';
+import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
+import { MAX_UNFINISHED } from '../../core/pool/profile.js';
+import { parseGivenElection, storedElections } from '../../core/pool/shard-names.js';
+import { queryByGivenName } from '../../pool/client/given-names.js';
+import type { PoolClient, QueryOptions } from '../../pool/client/pool-client.js';
 import type { ElectionOverview } from '../../pool/client/pool-overview.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
@@ -48,6 +53,7 @@ export const stepDownCommand: Command = {
 const POOL_TIMEOUT_MS = 60_000;
 const QUERY_TIMEOUT_MS = 1_000;
 const POLL_MS = 20;
+const WORK_POLL_MS = 200;
 
 export const poolStepDownCommand: Command = {
   summary: 'makes a member of a pool hand over',
@@ -80,12 +86,13 @@ export const poolStepDownCommand: Command = {
     const { flags, terminal, signal } = call;
     const pool = parsePoolName(flags.required('pool'));
     const [member, named] = [flags.text('member'), flags.text('election')];
-    const election = named === undefined ? undefined : parseElectionName(named);
+    const election = named === undefined ? undefined : parseGivenElection(named);
     if (election === undefined) flags.required('member');
     const limitMs = flags.durationMs('timeout') ?? POOL_TIMEOUT_MS;
     await using poolClient = await openPoolClient(call, pool);
+    const query = { timeoutMs: Math.min(limitMs, QUERY_TIMEOUT_MS), signal };
     const poll = async () =>
-      (await poolClient.overview(pool, { timeoutMs: Math.min(limitMs, QUERY_TIMEOUT_MS), signal }, election)).elections;
+      (await queryByGivenName((stored) => poolClient.overview(pool, query, stored), election)).elections;
     const isSelected = (each: ElectionOverview) =>
       each.leader !== undefined &&
       (member === undefined || each.leader === member) &&
@@ -95,7 +102,11 @@ export const poolStepDownCommand: Command = {
       throw new GraftError('NO_LEADER', `${member ?? 'nobody'} leads ${election ?? 'no election'} in pool ${pool}`);
     }
     const begunMs = performance.now();
-    for (const { session = 0, election: name } of selected) poolClient.requestStepDown(pool, session, name);
+    for (const { session = 0, election: name } of selected) {
+      // The member resolves a name that can mean two elections.
+      const [stored = name] = storedElections(name);
+      poolClient.requestStepDown(pool, session, stored);
+    }
     for (;;) {
       const now = await poll();
       const successors = selected.flatMap(({ election: name, session }) =>
@@ -103,6 +114,9 @@ export const poolStepDownCommand: Command = {
       );
       const tookMs = Math.round(performance.now() - begunMs);
       if (successors.length === selected.length) {
+        if (!(await untilWorkEnds(poolClient, selected, { pool, query, begunMs, limitMs }))) {
+          terminal.note(`graft: ${selected[0]?.leader} does not report, so it is unknown whether its work has ended`);
+        }
         for (const [index, { election: name, leader: to, term }] of successors.entries()) {
           const from = selected[index]?.leader;
           terminal.result({ election: name, from, to, term, tookMs }, [
@@ -123,3 +137,40 @@ export const poolStepDownCommand: Command = {
     }
   },
 };
+
+interface WorkWait {
+  readonly pool: PoolName;
+  readonly query: QueryOptions;
+  readonly begunMs: number;
+  readonly limitMs: number;
+}
+
+/**
+ * Waits for the work of a member that has handed these elections over. It does so after `drainTimeoutMs` at the latest,
+ * even if the work still runs.
+ * @returns false if the member does not report at all. That is no failure, since a service may exit when it is deposed.
+ * @throws GraftError `NO_ANSWER` at the timeout.
+ */
+async function untilWorkEnds(
+  client: PoolClient,
+  handedOver: readonly ElectionOverview[],
+  { pool, query, begunMs, limitMs }: WorkWait,
+): Promise<boolean> {
+  const member = parseNodeId(handedOver[0]?.leader);
+  const elections = new Set(handedOver.map(({ election }) => election));
+  let running: readonly string[] = [];
+  for (;;) {
+    const { members } = await client.overview(pool, { ...query, member });
+    const selected = members.filter((each) => each.member === member);
+    const unfinished = selected.flatMap((each) => each.unfinished ?? []);
+    // A full list may omit the elections in question. A silent member's work is as it was last reported.
+    const isFull = unfinished.length >= MAX_UNFINISHED;
+    if (selected.length > 0) running = unfinished.filter((election) => isFull || elections.has(election));
+    if (running.length === 0) return selected.length > 0;
+    if (performance.now() - begunMs > limitMs) {
+      const text = `${member} has handed over, but its work on ${running.join(', ')} still runs after ${durationText(limitMs)}`;
+      throw new GraftError('NO_ANSWER', `${text}: graft status shows it until it ends`);
+    }
+    await pause(WORK_POLL_MS, query.signal);
+  }
+}

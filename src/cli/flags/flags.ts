@@ -3,7 +3,8 @@ import { parseArgs } from 'node:util';
 import { causeText, GraftError } from '../../base/errors.js';
 import { parseClusterName, parseNodeId, parseVoters } from '../../base/names.js';
 import { invalidOption } from '../../base/options.js';
-import { parseElectionName, parsePoolName } from '../../core/pool/ids.js';
+import { parsePoolName } from '../../core/pool/ids.js';
+import { parseGivenElection } from '../../core/pool/shard-names.js';
 import { warn, warnIgnored } from '../../runtime/warnings.js';
 import { isDataUri, localPath, unreadableText } from '../../transport/credential-files.js';
 import { UsageError } from '../exit.js';
@@ -136,7 +137,7 @@ const SHARED_FLAGS: Readonly<Record<string, FlagCheck>> = {
   voters: (_, flags) => parseVoters(flags.list('voters') ?? [], '--voters').join(','),
   id: (text) => parseNodeId(text, '--id'),
   pool: (text) => parsePoolName(text, '--pool'),
-  election: (text) => parseElectionName(text, '--election'),
+  election: (text) => parseGivenElection(text, '--election'),
   to: (text) => parseNodeId(text, '--to'),
   from: (text) => parseNodeId(text, '--from'),
   member: (text) => parseNodeId(text, '--member'),

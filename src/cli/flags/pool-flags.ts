@@ -1,6 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { type ElectionName, parsePoolName } from '../../core/pool/ids.js';
+import { queryByGivenName } from '../../pool/client/given-names.js';
 import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/pool-client.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
 import type { PoolName } from '../../pool/index.js';
@@ -99,7 +100,10 @@ export class PoolQuery implements AsyncDisposable {
   }
 
   overview(signal: AbortSignal, election?: ElectionName): Promise<PoolOverview> {
-    return this.#client.overview(this.pool, { timeoutMs: this.limitMs, signal }, election);
+    return queryByGivenName(
+      (stored) => this.#client.overview(this.pool, { timeoutMs: this.limitMs, signal }, stored),
+      election,
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -114,8 +114,8 @@ type Candidacy = string | { readonly shards: number; readonly name: string };
 
 function readCandidacy(flags: FlagValues): Candidacy {
   const shards = flags.count('shards', { min: 1, max: MAX_SHARDS });
-  if (shards === undefined) return parseElectionName(flags.required('election'));
-  return { shards, name: parseElectionName(flags.text('election') ?? 'shard') };
+  if (shards === undefined) return parseElectionName(flags.required('election'), '--election');
+  return { shards, name: parseElectionName(flags.text('election') ?? 'shard', '--election') };
 }
 
 interface ParticipantOptions {

@@ -5,8 +5,10 @@ import {
   limitProfile,
   type MemberMetadata,
   type ReportedMember,
+  UNFINISHED_WORK,
   type WorkFailure,
 } from '../../core/pool/profile.js';
+import { givenElection } from '../../core/pool/shard-names.js';
 import { compareNames } from '../../core/pool/shards.js';
 
 /** The maximum number of problems in an overview. */
@@ -18,6 +20,8 @@ export interface MemberOverview {
   /** The number of elections and shards that it leads. */
   readonly led: number;
   readonly isDraining: boolean;
+  /** Some of the elections whose work should end and has not returned. Absent if there are none. */
+  readonly unfinished?: readonly ElectionName[];
   /** Untrusted text. */
   readonly metadata: MemberMetadata;
 }
@@ -43,11 +47,13 @@ export function mergeMembers(reported: readonly ReportedMember[]): readonly Repo
 }
 
 export function memberOverviewOf({ member, session, led, profile }: ReportedMember): MemberOverview {
+  const unfinished = profile?.failures.filter(({ error }) => error === UNFINISHED_WORK) ?? [];
   return {
     member,
     session,
     led,
     isDraining: profile?.isDraining === true,
+    ...(unfinished.length > 0 && { unfinished: unfinished.map(({ election }) => givenElection(election)) }),
     metadata: decodeMetadata(profile?.metadata),
   };
 }
@@ -64,6 +70,7 @@ export function problemsOf(
   }
   for (const { member, profile } of members) {
     for (const { election, error, agoMs, isFailing } of profile?.failures ?? []) {
+      if (error === UNFINISHED_WORK && !isFailing) continue;
       const known = problems.get(election);
       const isLatest = known?.lastFailure === undefined || agoMs < known.lastFailure.agoMs;
       problems.set(election, {

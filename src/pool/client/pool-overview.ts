@@ -347,7 +347,8 @@ function drainingOf(members: readonly Pick<ReportedMember, 'session' | 'profile'
 
 export function isShardOf(spreads: readonly Omit<ShardSpread, 'holders'>[], election: ElectionName): boolean {
   const place = splitShard(election);
-  return spreads.some(({ group, shards, isNamed }) => {
+  return spreads.some(({ group, shards, isNamed, hasEscapedNames }) => {
+    if (hasEscapedNames === true) return election.startsWith(`${group}.`);
     return place?.group === group && (isNamed === true || (typeof place.key === 'number' && place.key < shards));
   });
 }

@@ -14,6 +14,7 @@ import type {
   MemberCall,
   MemberOutcome,
 } from '../../core/pool/member-io.js';
+import { withGivenNames } from '../../core/pool/shard-names.js';
 import type { ShardGroup } from '../../core/pool/shards.js';
 import type { MemberStatus } from '../../core/pool/status.js';
 import type { Timers } from '../../runtime/clock.js';
@@ -232,7 +233,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
         this.listener.handOver(effect.election);
         return;
       case 'report':
-        this.listener.report(new GraftError(effect.code, effect.text));
+        this.listener.report(new GraftError(effect.code, withGivenNames(effect.text)));
         return;
       case 'closed':
         this.#onClosed();

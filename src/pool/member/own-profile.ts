@@ -4,6 +4,7 @@ import type { ElectionName } from '../../core/pool/ids.js';
 import { MAX_FAILURES, type MemberProfile, shortLine, type WorkFailure } from '../../core/pool/profile.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { Leadership, SetFailing, Work } from '../../runtime/work/leader-task.js';
+import { RunningWork } from './running-work.js';
 
 /** How long a failure stays visible to operators if it does not recur. */
 const SHOWN_FOR_MS = 60_000;
@@ -18,15 +19,20 @@ export interface OwnProfileDeps {
 /** The source of this member's {@link MemberProfile}. It remembers the last errors of its work. */
 export class OwnProfile {
   readonly metadata: string;
+  readonly running: RunningWork;
   readonly #deps: OwnProfileDeps;
   /** The oldest first. */
   readonly #failures = new Map<ElectionName, { readonly error: string; readonly atMs: number }>();
   #isDraining = false;
   #version: number;
+  #missingNames: WorkFailure | undefined;
 
   constructor(deps: OwnProfileDeps) {
     this.metadata = deps.metadata;
     this.#deps = deps;
+    this.running = new RunningWork(deps.clock, () => {
+      this.#version += 1;
+    });
     this.#version = deps.metadata === '' ? 0 : 1;
   }
 
@@ -41,7 +47,16 @@ export class OwnProfile {
 
   set isDraining(isDraining: boolean) {
     this.#isDraining = isDraining;
+    this.running.setDraining(isDraining);
     this.#version += 1;
+  }
+
+  /** Shows that a list of shard names does not reach a voter, or clears that. Returns whether this is a change. */
+  setMissingNames(failure: WorkFailure | undefined): boolean {
+    if (failure?.election === this.#missingNames?.election) return false;
+    this.#missingNames = failure;
+    this.#version += 1;
+    return true;
   }
 
   current(): MemberProfile {
@@ -54,7 +69,9 @@ export class OwnProfile {
         failures.unshift({ election, error, agoMs: Math.floor(nowMs - atMs), isFailing });
       }
     }
-    return { metadata: this.metadata, isDraining: this.#isDraining, failures };
+    if (this.#missingNames !== undefined) failures.unshift(this.#missingNames);
+    failures.unshift(...this.running.unfinished());
+    return { metadata: this.metadata, isDraining: this.#isDraining, failures: failures.slice(0, MAX_FAILURES) };
   }
 
   /** Runs the work of one leadership, and records its failure. */
@@ -66,12 +83,15 @@ export class OwnProfile {
       else if (isFailing && !wasFailing) this.#record(election, '');
       wasFailing = isFailing;
     };
+    const returned = this.running.add(election, leadership.lost);
     try {
       await work({ ...leadership, setFailing });
     } catch (error) {
       if (!leadership.signal.aborted)
         this.#record(election, shortLine(causeText(error)) || 'an error without a message');
       throw error;
+    } finally {
+      returned();
     }
   }
 
@@ -104,6 +124,8 @@ export class ProfileSchedule {
   take(clock: Clock, epochs: readonly { readonly epoch: number }[]): MemberProfile | undefined {
     const { version } = this.#profile;
     if (version === 0) return undefined;
+    // A voter must not learn of a release without learning that the work still runs.
+    if (this.#profile.running.hasOverdue) return this.#profile.current();
     const nowMs = clock.nowMs();
     const known = epochs.map(({ epoch }) => epoch).join();
     const intervalMs = version === this.#sentVersion ? REPEAT_MS : MIN_INTERVAL_MS;

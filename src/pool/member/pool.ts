@@ -11,6 +11,7 @@ import { type ElectionName, type PoolName, parseElectionName } from '../../core/
 import type { LossReason } from '../../core/pool/member-io.js';
 import { MAX_CLAIMS } from '../../core/pool/messages.js';
 import { decodeMetadata } from '../../core/pool/profile.js';
+import { escapedElection, givenElection, parseGivenElection } from '../../core/pool/shard-names.js';
 import {
   MAX_GROUPS,
   type NamedShards,
@@ -34,6 +35,7 @@ import { WorkRegistry } from './election-work.js';
 import { type LeaderChange, LeaderDirectory } from './leaders/leader-directory.js';
 import type { LeaderHint } from './leaders/leader-source.js';
 import { type AnyPoolMember, type MemberListener, PoolMember } from './member.js';
+import { checkNameClashes } from './name-clashes.js';
 import { type PoolOptions, type PoolSettings, parsePoolOptions } from './options.js';
 import { OwnProfile } from './own-profile.js';
 import { type NamedShardWork, ShardedWork, type ShardWork } from './sharded-work.js';
@@ -139,7 +141,8 @@ export class Pool implements AsyncDisposable {
       won: (election, term) => this.#onWon(election, term),
       lost: (election, term, reason) => this.#onLost(election, term, reason),
       report: this.#reporter.report,
-      stepDownRequested: (election) => {
+      stepDownRequested: (stored) => {
+        const election = givenElection(stored);
         this.#reporter.log('info', `was asked to let another member lead ${election}`, { election });
         void this.stepDown(election);
       },
@@ -180,7 +183,7 @@ export class Pool implements AsyncDisposable {
    * rejects any token lower than the highest it has seen. Tokens of different elections are not comparable.
    */
   fencingToken(election: string): Term | undefined {
-    return this.#works.all.get(election)?.term;
+    return this.#works.find(election)?.term;
   }
 
   /**
@@ -195,7 +198,7 @@ export class Pool implements AsyncDisposable {
    *   03c27d7; `POOL_CLOSED`; `INVALID_OPTION`.
    */
   async leaderOf(election: string, options: LeaderOfOptions = {}): Promise<LeaderHint | undefined> {
-    const name = parseElectionName(election);
+    const name = parseGivenElection(election);
     const signal = checkWaiting('leaderOf', options, LEADER_OF_OPTIONS);
     signal?.throwIfAborted();
     return await untilAborted(this.#leaders.leaderOf(name, { fresh: options.fresh === true }), signal);
@@ -208,7 +211,7 @@ export class Pool implements AsyncDisposable {
    * @throws GraftError `POOL_FULL` beyond 10000 watched elections; `PEER_TOO_OLD`; `POOL_CLOSED`; `INVALID_OPTION`.
    */
   watchLeaders(elections: string | readonly string[], options: Waiting = {}): AsyncIterableIterator<LeaderChange> {
-    const names = Array.from(Array.isArray(elections) ? elections : [elections], (each) => parseElectionName(each));
+    const names = Array.from(Array.isArray(elections) ? elections : [elections], (each) => parseGivenElection(each));
     return this.#leaders.watch(names, checkWaiting('watchLeaders', options));
   }
 
@@ -221,7 +224,11 @@ export class Pool implements AsyncDisposable {
   status(): MembershipStatus {
     const status = this.#member.status();
     const elections = (this.#hasFailed ? [] : status.elections).map((each) => {
-      return { ...each, work: this.#works.all.get(each.election)?.state ?? 'none' };
+      return {
+        ...each,
+        election: givenElection(each.election),
+        work: this.#works.all.get(each.election)?.state ?? 'none',
+      };
     });
     const { leaseMs } = this.#member;
     return {
@@ -316,7 +323,7 @@ export class Pool implements AsyncDisposable {
     if (this.#closing !== undefined) {
       throw new GraftError('POOL_CLOSED', `schedule() was called on pool ${this.name}, which is closed or closing`);
     }
-    await this.#schedules.run({ name, pattern, job, options });
+    await this.#schedules.run({ name, pattern, job: this.#profile.running.track(name, job), options });
   }
 
   async #leadOne(name: ElectionName, work: Work, settings: LeadSettings): Promise<void> {
@@ -326,6 +333,7 @@ export class Pool implements AsyncDisposable {
         'shards. For more, lead a group of shards';
       throw new GraftError('POOL_FULL', text);
     }
+    if (escapedElection(name) !== undefined) checkNameClashes(this.#groups(), [name]);
     this.#leadCalls.set(name, (this.#leadCalls.get(name) ?? 0) + 1);
     const electionWork = this.#works.getOrCreate(name);
     electionWork.setSuspended(this.isDraining);
@@ -342,6 +350,10 @@ export class Pool implements AsyncDisposable {
     }
   }
 
+  #groups(): readonly ShardGroup[] {
+    return [...this.#shardGroups.values()].map(({ group }) => group);
+  }
+
   async #leadShards(group: ShardGroup, work: ShardWork | NamedShardWork, options: LeadOptions): Promise<void> {
     const name = group.group;
     if (this.#shardGroups.has(name)) {
@@ -356,7 +368,11 @@ export class Pool implements AsyncDisposable {
         'with more shards each';
       throw new GraftError('POOL_FULL', text);
     }
+    const checkNames = (changed: ShardGroup): void =>
+      checkNameClashes([changed, ...this.#groups().filter((each) => each.group !== name)], this.#leadCalls.keys());
+    checkNames(group);
     const sharded = new ShardedWork(group, work, options, {
+      checkNames,
       member: this.#member,
       works: this.#works,
       profile: this.#profile,
@@ -389,8 +405,9 @@ export class Pool implements AsyncDisposable {
 
   /**
    * Hands over every shard and election that this member leads, and takes none until {@link Pool.resume}, even if nobody
-   * else can. Calls of `lead()` stay pending. Resolves once others can take over, or if the member resumes before that.
-   * `signal` cancels the wait, not the drain.
+   * else can. Calls of `lead()` stay pending. Resolves once all work has returned and others can take over, or if the
+   * member resumes before that. The wait can outlast `drainTimeoutMs`, so work must not await its own drain. `signal`
+   * cancels the wait, not the drain.
    */
   async drain(options: Waiting = {}): Promise<void> {
     const signal = checkWaiting('drain', options);
@@ -398,6 +415,7 @@ export class Pool implements AsyncDisposable {
     this.#setDraining(true);
     const drained = async (): Promise<void> => {
       await this.#member.untilLeadsNothing(() => !this.isDraining);
+      await this.#profile.running.untilDrained();
       await (this.#closing ?? this.#member.flush());
     };
     await untilAborted(drained(), signal);
@@ -422,17 +440,16 @@ export class Pool implements AsyncDisposable {
   /**
    * Hands an election over: drains the work, then releases the lease, so that the next member is elected immediately.
    * This member rejoins once the others have had their turn. Does nothing unless this member leads. Resolves once
-   * others can take over.
+   * others can take over. Work that outlasts `drainTimeoutMs` is still running then, and is reported as `WORK_FAILED`.
    */
   async stepDown(election: string, { signal }: Waiting = {}): Promise<void> {
     signal?.throwIfAborted();
-    const name = parseElectionName(election);
-    const work = this.#works.all.get(name);
+    const work = this.#works.find(parseGivenElection(election));
     const term = work?.term;
     if (work === undefined || term === undefined) return;
     const handOver = async (): Promise<void> => {
       await work.drain();
-      if (work.term === term) this.#member.post({ kind: 'stepDown', election: name });
+      if (work.term === term) this.#member.post({ kind: 'stepDown', election: work.election });
       await this.#member.flush();
     };
     await untilAborted(handOver(), signal);
@@ -441,7 +458,7 @@ export class Pool implements AsyncDisposable {
   /**
    * Leaves the pool: drains all work, hands over every election that this member leads, and disconnects. Never rejects;
    * idempotent. Usually takes a few milliseconds; at most `drainTimeoutMs` for work, plus `promiseMs` if the voters are
-   * silent.
+   * silent. To wait for work that takes longer, call {@link Pool.drain} first.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close(undefined);
@@ -478,25 +495,26 @@ export class Pool implements AsyncDisposable {
     await this.#member.close();
   }
 
-  #onWon(election: ElectionName, term: Term): void {
-    const work =
-      this.#works.all.get(election) ?? this.#shardGroups.get(splitShard(election)?.group ?? '')?.workFor(election);
+  #onWon(stored: ElectionName, term: Term): void {
+    const work = this.#works.all.get(stored) ?? this.#shardGroups.get(splitShard(stored)?.group ?? '')?.workFor(stored);
     // The work was cancelled during the candidacy, so another instance has to lead.
     if (work === undefined) {
-      this.#unwanted.add(election);
-      this.#member.post({ kind: 'leave', election });
+      this.#unwanted.add(stored);
+      this.#member.post({ kind: 'leave', election: stored });
     }
     work?.win(term, () => {
+      const election = givenElection(stored);
       this.#leaders.ownChanged(election);
       this.#reporter.events.emit('elected', { election, term });
       this.#reporter.log('info', `leads ${election} with token ${term}`, { election, term });
     });
   }
 
-  #onLost(election: ElectionName, term: Term, reason: LossReason): void {
-    this.#works.all.get(election)?.lose(`leadership of ${election} is over: ${reason}`);
+  #onLost(stored: ElectionName, term: Term, reason: LossReason): void {
+    const election = givenElection(stored);
+    this.#works.all.get(stored)?.lose(`leadership of ${election} is over: ${reason}`);
     this.#leaders.ownChanged(election);
-    if (this.#unwanted.delete(election)) return;
+    if (this.#unwanted.delete(stored)) return;
     this.#reporter.events.emit('deposed', { election, term, reason });
     const level = reason === 'leaseExpired' ? 'warn' : 'info';
     this.#reporter.log(level, `no longer leads ${election} (${reason})`, { election, term, reason });

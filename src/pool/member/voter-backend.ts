@@ -1,11 +1,12 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
-import type { FrameNumber, PoolName } from '../../core/pool/ids.js';
+import type { ElectionName, FrameNumber, PoolName } from '../../core/pool/ids.js';
 import { MemberRules } from '../../core/pool/member/member-rules.js';
 import type { VoterLink } from '../../core/pool/member/voter-links.js';
 import type { Broadcast, FromVoter } from '../../core/pool/member-io.js';
 import { MAX_CLAIMS } from '../../core/pool/messages.js';
+import { MissingNames } from '../../core/pool/missing-names.js';
 import { DEFAULT_VOTER_OPTIONS } from '../../core/pool/options.js';
 import type { Timers } from '../../runtime/clock.js';
 import { drawIncarnation } from '../../runtime/host.js';
@@ -25,6 +26,8 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
   readonly blockRemedy = 'unblockVoterPool';
   readonly #settings: PoolSettings;
   readonly #driver: ChannelDriver;
+  readonly #profile: OwnProfile;
+  readonly #missingNames = new WeakMap<object, MissingNames>();
   readonly #silence: SilenceWatch;
   readonly #profiles: ProfileSchedule;
   #leaders: VoterLeaders | undefined;
@@ -37,6 +40,7 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
     this.rules = new MemberRules({ settings: member, session: drawIncarnation(rng), rng });
     this.#settings = settings;
     this.#driver = driver;
+    this.#profile = profile;
     this.#silence = new SilenceWatch(pool);
     this.#profiles = new ProfileSchedule(profile);
   }
@@ -57,6 +61,7 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
       id: member.name,
       subjects: [toMember(pool, this.rules.session)],
       receive: (message) => {
+        if (message.kind === 'answer') this.#checkNames(message.voter, message.neededNames);
         if (message.kind === 'answer') owner.post({ kind: 'answer', answer: message });
         else if (message.kind === 'invitation') owner.post({ kind: 'invitation', invitation: message });
         else if (message.kind === 'stepDown') listener.stepDownRequested(message.election);
@@ -73,11 +78,25 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
     signal?.throwIfAborted();
   }
 
+  #checkNames(voter: NodeId, needed: ElectionName | undefined): void {
+    const { links } = this.rules;
+    const link = links.find((each) => each.voter === voter);
+    if (link === undefined) return;
+    if (needed !== undefined && !this.#missingNames.has(link)) this.#missingNames.set(link, new MissingNames());
+    this.#missingNames.get(link)?.observe(needed, this.#settings.host.clock.nowMs());
+    const failure = links.map((each) => this.#missingNames.get(each)?.failure).find((each) => each !== undefined);
+    if (this.#profile.setMissingNames(failure) && failure !== undefined) {
+      this.#listener?.report(new GraftError('DRIVER_FAILED', `shards ${failure.election}: ${failure.error}`));
+    }
+  }
+
   send({ frame }: Broadcast): void {
     const { pool, host } = this.#settings;
     const { links } = this.rules;
-    // A heartbeat that is full of claims has no room for the profile.
-    const profile = frame.claims.length > MAX_CLAIMS / 2 ? undefined : this.#profiles.take(host.clock, frame.epochs);
+    // A large heartbeat may not reach a voter of release 0.3, so the profile waits for a small one if it can.
+    const isLarge = frame.claims.length > MAX_CLAIMS / 2 || frame.namedGroups?.some(({ names }) => names !== undefined);
+    const profile =
+      isLarge && !this.#profile.running.hasOverdue ? undefined : this.#profiles.take(host.clock, frame.epochs);
     this.#channel?.send(toVoters(pool), profile === undefined ? frame : { ...frame, profile });
     for (const { pace } of links) if (pace !== undefined) host.keepPaceWith(pace.heartbeatMs);
     const error = this.#silence.check(host.clock.nowMs(), frame.number, links);

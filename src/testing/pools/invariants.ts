@@ -2,6 +2,7 @@ import type { GraftErrorCode } from '../../base/errors.js';
 import { quorumSize } from '../../base/quorum.js';
 import { type ElectionName, parsePoolName, type Session } from '../../core/pool/ids.js';
 import type { Answer, Frame } from '../../core/pool/messages.js';
+import { givenElection } from '../../core/pool/shard-names.js';
 import { electionOf, parseShards } from '../../core/pool/shards.js';
 import type { VoterStatus } from '../../core/pool/status.js';
 import type { VoterDurableState } from '../../core/pool/voter/journal.js';
@@ -110,7 +111,7 @@ function isQuorumOfSomeList(free: readonly SeenVoter[], all: readonly SeenVoter[
 /** Whether the voter could vote for another session now. */
 function isFree(status: VoterStatus | undefined, election: string, session: Session): boolean {
   if (status === undefined || !status.votes) return false;
-  const standsBy = status.pools[0]?.elections.find((each) => each.election === election)?.standsBy;
+  const standsBy = status.pools[0]?.elections.find((each) => givenElection(each.election) === election)?.standsBy;
   return standsBy?.session !== session || standsBy.promiseLeftMs <= 0;
 }
 
@@ -359,7 +360,7 @@ export function findProblem({ members, voters, pendingChange }: PoolWorldView): 
     if (leader === undefined) return `nobody leads ${election}`;
     for (const voter of voters.values()) {
       if (voter.isRetired) continue;
-      const known = voter.status()?.pools[0]?.elections.find((each) => each.election === election);
+      const known = voter.status()?.pools[0]?.elections.find((each) => givenElection(each.election) === election);
       if (known?.standsBy?.session === leader.session && known.standsBy.leads) continue;
       return `${voter.id} grants a lease to ${known?.standsBy?.member ?? 'nobody'} in ${election}, and ${leader.name} leads`;
     }

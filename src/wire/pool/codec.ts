@@ -122,7 +122,7 @@ export type ControlMessage = PoolQuestion | Report | LeadersReport | PoolStepDow
 /** The maximum number of pools in a report, and of elections per pool. A report must fit into one message. */
 export const MAX_REPORTED = 500;
 
-/** The maximum payload size in bytes. It fits {@link MAX_CLAIMS} elections with the longest names. */
+/** The largest message that release 0.3 reads, in bytes. It fits {@link MAX_CLAIMS} elections with the longest names. */
 export const MAX_POOL_PAYLOAD_BYTES = 262_144;
 
 /** Encodes a message with its kind. The bytes are not reused, so a transport may keep them. */
@@ -140,8 +140,11 @@ export function encodePoolMessage(message: PoolMessage | ControlMessage): Uint8A
  * @throws GraftError `MALFORMED_MESSAGE`, and nothing else, for invalid protobuf, an oversized payload, a number that is
  *   not a safe integer, an invalid name, an unknown kind, or too many claims.
  */
-export function decodePoolMessage(payload: Uint8Array): PoolMessage | ControlMessage {
-  checkPayloadLength('pool message', payload, MAX_POOL_PAYLOAD_BYTES);
+export function decodePoolMessage(
+  payload: Uint8Array,
+  maxBytes = MAX_POOL_PAYLOAD_BYTES,
+): PoolMessage | ControlMessage {
+  checkPayloadLength('pool message', payload, maxBytes);
   const raw = readPayload('pool message', payload, wire.readPoolMessage, '; something else publishes here');
   if (raw.kind === 'frame') checkFrameLimits(raw.fields);
   return wire.checkPoolMessage('pool message', raw);

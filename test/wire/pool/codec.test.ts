@@ -8,13 +8,8 @@ import { GraftError } from '../../../src/base/errors.js';
 import { parseNodeId } from '../../../src/base/names.js';
 import { parseElectionName } from '../../../src/core/pool/ids.js';
 import { type Frame, MAX_CLAIMS } from '../../../src/core/pool/messages.js';
-import {
-  MAX_GROUPS,
-  MAX_REFUSED,
-  MAX_SHARD_NAME_LENGTH,
-  MAX_SHARD_NAMES,
-  MAX_SHARDS,
-} from '../../../src/core/pool/shards.js';
+import { MAX_SHARD_NAME_LENGTH } from '../../../src/core/pool/shard-names.js';
+import { MAX_GROUPS, MAX_REFUSED, MAX_SHARD_NAMES, MAX_SHARDS } from '../../../src/core/pool/shards.js';
 import { decodePoolMessage, encodePoolMessage, MAX_POOL_PAYLOAD_BYTES } from '../../../src/wire/pool/codec.js';
 import { CLAIM_KINDS, STANCE_KINDS } from '../../../src/wire/pool/pool.pb.js';
 import { arbitraryPoolMessages } from './arbitrary-messages.js';

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../base/names.js';
 import type { ElectionName, Epoch, FrameNumber, Session } from '../ids.js';
 import type { Frame } from '../messages.js';
+import type { MissingNames } from '../missing-names.js';
 import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.js';
 import type { MemberProfile } from '../profile.js';
 
@@ -19,6 +20,7 @@ export interface KnownSession {
   readonly granted: Set<ElectionName>;
   /** The shard groups in which it wants a share (rule P12, fair share). */
   readonly groups: Set<ElectionName>;
+  missingNames?: MissingNames;
   /** The latest profile, and when it arrived. */
   profile?: MemberProfile & { readonly receivedMs: number };
 }

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { GraftError } from '../../../base/errors.js';
 import { TimeLimit } from '../../../runtime/timeouts.js';
 import type { BucketContext, BucketReply, BucketWrite, OpenBucket } from '../../bucket-driver.js';
+import { Reassembler, toFragments } from '../../fragments.js';
 import { isRecord } from '../../json.js';
 import { type ChannelTimeouts, NatsChannel, type SubjectListener } from '../nats-channel.js';
 import type { NatsLink } from '../nats-link.js';
@@ -68,7 +69,9 @@ export class JetstreamBucket implements OpenBucket {
   }
 
   tell(ear: string, payload: Uint8Array): void {
-    this.channel.publish(`${this.#context.subject}.${ear}`, payload, { what: 'a notice' });
+    for (const part of toFragments(payload, this.channel.linked?.connection.info?.max_payload)) {
+      this.channel.publish(`${this.#context.subject}.${ear}`, part, { what: 'a notice' });
+    }
   }
 
   /** Calls the JetStream API. Resolves with `undefined` after a timeout. */
@@ -90,6 +93,11 @@ export class JetstreamBucket implements OpenBucket {
 
   #listeners(): readonly SubjectListener[] {
     const { scope, subject: base, ear, heard, told } = this.#context;
+    const reassembler = new Reassembler();
+    const onNotice = (payload: Uint8Array): void => {
+      const notice = reassembler.receive(ear, payload);
+      if (notice !== undefined) told(notice);
+    };
     // A server of the bucket's own domain strips the API prefix from a write. Other servers do not.
     const writes = [...new Set([this.subjects.keys, this.subjects.writes])].map((prefix): SubjectListener => {
       return {
@@ -99,7 +107,7 @@ export class JetstreamBucket implements OpenBucket {
     });
     return [
       { subject: `${this.#replyPrefix}*`, receive: ({ subject, data }) => this.#onResponse(subject, data) },
-      { subject: `${base}.${ear}`, receive: ({ data }) => told(data) },
+      { subject: `${base}.${ear}`, receive: ({ data }) => onNotice(data) },
       ...writes,
     ];
   }
