@@ -1,4 +1,4 @@
-// Members and voters of release 03c27d7 share a pool with those of this code, in simulated time.
+// Members and voters of earlier releases share a pool with those of this code, in simulated time.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -8,6 +8,7 @@ import { CURRENT, type PoolLibrary, Service } from '../verification/simulation/b
 const libraries: Record<string, PoolLibrary> = { new: CURRENT };
 beforeAll(async () => {
   libraries['old'] = await import(pathToFileURL(join(builtRelease('03c27d7'), 'dist/pool/index.js')).href);
+  libraries['0.3'] = await import(pathToFileURL(join(builtRelease('413ddf5'), 'dist/pool/index.js')).href);
 }, 600_000);
 
 const libraryOf = (age: string): PoolLibrary => libraries[age] ?? expect.fail(`there is no ${age} library`);
@@ -64,6 +65,36 @@ describe.each([
     expect(service.violation).toBeUndefined();
   });
 });
+
+test.each([
+  ['voters', '0.3 0.3 new', false],
+  ['voters', '0.3 new new', true],
+  ['jetstream', '', true],
+] as const)(
+  'on %s %s, small groups come to rest at each step of an upgrade from 0.3',
+  async (backend, voters, endsEven) => {
+    const service = new Service({ seed: 1, backend, shards: 16, groups: Array(8).fill(2), drainMs: 200, badShards: 0 });
+    await service.startBackend(backend === 'voters' ? voters.split(' ').map(libraryOf) : []);
+    async function expectRest(): Promise<void> {
+      await service.clock.advance(service.settleMs + 2_000);
+      const { starts } = service;
+      await service.clock.advance(service.settleMs);
+      expect([service.starts - starts, service.isEachGroupBalanced, service.violation]).toEqual([0, true, undefined]);
+    }
+    const old = [
+      await service.start({ library: libraryOf('0.3') }),
+      await service.start({ library: libraryOf('0.3') }),
+    ];
+    await expectRest();
+    for (const replaced of old) {
+      for (let index = 0; index < 2; index++) await service.start();
+      await expectRest();
+      await service.stop(replaced);
+      await expectRest();
+    }
+    expect(service.isBalanced).toBe(endsEven);
+  },
+);
 
 test.each([
   ['old old old', true, 0],

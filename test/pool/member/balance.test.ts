@@ -85,6 +85,35 @@ describe.each(['voters', 'jetstream'] as const)('on %s', (backend) => {
     expect([service.spread, service.starts - 12]).toEqual([[4, 4, 16], 16]);
   });
 
+  test('eight groups of three shards are even in total after a scale-out and a crash, with the fewest moves', async () => {
+    const service = await serviceOf(3, { groups: Array(8).fill(3) });
+    await service.clock.advance(1_000);
+    for (let index = 0; index < 3; index++) await service.start();
+    expect(await service.untilBalanced()).toBeLessThan(service.settleMs + 2_500);
+    expect([service.spread, service.starts - 24]).toEqual([[4, 4, 4, 4, 4, 4], 12]);
+    for (const victim of service.instances.slice(0, 1)) service.kill(victim);
+    await service.clock.advance(service.settleMs + 2_500);
+    expect([service.spread.toSorted(), service.starts - 36, service.isBalanced]).toEqual([[4, 5, 5, 5, 5], 4, true]);
+  });
+
+  test('an instance that steps down from a shard gets one of another group instead', async () => {
+    const service = await serviceOf(2, { groups: [1, 1, 1, 1], drainMs: 10 });
+    await service.clock.advance(service.settleMs);
+    for (const { pool, working } of service.instances) {
+      const [[shard], { starts }] = [working, service];
+      await service.settled(pool.stepDown(`topic${shard}x.0`));
+      await service.clock.advance(service.settleMs);
+      expect([working.has(shard), service.spread, service.starts - starts]).toEqual([false, [2, 2], 2]);
+    }
+  });
+
+  test('shards in a group of its own count toward the total of an instance', async () => {
+    const service = await serviceOf(1, { groups: [1, 1, 1, 1, 1, 1, 3], drainMs: 10 });
+    for (let index = 0; index < 2; index++) await service.start({ groups: [0, 1, 2, 3, 4, 5] });
+    await service.clock.advance(2 * service.settleMs);
+    expect([service.spread, service.starts - 9]).toEqual([[3, 3, 3], 6]);
+  });
+
   test.each([
     ['group', 100, (index: number) => ({ shards: 1, name: `queue${index}` }), '100 groups of shards at most'],
     ['election', 1_000, (index: number) => `job${index}`, '1000 elections at most'],
@@ -120,6 +149,20 @@ test.each([1, 2, 3, 4])(
     expect([service.starts - 24, service.violation]).toEqual([24, undefined]);
   },
 );
+
+test('on JetStream, a crash soon after a restart of NATS moves only the shards of that instance', async () => {
+  const service = new Service({ seed: 1, backend: 'jetstream', shards: 64, drainMs: 2_000, badShards: 0 });
+  for (let index = 0; index < 4; index++) await service.start();
+  await service.clock.advance(8_000);
+  service.bucket.restart(4_000, 100);
+  await service.clock.advance(4_100);
+  await service.untilBalanced();
+  await service.clock.advance(2_000);
+  const { starts } = service;
+  for (const victim of service.instances.slice(0, 1)) service.kill(victim);
+  await service.untilBalanced();
+  expect([service.starts - starts, service.spread.toSorted()]).toEqual([16, [21, 21, 22]]);
+});
 
 test('on JetStream, drain() right after a presence notice moves only the shards of that instance', async () => {
   const service = new Service({ seed: 1, backend: 'jetstream', shards: 13, drainMs: 10, badShards: 0 });

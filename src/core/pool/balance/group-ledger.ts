@@ -43,6 +43,8 @@ export interface Place {
   readonly before: number;
   /** Whether it has its share while a member ahead of it has not. */
   readonly isFull: boolean;
+  /** Whether the totals are more even if a member ahead of it gets the shard. */
+  readonly isUnplanned: boolean;
 }
 
 interface Shard {
@@ -52,7 +54,7 @@ interface Shard {
 }
 
 /** The shards that are on the same members' lists. While all members agree, a group is a single band. */
-interface Band {
+export interface Band {
   readonly lists: ReadonlySet<number>;
   size: number;
   readonly held: Map<Session, Set<Shard>>;
@@ -71,6 +73,21 @@ interface Division {
   readonly stakes: readonly Stake[];
   readonly level: number;
   extra: number;
+  /** Who should get those; `undefined` if any member will do. */
+  readonly owners?: ReadonlySet<Session> | undefined;
+}
+
+/** The members that should get the `extra` shards of each band, so that their totals over all groups are even. */
+export type RemainderOwners = ReadonlyMap<Band, ReadonlySet<Session>>;
+
+export interface HandOverPlan {
+  readonly owners: RemainderOwners;
+  /** Members that settle by then count as settled. */
+  readonly settledByMs: number;
+  /** False while the totals are about to change. No shard moves for their sake alone then. */
+  readonly isSteady: boolean;
+  /** When the plan may change by itself. */
+  readonly untilMs: number;
 }
 
 const UNCHANGED: ListChanges = Object.freeze({ added: [], removed: [] });
@@ -96,17 +113,26 @@ export class GroupLedger {
   /** How many members refuse each shard. */
   readonly #refusals = new Map<ShardKey, number>();
   /**
-   * The shards that are left out of the division, and until when. That lasts beyond the last refusal, which ends just
-   * before the next attempt fails.
+   * The shards that are left out of the division, and until when. After a failure, that lasts beyond the last refusal,
+   * which ends just before the next attempt fails.
    */
   readonly #failingUntilMs = new Map<ShardKey, number>();
   /** For each of those shards, the only session that has refused it; `0` if several have. */
   readonly #soleRefusers = new Map<ShardKey, Session>();
+  /**
+   * Those of them whose work has failed. The others count again as soon as their work has stopped. A member that takes
+   * its shards back after an outage would otherwise seem to hold none, and get every shard that becomes free.
+   */
+  readonly #failed = new Set<ShardKey>();
   #firstJoinMs = Number.POSITIVE_INFINITY;
   #gatherUntilMs = Number.POSITIVE_INFINITY;
   /** Each member's surplus by band, and until when that holds if nothing changes. */
   #surpluses = new Map<Session, Map<Band, number>>();
   #countedUntilMs = Number.NEGATIVE_INFINITY;
+  #countedPlan: HandOverPlan | undefined;
+  #version = 0;
+  /** When a member last joined, left, or began or ceased to drain. */
+  #membersChangedMs = Number.NEGATIVE_INFINITY;
 
   constructor(group: ElectionName, { promiseMs, settleMs }: LedgerTimings) {
     this.group = group;
@@ -122,6 +148,11 @@ export class GroupLedger {
   /** The number of shards that are on any member's list. */
   get shards(): number {
     return this.#shards.size;
+  }
+
+  /** Rises with every change of an offer or a holder. */
+  get version(): number {
+    return this.#version;
   }
 
   keys(): Iterable<ShardKey> {
@@ -161,12 +192,29 @@ export class GroupLedger {
     return (this.#soleRefusers.get(key) ?? session) !== session;
   }
 
+  /** The members that are on probation, or that refuse a shard which no other member refuses. */
+  failingMembers(): readonly Session[] {
+    const sessions = [...this.#soleRefusers.values()].filter((session) => this.#sharers.has(session));
+    for (const { session, offer } of this.#sharers.values()) {
+      if (offer.isDraining !== true && (offer.isPaused === true || offer.limit !== undefined)) sessions.push(session);
+    }
+    return sessions;
+  }
+
   /**
    * Until when no shard should be assigned, because members are still arriving; the first would otherwise take all.
    * The wait ends for good as soon as a member holds a shard.
    */
   get gatherUntilMs(): number {
     return this.#gatherUntilMs;
+  }
+
+  /**
+   * From when shards may move for the sake of the totals. A member leaves its groups one after another, and would
+   * otherwise be owed shards in those that it is about to leave.
+   */
+  get steadyFromMs(): number {
+    return Math.max(this.#gatherUntilMs, this.#membersChangedMs + this.#gatherMs / 5);
   }
 
   // ------------------------------------------------------------ changes
@@ -176,11 +224,13 @@ export class GroupLedger {
     const { session, member, list, offer } = given;
     const known = this.#sharers.get(session);
     if (known?.list.id === list.id && isSameOffer(known.offer, offer)) return UNCHANGED;
-    this.#countedUntilMs = Number.NEGATIVE_INFINITY;
+    this.#noteChange();
+    if (known === undefined || known.offer.isDraining !== offer.isDraining) this.#membersChangedMs = nowMs;
     const refused = new Set(offer.refused?.map(shardKeyOf));
     this.#countRefusals(known?.refused ?? [], -1, nowMs);
     this.#countRefusals(refused, 1, nowMs);
     for (const key of refused) this.#soleRefusers.set(key, this.isRefusedElsewhere(key, session) ? 0 : session);
+    for (const key of [...refused].slice(0, refused.size - (offer.stopping ?? 0))) this.#failed.add(key);
     const formerList = known?.list;
     if (known === undefined) {
       this.#sharers.set(session, { ...given, refused, place: placeInOrder(this.group, member) });
@@ -197,8 +247,9 @@ export class GroupLedger {
   leave(session: Session, nowMs: number): ListChanges {
     const known = this.#sharers.get(session);
     if (known === undefined) return UNCHANGED;
-    this.#countedUntilMs = Number.NEGATIVE_INFINITY;
+    this.#noteChange();
     this.#sharers.delete(session);
+    this.#membersChangedMs = nowMs;
     this.#countRefusals(known.refused, -1, nowMs);
     return this.#countUsers(known.list, -1) ? this.#rebuildBands() : UNCHANGED;
   }
@@ -207,13 +258,18 @@ export class GroupLedger {
   hold(key: ShardKey, session: Session): void {
     const shard = this.#shards.get(key);
     if (shard === undefined || shard.holder === session) return;
-    this.#countedUntilMs = Number.NEGATIVE_INFINITY;
+    this.#noteChange();
     const former = shard.band.held.get(shard.holder);
     former?.delete(shard);
     if (former?.size === 0) shard.band.held.delete(shard.holder);
     shard.holder = session;
     addToBand(shard);
     if (this.#sharers.has(session)) this.#gatherUntilMs = Math.min(this.#gatherUntilMs, this.#firstJoinMs);
+  }
+
+  #noteChange(): void {
+    this.#countedUntilMs = Number.NEGATIVE_INFINITY;
+    this.#version += 1;
   }
 
   #gather(session: Session, nowMs: number): void {
@@ -228,12 +284,13 @@ export class GroupLedger {
       const count = (this.#refusals.get(key) ?? 0) + change;
       if (count === 0) this.#refusals.delete(key);
       else this.#refusals.set(key, count);
-      this.#failingUntilMs.set(key, count === 0 ? nowMs + this.#settleMs : Number.POSITIVE_INFINITY);
+      const untilMs = this.#failed.has(key) ? nowMs + this.#settleMs : nowMs;
+      this.#failingUntilMs.set(key, count === 0 ? untilMs : Number.POSITIVE_INFINITY);
     }
   }
 
   /** Returns when the next one expires. */
-  #expireFailures(nowMs: number): number {
+  expireFailures(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const [key, untilMs] of this.#failingUntilMs) {
       if (nowMs < untilMs) {
@@ -241,6 +298,7 @@ export class GroupLedger {
       } else {
         this.#failingUntilMs.delete(key);
         this.#soleRefusers.delete(key);
+        this.#failed.delete(key);
       }
     }
     return nextMs;
@@ -296,14 +354,49 @@ export class GroupLedger {
     return this.#bands.reduce((sum, { held }) => sum + (held.get(session)?.size ?? 0), 0);
   }
 
+  /** Like {@link heldBy}, without the failing shards. */
+  loadOf(session: Session): number {
+    const failing = [...this.#failingUntilMs.keys()].filter((key) => this.#shards.get(key)?.holder === session);
+    return this.heldBy(session) - failing.length;
+  }
+
+  divisions(settledByMs: number): ReadonlyMap<Band, Division> {
+    return new Map(this.#bands.map((band) => [band, this.#divide(band, settledByMs)]));
+  }
+
+  /** When the next member settles; `Infinity` if all have. */
+  nextSettledMs(nowMs: number): number {
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const { joinedMs } of this.#sharers.values()) {
+      if (joinedMs + this.#settleMs > nowMs) nextMs = Math.min(nextMs, joinedMs + this.#settleMs);
+    }
+    return nextMs;
+  }
+
+  /**
+   * By when the members settle that arrived together with one that has settled; at least `nowMs`. They are planned for
+   * at once, because a separate plan for each would stop different shards.
+   */
+  batchSettledMs(nowMs: number): number {
+    const times = [...this.#sharers.values()].map(({ joinedMs }) => joinedMs + this.#settleMs);
+    let endMs = Number.NEGATIVE_INFINITY;
+    for (const settledMs of times.sort((one, other) => one - other)) {
+      if (settledMs > endMs && settledMs <= nowMs) endMs = settledMs + this.#gatherMs;
+    }
+    return Math.max(nowMs, endMs);
+  }
+
   /** Starts a round in which free shards are assigned. Nothing else may change the ledger during it. */
-  startRound(nowMs: number): AssignmentRound {
-    this.#expireFailures(nowMs);
+  startRound(nowMs: number, owners: RemainderOwners | undefined): AssignmentRound {
+    this.expireFailures(nowMs);
     const divisions = new Map<Band, Division>();
     return new AssignmentRound(this, (key) => {
       const band = this.#shards.get(key)?.band;
       if (band === undefined) return undefined;
-      const division = divisions.get(band) ?? this.#divide(band, Number.POSITIVE_INFINITY);
+      const division = divisions.get(band) ?? {
+        ...this.#divide(band, Number.POSITIVE_INFINITY),
+        owners: owners?.get(band),
+      };
       if (!divisions.has(band)) division.extra -= division.stakes.filter(({ held }) => held > division.level).length;
       divisions.set(band, division);
       return division;
@@ -311,12 +404,14 @@ export class GroupLedger {
   }
 
   /** `undefined` unless the member holds more than its share. */
-  surplusOf(session: Session, nowMs: number): Surplus | undefined {
-    if (nowMs >= this.#countedUntilMs) this.#countSurpluses(nowMs);
+  surplusOf(session: Session, nowMs: number, plan: HandOverPlan | undefined): Surplus | undefined {
+    if (nowMs >= this.#countedUntilMs || plan !== this.#countedPlan) this.#countSurpluses(nowMs, plan);
     const surpluses = [...(this.#surpluses.get(session) ?? [])];
     if (surpluses.length === 0) return undefined;
     const share = surpluses.reduce((rest, [, count]) => rest - count, this.heldBy(session));
-    if (this.#bands.length === 1) return { share, movable: undefined };
+    // In a small group, the longest-held shard is often the very one that the receiver refuses.
+    const avoidsFailing = plan !== undefined && this.#failingUntilMs.size > 0;
+    if (this.#bands.length === 1 && !avoidsFailing) return { share, movable: undefined };
     // Sorted, so that all voters name the same shards.
     const movable = surpluses.flatMap(([{ held }, count]) => {
       const keys = [...(held.get(session) ?? [])].map(({ key }) => key).filter((key) => !this.isFailing(key));
@@ -330,22 +425,25 @@ export class GroupLedger {
     return this.#countedUntilMs;
   }
 
-  #countSurpluses(nowMs: number): void {
+  #countSurpluses(nowMs: number, plan: HandOverPlan | undefined): void {
     this.#surpluses = new Map();
-    this.#countedUntilMs = this.#expireFailures(nowMs);
-    for (const { joinedMs } of this.#sharers.values()) {
-      const settledMs = joinedMs + this.#settleMs;
-      if (settledMs > nowMs) this.#countedUntilMs = Math.min(this.#countedUntilMs, settledMs);
-    }
+    this.#countedUntilMs = plan?.untilMs ?? Math.min(this.expireFailures(nowMs), this.nextSettledMs(nowMs));
+    this.#countedPlan = plan;
     for (const band of this.#bands) {
-      const { stakes, level, extra } = this.#divide(band, nowMs);
-      // The remainder stays with members that hold it already. Their order must not depend on how many they hold, which
-      // changes while they hand shards over.
+      const { stakes, level, extra } = this.#divide(band, plan?.settledByMs ?? nowMs);
+      const owners = plan?.owners.get(band);
+      const isOwner = ({ session }: Sharer): boolean => owners?.has(session) === true;
+      // Without a plan, the remainder stays with members that hold it already. Their order must not depend on how many
+      // they hold, which changes while they hand shards over.
       const over = stakes
         .filter(({ held }) => held > level)
-        .sort((one, other) => one.sharer.session - other.sharer.session);
+        .sort(
+          ({ sharer: one }, { sharer: other }) =>
+            Number(isOwner(other)) - Number(isOwner(one)) || one.session - other.session,
+        );
       for (const [index, { sharer, held }] of over.entries()) {
-        const count = held - level - (index < extra ? 1 : 0);
+        const keepsExtra = plan?.isSteady === true ? isOwner(sharer) : index < extra;
+        const count = held - level - (keepsExtra ? 1 : 0);
         if (count === 0) continue;
         this.#surpluses.set(sharer.session, (this.#surpluses.get(sharer.session) ?? new Map()).set(band, count));
       }
@@ -399,11 +497,13 @@ function addToBand(shard: Shard): void {
 
 function isSameOffer(one: ShardOffer, other: ShardOffer): boolean {
   if (one.isPaused !== other.isPaused || one.isDraining !== other.isDraining || one.limit !== other.limit) return false;
+  if (one.stopping !== other.stopping) return false;
   const [refused, otherRefused] = [one.refused ?? [], other.refused ?? []];
   return refused.length === otherRefused.length && refused.every((name, index) => name === otherRefused[index]);
 }
 
-/** The tiers of the line for a free shard. Within a tier, members are ordered by their 32-bit rank. */
+/** The tiers of the line for a free shard. Within a tier, members are ordered by 31 bits of their rank. */
+const UNPLANNED = 2 ** 31;
 const FULL = 2 ** 32;
 const PAUSED = 2 ** 52;
 
@@ -438,7 +538,8 @@ export class AssignmentRound {
     this.#score(key, skipped, (session, score) => scores.set(session, score));
     const ownScore = scores.get(own) ?? Number.POSITIVE_INFINITY;
     const ahead = [...scores].filter(([session, score]) => score < ownScore || (score === ownScore && session < own));
-    return { before: ahead.length, isFull: ownScore >= FULL && ahead.some(([, score]) => score < FULL) };
+    const isBehind = (tier: number): boolean => ownScore >= tier && ahead.some(([, score]) => score < tier);
+    return { before: ahead.length, isFull: isBehind(FULL), isUnplanned: isBehind(UNPLANNED) };
   }
 
   /** Counts a shard that nobody holds toward this member's share. */
@@ -454,7 +555,7 @@ export class AssignmentRound {
   #score(key: ShardKey, skipped: ReadonlySet<Session>, note: (session: Session, score: number) => void): void {
     const division = this.#divisionOf(key);
     if (division === undefined) return;
-    const { stakes, level, extra } = division;
+    const { stakes, level, extra, owners } = division;
     const order = orderOf(key);
     const isFailing = this.#ledger.isFailing(key);
     for (const { sharer, held, cap } of stakes) {
@@ -467,14 +568,16 @@ export class AssignmentRound {
         tier = (roomOf(offer, all) === 0 ? PAUSED : 0) + all * FULL;
       } else if (held > level || (held === level && extra <= 0)) {
         tier += FULL;
+      } else if (held === level && owners?.has(session) === false) {
+        tier += UNPLANNED;
       }
-      note(session, tier + rankOf(sharer, order));
+      note(session, tier + (shardRank(sharer, order) >>> 1));
     }
   }
 }
 
 /** A member's rank in a shard's order: a cheaper equivalent of {@link placeInOrder}. */
-function rankOf({ place }: Sharer, order: number): number {
+export function shardRank({ place }: Sharer, order: number): number {
   let hash = Math.imul(place ^ Math.imul(order + 1, 0x9e3779b1), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return (hash ^ (hash >>> 16)) >>> 0;

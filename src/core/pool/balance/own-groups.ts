@@ -82,7 +82,7 @@ export class OwnGroup {
   #isDraining = false;
   #maxMoves = DEFAULT_MAX_MOVES;
   /** Shards that this member will not take, because its work on them has failed or is still stopping. */
-  readonly #refused = new Set<ShardKey>();
+  readonly #refused = new Map<ShardKey, 'failed' | 'stopping'>();
   /** The shards that this member leads and keeps, longest-held first, each with the time at which it was won. */
   readonly #kept = new Map<ShardKey, number>();
   /** The shards that this member leads until their work has drained. */
@@ -118,11 +118,12 @@ export class OwnGroup {
 
   offer(nowMs: number, maxRefused: number): ShardOffer {
     const { group, list } = this;
-    const refused: string[] = [];
-    for (const key of this.#refused) {
-      if (refused.length === maxRefused) break;
-      refused.push(String(key));
+    const [failed, stopping]: [string[], string[]] = [[], []];
+    for (const [key, reason] of this.#refused) {
+      if (failed.length + stopping.length === maxRefused) break;
+      (reason === 'failed' ? failed : stopping).push(String(key));
     }
+    const refused = [...failed, ...stopping];
     const limit = this.#probation.limit(this.#kept, nowMs);
     // Others cannot steer around more refusals than the offer lists.
     const refusesMost = this.#refused.size > Math.max(refused.length, this.#kept.size);
@@ -131,6 +132,7 @@ export class OwnGroup {
       shards: list.size,
       ...(list.digest !== undefined && { digest: list.digest }),
       ...(refused.length > 0 && { refused }),
+      ...(stopping.length > 0 && { stopping: stopping.length }),
       ...((this.#isDraining || limit === 0 || refusesMost) && { isPaused: true }),
       ...(this.#isDraining && { isDraining: true }),
       ...(limit !== undefined && limit > 0 && { limit }),
@@ -151,8 +153,8 @@ export class OwnGroup {
    * @param isFailingElsewhere whether another member has refused it too. The fault then lies with the shard.
    */
   refuse(key: ShardKey, nowMs: number, isFailingElsewhere: boolean): void {
-    this.#refused.add(key);
     const wonMs = this.#kept.get(key);
+    if (!this.#refused.has(key)) this.#refused.set(key, wonMs === undefined ? 'stopping' : 'failed');
     this.#kept.delete(key);
     if (wonMs !== undefined && !isFailingElsewhere) this.#probation.fail({ key, wonMs, nowMs }, this.#kept.size);
   }

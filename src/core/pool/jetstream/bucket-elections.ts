@@ -172,8 +172,8 @@ export class BucketElections {
     if (led.shard === undefined) {
       led.returnMs = at.nowMs + promiseMs;
     } else if (led.shard.own.isHandingOver(led.shard.key)) {
-      // Long enough to mark the key free, in case the notice is lost.
-      led.yieldsUntilMs = at.nowMs + 2 * TURN_MS;
+      // Long enough to mark the key free, in case the notice is lost. The others may have left during the drain.
+      if (!this.#shares.isAloneIn(led.shard.own)) led.yieldsUntilMs = at.nowMs + 2 * TURN_MS;
     } else {
       led.yieldsUntilMs = at.nowMs + promiseMs;
       led.drainedTerm = led.leads;
@@ -277,6 +277,7 @@ export class BucketElections {
     one.leads = record.term;
     one.claim = undefined;
     one.shard?.own.win(one.shard.key, at.nowMs);
+    if (one.shard !== undefined) this.#shares.noteWin(at.nowMs);
     outbox.win(one.election, record.term);
   }
 

@@ -6,6 +6,7 @@ import { electionOf, type ShardOffer } from '../shards.js';
 import { type BucketElection, TURN_MS, type Turn } from './bucket-election.js';
 import type { OtherBuckets } from './bucket-identity.js';
 import type { BucketDeps } from './bucket-member-io.js';
+import { BucketTotals } from './bucket-totals.js';
 import type { OtherSession, OtherSessions } from './other-sessions.js';
 import type { OwnSession } from './own-session.js';
 import type { ShardCount } from './records.js';
@@ -43,6 +44,7 @@ export class BucketShares {
   readonly #groups: OwnGroups;
   readonly #elections: ReadonlyMap<ElectionName, BucketElection>;
   readonly #views = new Map<OwnGroup, GroupView>();
+  readonly #totals: BucketTotals;
   #offers: readonly ShardOffer[] = [];
   /** The offers in the last notice, as JSON. */
   #announced = '[]';
@@ -57,13 +59,14 @@ export class BucketShares {
     this.#deps = deps;
     this.#groups = groups;
     this.#elections = elections;
+    this.#totals = new BucketTotals(deps.settings);
   }
 
   // ------------------------------------------------------------ notices
 
   /** Whether this member's offers have changed since it last announced them, or a new member has yet to learn them. */
   get hasNews(): boolean {
-    return this.#hasNewcomer || JSON.stringify(this.#openOffers()) !== this.#announced;
+    return this.#hasNewcomer || this.#totals.hasNews || JSON.stringify(this.#openOffers()) !== this.#announced;
   }
 
   /** Whether this member has left a group or begun to drain since its last notice. */
@@ -77,12 +80,13 @@ export class BucketShares {
     this.#announced = JSON.stringify(offers);
     this.#sharedGroups = sharedGroupsOf(offers);
     this.#hasNewcomer = false;
+    const loads = this.#totals.announce();
     if (offers.length === 0) return undefined;
     return offers.map((offer) => {
       const own = this.#groups.get(offer.group);
       const names = own !== undefined && this.#views.get(own)?.isDisputed === true ? own.list.names : undefined;
       const led = [...this.#elections.values()].filter(({ shard, isTaken }) => shard?.own === own && isTaken).length;
-      return { ...offer, led, ...(names && { names }) };
+      return { ...offer, led, ...loads.get(offer.group), ...(names && { names }) };
     });
   }
 
@@ -111,10 +115,13 @@ export class BucketShares {
     for (const offer of this.#offers) this.#updateOffers(offer, others, nowMs);
     for (const one of this.#elections.values()) {
       if (one.shard === undefined) continue;
+      if (one.isDrained) this.#totals.noteStepDown(one);
       const holder = this.#holderOf(one);
       this.#views.get(one.shard.own)?.ledger.hold(one.shard.key, silent.has(holder) ? 0 : holder);
     }
     for (const [own, view] of this.#views) this.#compare(own, view, others);
+    const ledgers = [...this.#views.values()].map(({ ledger }) => ledger);
+    this.#totals.update(ledgers, { own: this.#deps.own.session, others }, nowMs);
   }
 
   /** The sessions that keys name, but that have ended or may be ended, and since when. */
@@ -192,6 +199,11 @@ export class BucketShares {
     }
   }
 
+  isAloneIn(own: OwnGroup): boolean {
+    const sharers = [...(this.#views.get(own)?.ledger.sharers() ?? [])];
+    return sharers.every(({ session, offer }) => session === this.#deps.own.session || offer.isDraining === true);
+  }
+
   isRefusedElsewhere({ own, key }: OwnShard): boolean {
     return this.#views.get(own)?.ledger.isRefusedElsewhere(key, this.#deps.own.session) === true;
   }
@@ -218,17 +230,30 @@ export class BucketShares {
     const gatheredMs = requests.resumedMs + GATHER_AFTER_SILENCE * settings.promiseMs;
     const openMs = Math.max(vacantSinceMs, view.ledger.gatherUntilMs, gatheredMs);
     if (nowMs < openMs) return { vacantSinceMs, dueMs: openMs, isFirst: false };
-    view.round ??= view.ledger.startRound(nowMs);
+    view.round ??= view.ledger.startRound(nowMs, this.#totals.planAssignment(nowMs));
     const former = new Set([entry.record?.session ?? 0]);
+    // After an outage, shards are released because leases have expired. Skipping their holders would leave some short.
+    const hasLapsed = !one.isDrained && one.changedMs < gatheredMs;
     // The member that has released a shard gets it back only if nobody else can take it.
-    const isHandedOver = entry.record?.isFree === true && view.round.first(shard.key, former) !== undefined;
+    const isHandedOver =
+      entry.record?.isFree === true && !hasLapsed && view.round.first(shard.key, former) !== undefined;
     const skipped = isHandedOver ? former : new Set<Session>();
-    const { before, isFull } = view.round.placeOf(shard.key, own.session, skipped);
+    const { before, isFull, isUnplanned } = view.round.placeOf(shard.key, own.session, skipped);
     // A member that has its share leaves the shard to others, unless nobody takes it.
     const waitMs = before * TURN_MS + (isFull ? settings.promiseMs : 0);
-    const dueMs = before === 0 ? openMs : Math.max(openMs, this.#turnsFromMs) + waitMs;
+    // In a new bucket, the member for which the shard is planned may have started later, and still be waiting (rule J12).
+    const turnsFromMs = this.#turnsFromMs + (isUnplanned && !isFull ? settings.promiseMs : 0);
+    const dueMs = before === 0 ? openMs : Math.max(openMs, turnsFromMs) + waitMs;
     view.round.assign(shard.key, nowMs >= dueMs ? own.session : (view.round.first(shard.key, skipped) ?? 0));
     return { vacantSinceMs, dueMs, isFirst: before === 0 };
+  }
+
+  /**
+   * The shard may have come back because it failed elsewhere, and the refusal may still be on its way. In a small group
+   * the same shard would be handed over again.
+   */
+  noteWin(nowMs: number): void {
+    if (this.#views.size > 1) this.#handOverMs = nowMs + HAND_OVER_EVERY_MS;
   }
 
   /** The shards that this member starts to hand over now. */
@@ -237,8 +262,9 @@ export class BucketShares {
       this.#deps.deadline.atLatest(this.#handOverMs);
       return [];
     }
+    const plan = this.#totals.planHandOver(nowMs);
     const elections = [...this.#views].flatMap(([own, { ledger }]) => {
-      const surplus = ledger.surplusOf(this.#deps.own.session, nowMs);
+      const surplus = ledger.surplusOf(this.#deps.own.session, nowMs, plan);
       this.#deps.deadline.atLatest(ledger.recountMs);
       return own.handOver(surplus, own.maxMoves).map((key) => electionOf(own.group, key));
     });

@@ -7,6 +7,7 @@ import {
   type Sharer,
 } from '../balance/group-ledger.js';
 import { listIdOf, orderOf, ShardList } from '../balance/shard-list.js';
+import { NO_OUTSIDE_GROUPS, type PoolShares, TotalBalance } from '../balance/total-balance.js';
 import type { ElectionName, Session } from '../ids.js';
 import { placeInOrder } from '../ids.js';
 import type { GroupShare } from '../messages.js';
@@ -48,6 +49,7 @@ export class Elections {
   readonly #known = new Map<ElectionName, KnownElection>();
   readonly #free: FreeElections;
   readonly #groups = new Map<ElectionName, GroupLedger>();
+  readonly #totals = new TotalBalance();
   /** New groups that wait for further members. Their shards are not queued, so they hold up no other election. */
   readonly #gathering = new Set<GroupLedger>();
   /** Elections that have lost their last session since the last {@link takeRecent}. */
@@ -111,10 +113,11 @@ export class Elections {
     return known;
   }
 
-  leave(session: KnownSession, election: ElectionName): void {
+  leave(session: KnownSession, election: ElectionName, nowMs: number): void {
     const known = this.#known.get(election);
     if (known === undefined) return;
     const hasLedShard = known.group !== undefined && known.isLed && known.standsBy === session.session;
+    if (hasLedShard && known.group !== undefined) this.#totals.noteRelease(session.session, known.group.group, nowMs);
     this.release(session, known);
     session.elections.delete(election);
     known.sessions.delete(session.session);
@@ -225,12 +228,17 @@ export class Elections {
     });
   }
 
+  get #shares(): PoolShares {
+    return { ledgers: [...this.#groups.values()], outside: NO_OUTSIDE_GROUPS };
+  }
+
   /** The groups in which the session exceeds its share. */
   surplusOf(session: KnownSession, nowMs: number): readonly GroupShare[] {
     const shares: GroupShare[] = [];
     let room = MAX_MOVABLE;
+    const plan = this.#totals.planHandOver(this.#shares, nowMs);
     for (const group of session.groups) {
-      const surplus = this.#groups.get(group)?.surplusOf(session.session, nowMs);
+      const surplus = this.#groups.get(group)?.surplusOf(session.session, nowMs, plan);
       const movable = surplus?.movable?.slice(0, room).map(String);
       // On the wire, an empty list would mean that any shard will do.
       if (surplus === undefined || movable?.length === 0) continue;
@@ -293,9 +301,11 @@ export class Elections {
     const rounds = new Map<GroupLedger, AssignmentRound>();
     const taken = this.#free.take(nowMs);
     for (const { group, key } of taken) group?.hold(key, 0);
+    const hasShards = taken.some(({ group }) => group !== undefined);
+    const owners = hasShards ? this.#totals.planAssignment(this.#shares, nowMs) : undefined;
     for (const known of taken) {
       const { election, group, key } = known;
-      const round = group && (rounds.get(group) ?? group.startRound(nowMs));
+      const round = group && (rounds.get(group) ?? group.startRound(nowMs, owners));
       if (group !== undefined && round !== undefined) rounds.set(group, round);
       const session = this.#chooseFor(known, round);
       // Even if it is 0, so that a shard that nobody can take does not stay at the head of the queue.

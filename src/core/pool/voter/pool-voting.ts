@@ -257,8 +257,8 @@ export class PoolVoting {
   }
 
   /** Frees this election immediately. The session's grants in other elections are unaffected (rule P8, handover). */
-  protected leave(session: KnownSession, election: ElectionName, _nowMs: number): void {
-    this.#elections.leave(session, election);
+  protected leave(session: KnownSession, election: ElectionName, nowMs: number): void {
+    this.#elections.leave(session, election, nowMs);
   }
 
   /** In forgotten elections, all terms up to the floor count as voted in, so that no vote is given twice (rule P2). */
@@ -376,7 +376,7 @@ export class PoolVoting {
 
   /** Forgets a session whose grant has expired or that has long been silent (rule P5). It will resend its claims. */
   protected forget(session: KnownSession, nowMs: number): void {
-    for (const election of session.elections) this.#elections.leave(session, election);
+    for (const election of session.elections) this.#elections.leave(session, election, nowMs);
     this.#elections.setGroups(session, [], nowMs);
     this.#sessions.forget(session);
     this.#changes += 1;

@@ -9,9 +9,10 @@ import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
 import { type Instance, Service, type ServicePlan } from './service.js';
 
 const STEPS = ['scaleOut', 'scaleIn', 'crash', 'rollingDeploy', 'sickInstance', 'moreShards'] as const;
+const GROUP_STEPS = ['scaleOut', 'scaleIn', 'crash', 'rollingDeploy', 'sickInstance', 'drain', 'someGroups'] as const;
 
 interface Step {
-  readonly kind: (typeof STEPS)[number];
+  readonly kind: (typeof STEPS | typeof GROUP_STEPS)[number] | 'outageAndCrash';
   /** The pause before the step, which also shifts it against the heartbeats. */
   readonly atMs: number;
   readonly count: number;
@@ -28,6 +29,11 @@ const HANDOVER_MS = 600;
 const GATHER_MS = 1_000;
 /** Instances that start together are this far apart at most. */
 const STAGGER_MS = 150;
+/**
+ * With several groups, the instance that is short in total may have its share of the group in which a shard is free.
+ * Another one then takes that shard and passes one on. The limits count no such moves, so this many are allowed.
+ */
+const MAX_PASSED_ON = 2;
 
 interface Limits {
   readonly withinMs: number;
@@ -72,13 +78,28 @@ class BalanceWorld {
       return { withinMs: waitMs + GATHER_MS + HANDOVER_MS + correctionMs, moves: this.#good + badShards };
     });
     for (const { kind, atMs, count } of this.#plan.schedule) {
-      const before = service.starts;
-      await service.clock.advance(atMs);
-      if (service.starts > before) this.#fail('shards stay where they are', `${service.starts - before} moved`);
-      if (service.instances.length > 1 || (kind !== 'scaleIn' && kind !== 'crash')) {
-        await this.#step(kind, () => this[kind](count));
-      }
+      await this.#rest(atMs);
+      if (this.#complete.length === 1 && ['scaleIn', 'crash', 'drain', 'outageAndCrash'].includes(kind)) continue;
+      if (kind === 'outageAndCrash') await this.#outage(count);
+      await this.#step(kind, () => this[kind === 'outageAndCrash' ? 'crash' : kind](count));
     }
+    await this.#rest(service.settleMs + this.#plan.drainMs);
+  }
+
+  async #rest(ms: number): Promise<void> {
+    const service = this.#service;
+    const before = service.starts;
+    await service.clock.advance(ms);
+    if (service.starts > before) this.#fail('shards stay where they are', `${service.starts - before} moved`);
+  }
+
+  /** NATS is down until all leases have expired. Returns once every instance has had a notice from every other. */
+  async #outage(count: number): Promise<void> {
+    const service = this.#service;
+    service.bucket.restart(4_000, 100 * count);
+    await service.clock.advance(4_000);
+    await service.untilBalanced();
+    await service.clock.advance(2_000);
   }
 
   async scaleOut(count: number): Promise<Limits> {
@@ -98,6 +119,22 @@ class BalanceWorld {
     return { withinMs: HANDOVER_MS, moves };
   }
 
+  async drain(count: number): Promise<Limits> {
+    const victim = this.#pick(count);
+    const moves = victim.working.size;
+    await this.#service.drain(victim);
+    return { withinMs: HANDOVER_MS, moves };
+  }
+
+  /** Adds an instance that takes part in only some of the groups. */
+  async someGroups(count: number): Promise<Limits> {
+    const { groups: sizes = [], drainMs } = this.#plan;
+    const groups = [...sizes.keys()].filter((index) => (index + count) % 3 !== 0 && index <= 2 * count);
+    await this.#service.start({ groups });
+    const moves = Math.ceil(this.#good / this.#service.instances.length);
+    return { withinMs: this.#service.settleMs + 2 * drainMs + HANDOVER_MS, moves };
+  }
+
   async crash(count: number): Promise<Limits> {
     const victim = this.#pick(count);
     const gapMs = this.#service.promiseMs * 1.1 + (this.#plan.backend === 'voters' ? 100 : 0);
@@ -108,7 +145,7 @@ class BalanceWorld {
   /** Starts a new instance, waits for `count` seconds, stops an old one, and so on. */
   async rollingDeploy(count: number): Promise<Limits> {
     const service = this.#service;
-    for (const old of [...service.instances]) {
+    for (const old of this.#complete) {
       await this.#startSome(1);
       await service.clock.advance(count ** 2 * 500);
       await service.stop(old);
@@ -116,7 +153,7 @@ class BalanceWorld {
     return { withinMs: service.settleMs + 2 * this.#plan.drainMs + HANDOVER_MS, moves: 2 * this.#good };
   }
 
-  /** It gets its share once, and then one shard after each pause. */
+  /** It gets its share once, and then one shard of each group after each pause. */
   async sickInstance(): Promise<Limits> {
     const service = this.#service;
     const sick = await service.start({ shards: this.#shards, isSick: true });
@@ -126,7 +163,10 @@ class BalanceWorld {
     await service.clock.advance(service.settleMs);
     const share = Math.ceil(this.#good / (service.instances.length + 1));
     // Each of those shards starts twice: there, and back on a healthy instance.
-    return { withinMs: 2 * this.#plan.drainMs + HANDOVER_MS, moves: 2 * (2 * share + 5) };
+    return {
+      withinMs: 2 * this.#plan.drainMs + HANDOVER_MS,
+      moves: 2 * (2 * share + 5 * (this.#plan.groups?.length ?? 1)),
+    };
   }
 
   /** One instance with more shards runs beside the others for a while, and leaves again. */
@@ -146,8 +186,13 @@ class BalanceWorld {
     return this.#shards - this.#plan.badShards;
   }
 
+  /** The instances that take part in all groups. */
+  get #complete(): readonly Instance[] {
+    return this.#service.instances.filter(({ groups }) => groups.length === (this.#plan.groups?.length ?? 0));
+  }
+
   #pick(count: number): Instance {
-    const { instances } = this.#service;
+    const instances = this.#complete;
     const instance = instances[count % instances.length];
     if (instance === undefined) throw new Error('no instance is running');
     return instance;
@@ -166,13 +211,15 @@ class BalanceWorld {
     this.steps += 1;
     this.#note(name);
     service.longestGapMs = 0;
-    const { withinMs, moves: fewest, gapMs = HANDOVER_MS } = await act();
+    const { withinMs: directMs, moves: fewest, gapMs = HANDOVER_MS } = await act();
     const ms = await service.untilBalanced();
     const [moves, { longestGapMs, spread, violation }] = [service.starts - before, service];
     this.#note(`${spread} after ${ms} ms and ${moves} moves (${fewest}); longest gap ${Math.round(longestGapMs)} ms`);
     if (violation !== undefined) this.#fail('one instance works on a shard', violation, 'safety');
+    const passedOn = this.#plan.groups === undefined ? 0 : Math.min(MAX_PASSED_ON, Math.max(0, moves - fewest));
+    const withinMs = directMs + (passedOn === 0 ? 0 : this.#plan.drainMs + HANDOVER_MS);
     if (ms > withinMs) this.#fail('shards are balanced in time', `${name}: ${spread} after ${ms} ms, not ${withinMs}`);
-    if (moves > fewest) this.#fail('few shards move', `${name}: ${moves} moves, not ${fewest}`);
+    if (moves > fewest + passedOn) this.#fail('few shards move', `${name}: ${moves} moves, not ${fewest}`);
     if (longestGapMs > gapMs)
       this.#fail('no shard waits long', `${name}: ${Math.round(longestGapMs)} ms, not ${gapMs}`);
   }
@@ -194,7 +241,7 @@ class BalanceWorld {
 }
 
 /** Even seeds run on voters, odd ones on JetStream. */
-function drawPlan(seed: number): BalancePlan {
+export function drawOneGroup(seed: number): BalancePlan {
   const random = new PlanRandom(derivedRng(seed, 'plan'));
   const upTo = (max: number) => 1 + Math.floor(random.upTo(max));
   return {
@@ -210,11 +257,35 @@ function drawPlan(seed: number): BalancePlan {
   };
 }
 
+/** Half of the seeds have several groups. Half of the others on JetStream end with an outage and a crash. */
+function drawPlan(seed: number): BalancePlan {
+  const plan = drawOneGroup(seed);
+  const random = new PlanRandom(derivedRng(seed, 'groups'));
+  if (seed % 8 === 1) {
+    const last: Step = {
+      kind: 'outageAndCrash',
+      atMs: Math.round(random.between(2_000, 5_000)),
+      count: random.pick([1, 2, 3, 4]),
+    };
+    return { ...plan, schedule: [...plan.schedule, last] };
+  }
+  if (seed % 8 < 4) return plan;
+  const sizes = random.pick([[1], [3], [1, 2, 3], [2, 5, 7]]);
+  const groups = Array.from({ length: random.pick([3, 5, 8]) }, () => random.pick(sizes));
+  return {
+    ...plan,
+    groups,
+    shards: groups.reduce((sum, size) => sum + size),
+    badShards: Math.min(plan.badShards, 1),
+    schedule: plan.schedule.map((step) => ({ ...step, kind: random.pick(GROUP_STEPS) })),
+  };
+}
+
 export const BALANCE_SCENARIO: Scenario<BalancePlan, Note, { readonly nowMs: number }> = {
-  coverage: STEPS.map((name) => noted(name)),
+  coverage: [...new Set([...STEPS, ...GROUP_STEPS, 'outageAndCrash'])].map((name) => noted(name)),
   drawPlan,
-  describePlan: ({ backend, instances, shards, badShards, drainMs }) =>
-    `${backend}, ${instances} instances, ${shards} shards of which ${badShards} fail, work stops in ${drainMs} ms`,
+  describePlan: ({ backend, instances, shards, groups = [shards], badShards, drainMs }) =>
+    `${backend}, ${instances} instances, ${groups.join('+')} shards of which ${badShards} fail, work stops in ${drainMs} ms`,
   describeFault: ({ kind, count }) => `${kind} ${count}`,
   describeEvent: describeCommonEvent,
   start(plan, observers) {

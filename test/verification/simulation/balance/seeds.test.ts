@@ -2,8 +2,9 @@
 import { expect, test } from 'vitest';
 import { runScenario } from '../../../../src/testing/engine/runner.js';
 import { rounds } from '../../../support/rounds.js';
-import { BALANCE_SCENARIO } from './scenario.js';
+import { BALANCE_SCENARIO, drawOneGroup } from './scenario.js';
 
+const ONE_GROUP = { ...BALANCE_SCENARIO, drawPlan: drawOneGroup };
 const seeds = Array.from({ length: rounds({ quick: 2, all: 20 }) }, (_, index) => index + 1);
 
 test.each(seeds)('seed %i: shards are balanced in time, with few moves', async (seed) => {
@@ -11,13 +12,13 @@ test.each(seeds)('seed %i: shards are balanced in time, with few moves', async (
 });
 
 test('a shard that comes back from a failing instance is taken at once by the one that gave it up', async () => {
-  expect((await runScenario(BALANCE_SCENARIO, 59, { keep: [0] })).breach).toBeUndefined();
+  expect((await runScenario(ONE_GROUP, 59, { keep: [0] })).breach).toBeUndefined();
 });
 
 test('an instance is not paused for shards whose backoff has just ended on all the others', async () => {
-  expect((await runScenario(BALANCE_SCENARIO, 352, { keep: [0] })).breach).toBeUndefined();
+  expect((await runScenario(ONE_GROUP, 352, { keep: [0] })).breach).toBeUndefined();
 });
 
 test('an instance that closes right after a presence notice moves only its own shards', async () => {
-  expect((await runScenario(BALANCE_SCENARIO, 381)).breach).toBeUndefined();
+  expect((await runScenario(ONE_GROUP, 381)).breach).toBeUndefined();
 });

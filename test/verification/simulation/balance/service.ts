@@ -21,6 +21,8 @@ export interface ServicePlan {
   readonly seed: number;
   readonly backend: 'voters' | 'jetstream';
   readonly shards: number;
+  /** The sizes of several groups that make up the shards, which are numbered through. Default: one group. */
+  readonly groups?: readonly number[];
   /** How long the work on a shard takes to stop. */
   readonly drainMs: number;
   /** The work on this many shards, from shard 0 on, fails on every instance. */
@@ -30,6 +32,8 @@ export interface ServicePlan {
 export interface InstanceOptions {
   readonly shards?: number;
   readonly maxMoves?: number;
+  /** The indexes of the plan's groups in which it takes part. Default: all. */
+  readonly groups?: readonly number[];
   /** All its work fails. */
   readonly isSick?: boolean;
   readonly library?: PoolLibrary;
@@ -38,6 +42,7 @@ export interface InstanceOptions {
 export interface Instance {
   readonly name: string;
   readonly shards: number;
+  readonly groups: readonly number[];
   readonly clock: NodeClock;
   readonly pool: Pool;
   isSick: boolean;
@@ -53,7 +58,7 @@ export class Service {
   readonly plan: ServicePlan;
   readonly promiseMs: number;
   readonly settleMs: number;
-  /** Those that have been neither stopped nor killed, oldest first. */
+  /** Those that have been neither stopped, drained nor killed, oldest first. */
   readonly instances: Instance[] = [];
   /** How often work has started on a shard that is not bad. */
   starts = 0;
@@ -93,7 +98,9 @@ export class Service {
     await this.clock.advance(2_000);
   }
 
-  async start({ shards = this.plan.shards, maxMoves, isSick = false, library = CURRENT }: InstanceOptions = {}) {
+  async start(options: InstanceOptions = {}) {
+    const { shards = this.plan.shards, maxMoves, isSick = false, library = CURRENT } = options;
+    const { groups = [...(this.plan.groups ?? []).keys()] } = options;
     this.#started += 1;
     const name = `i${this.#started}`;
     const clock = new NodeClock(this.clock, { offsetMs: this.#rng.next() * 1e6 });
@@ -104,12 +111,18 @@ export class Service {
     const pool = await this.settled(
       library.Pool.join({ name: 'orders', member: name, clock, rng: this.#rng, ...backend }),
     );
-    const instance: Instance = { name, shards, clock, pool, isSick, working: new Set() };
+    const instance: Instance = { name, shards, groups, clock, pool, isSick, working: new Set() };
     pool.on('asyncError', (error) => {
       if (error.code !== 'WORK_FAILED') this.violation ??= `${name} reports ${error.code}: ${error.message}`;
     });
     const group = maxMoves === undefined ? { shards } : { shards, maxMoves };
-    void pool.lead(group, (leadership) => this.#work(instance, leadership), { retry: true });
+    if (groups.length === 0) void pool.lead(group, (leadership) => this.#work(instance, leadership), { retry: true });
+    for (const index of groups) {
+      const { from, to } = this.#rangeOf(index);
+      const work = ({ shard, term, signal }: ShardLeadership) =>
+        this.#work(instance, { shard: from + shard, term, signal });
+      void pool.lead({ ...group, name: `topic${index}x`, shards: to - from }, work, { retry: true });
+    }
     this.instances.push(instance);
     return instance;
   }
@@ -118,6 +131,12 @@ export class Service {
   async stop(instance: Instance): Promise<void> {
     this.instances.splice(this.instances.indexOf(instance), 1);
     await this.settled(instance.pool.close());
+  }
+
+  /** The instance stays in the pool without work. */
+  async drain(instance: Instance): Promise<void> {
+    this.instances.splice(this.instances.indexOf(instance), 1);
+    await this.settled(instance.pool.drain());
   }
 
   kill(instance: Instance): void {
@@ -133,6 +152,7 @@ export class Service {
 
   /** Whether every good shard is worked on, and the healthy instances that have the same shards share them evenly. */
   get isBalanced(): boolean {
+    if (this.plan.groups !== undefined) return this.isEachGroupBalanced && this.#areTotalsBalanced;
     const healthy = this.instances.filter(({ isSick }) => !isSick);
     const counts = [...new Set(healthy.map(({ shards }) => shards))].sort((one, other) => one - other);
     return counts.every((to, index) => {
@@ -142,6 +162,39 @@ export class Service {
         .map(({ working }) => [...working].filter((shard) => shard >= from && shard < to).length);
       return loads.reduce((sum, load) => sum + load, 0) === to - from && Math.max(...loads) <= Math.min(...loads) + 1;
     });
+  }
+
+  get isEachGroupBalanced(): boolean {
+    return (this.plan.groups ?? []).every((_, index) => {
+      const { from, to } = this.#rangeOf(index);
+      const loads = this.#loadsIn(index).map(({ load }) => load);
+      const good = loads.length === 0 ? 0 : Math.max(0, to - Math.max(from, this.plan.badShards));
+      return loads.reduce((sum, load) => sum + load, 0) === good && Math.max(...loads) <= Math.min(...loads) + 1;
+    });
+  }
+
+  /** No instance could give a shard to one that has two fewer in total, without unbalancing the shard's group. */
+  get #areTotalsBalanced(): boolean {
+    return (this.plan.groups ?? []).every((_, index) => {
+      const loads = this.#loadsIn(index);
+      return loads.every((one) => loads.every((other) => one.load <= other.load || one.total <= other.total + 1));
+    });
+  }
+
+  #loadsIn(group: number): readonly { readonly load: number; readonly total: number }[] {
+    const { from, to } = this.#rangeOf(group);
+    return this.instances
+      .filter(({ isSick, groups }) => !isSick && groups.includes(group))
+      .map(({ working }) => ({
+        load: [...working].filter((shard) => shard >= from && shard < to).length,
+        total: working.size,
+      }));
+  }
+
+  #rangeOf(group: number): { readonly from: number; readonly to: number } {
+    const { groups = [] } = this.plan;
+    const from = groups.slice(0, group).reduce((sum, size) => sum + size, 0);
+    return { from, to: from + (groups[group] ?? 0) };
   }
 
   /** Returns the milliseconds that it took, or `Infinity` after `limitMs`. */
@@ -164,7 +217,10 @@ export class Service {
     return await promise;
   }
 
-  async #work(instance: Instance, { shard, term, signal }: ShardLeadership): Promise<void> {
+  async #work(
+    instance: Instance,
+    { shard, term, signal }: Pick<ShardLeadership, 'shard' | 'term' | 'signal'>,
+  ): Promise<void> {
     const sleep = (ms: number) => new Promise<void>((resolve) => instance.clock.setTimer(ms, resolve));
     const isBad = shard < this.plan.badShards;
     const other = this.#workers.get(shard);
