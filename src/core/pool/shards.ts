@@ -34,6 +34,8 @@ export interface ShardOffer {
   readonly limit?: number | undefined;
   /** Shards that the member does not take at present, usually because its work on them has failed. */
   readonly refused?: readonly string[] | undefined;
+  /** How many of {@link refused}, counted from the end, have not failed: their work is still stopping. */
+  readonly stopping?: number | undefined;
   /** Identifies the list of a group with named shards. */
   readonly digest?: number | undefined;
   /** That list. It is sent only when a reader may not know it. */

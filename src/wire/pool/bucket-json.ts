@@ -217,7 +217,7 @@ function readElectionReport({ election, term, leaseLeftMs }: Fields): MemberElec
 }
 
 function readShardCount(fields: Fields): ShardCount | undefined {
-  const { group, led, shards, isPaused, isDraining, limit, refused, digest, names } = fields;
+  const { group, led, shards, isPaused, isDraining, limit, refused, digest, names, load, isFailing, stopping } = fields;
   if (!isElectionName(group) || !isCount(led)) return undefined;
   return {
     group,
@@ -226,6 +226,9 @@ function readShardCount(fields: Fields): ShardCount | undefined {
     ...(isPaused === true && { isPaused }),
     ...(isDraining === true && { isDraining }),
     ...(isCount(limit) && { limit }),
+    ...(isCount(stopping) && { stopping }),
+    ...(isCount(load) && { load }),
+    ...(isFailing === true && { isFailing }),
     ...(isCount(digest) && { digest }),
     ...(Array.isArray(refused) && { refused: refused.slice(0, MAX_REFUSED).filter(isShardName) }),
     ...(Array.isArray(names) && { names: names.slice(0, MAX_SHARD_NAMES).filter(isShardName) }),

@@ -185,11 +185,11 @@ export function checkWorkFailure(what: string, m: RawWorkFailure) {
 export interface ShardGroup {
   group: string; shards: number; isPaused?: boolean | undefined; isDraining?: boolean | undefined;
   limit?: number | undefined; refused?: readonly string[] | undefined; digest?: number | undefined;
-  names?: readonly string[] | undefined;
+  names?: readonly string[] | undefined; stopping?: number | undefined;
 }
 export interface RawShardGroup {
   group: string; shards: number; isPaused: boolean; isDraining: boolean; limit: number; refused: string[];
-  digest: WireInteger; names: string[];
+  digest: WireInteger; names: string[]; stopping: number;
 }
 export function writeShardGroup(w: WireWriter, m: ShardGroup): WireWriter {
   if (m.group) w.tag(10).string(m.group);
@@ -200,10 +200,13 @@ export function writeShardGroup(w: WireWriter, m: ShardGroup): WireWriter {
   if (m.refused) for (const each of m.refused) w.tag(50).string(each);
   if (m.digest) w.tag(56).integer(m.digest);
   if (m.names) for (const each of m.names) w.tag(66).string(each);
+  if (m.stopping) w.tag(72).uint32(m.stopping);
   return w;
 }
 export function readShardGroup(r: WireReader, m?: RawShardGroup): RawShardGroup {
-  m ??= { group: '', shards: 0, isPaused: false, isDraining: false, limit: 0, refused: [], digest: 0, names: [] };
+  m ??= {
+    group: '', shards: 0, isPaused: false, isDraining: false, limit: 0, refused: [], digest: 0, names: [], stopping: 0,
+  };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.group = r.text();
@@ -214,6 +217,7 @@ export function readShardGroup(r: WireReader, m?: RawShardGroup): RawShardGroup 
     else if (tag === 50) m.refused.push(r.text());
     else if (tag === 56) m.digest = r.integer();
     else if (tag === 66) m.names.push(r.text());
+    else if (tag === 72) m.stopping = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -226,6 +230,7 @@ export function checkShardGroup(what: string, m: RawShardGroup) {
     ...(m.refused.length > 0 ? { refused: m.refused.map((each) => readId(what, 'Refused', each)) } : undefined),
     ...(m.digest ? { digest: readInteger(what, 'Digest', m.digest) } : undefined),
     ...(m.names.length > 0 ? { names: m.names.map((each) => readId(what, 'Names', each)) } : undefined),
+    ...(m.stopping ? { stopping: m.stopping } : undefined),
   };
 }
 

@@ -104,6 +104,10 @@ export interface ShardCount extends Omit<ShardOffer, 'shards'> {
   readonly led: number;
   /** Release 03c27d7 leaves it out, and is assumed to have the reader's shards. */
   readonly shards?: number | undefined;
+  /** {@link led} without the failing shards. Releases before 0.4 leave it out, and balance each group alone. */
+  readonly load?: number | undefined;
+  /** Whether work of this group fails on the member, and not on the others. */
+  readonly isFailing?: boolean | undefined;
 }
 
 /** Announces the bucket that a member uses (rule J13, one bucket). The next one follows after `everyMs`. */
