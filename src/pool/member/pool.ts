@@ -406,8 +406,8 @@ export class Pool implements AsyncDisposable {
   /**
    * Hands over every shard and election that this member leads, and takes none until {@link Pool.resume}, even if nobody
    * else can. Calls of `lead()` stay pending. Resolves once all work has returned and others can take over, or if the
-   * member resumes before that. The wait can outlast `drainTimeoutMs`, so work must not await its own drain. `signal`
-   * cancels the wait, not the drain.
+   * member resumes before that. `signal` cancels the wait, not the drain. Without one, work that still runs a minute
+   * after the handover is reported as `WORK_FAILED`, and is not awaited any longer.
    */
   async drain(options: Waiting = {}): Promise<void> {
     const signal = checkWaiting('drain', options);
@@ -415,7 +415,8 @@ export class Pool implements AsyncDisposable {
     this.#setDraining(true);
     const drained = async (): Promise<void> => {
       await this.#member.untilLeadsNothing(() => !this.isDraining);
-      await this.#profile.running.untilDrained();
+      const { running } = this.#profile;
+      await (signal === undefined ? running.untilDrainedOrTimeout(this.#reporter.report) : running.untilDrained());
       await (this.#closing ?? this.#member.flush());
     };
     await untilAborted(drained(), signal);

@@ -1,8 +1,13 @@
+import { GraftError } from '../../base/errors.js';
 import { type ElectionName, isElectionName } from '../../core/pool/ids.js';
 import { MAX_UNFINISHED, UNFINISHED_WORK, type WorkFailure } from '../../core/pool/profile.js';
+import { givenElection } from '../../core/pool/shard-names.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { ScheduledJob } from '../../runtime/schedule/options.js';
-import { onAbort } from '../../runtime/timeouts.js';
+import { onAbort, within } from '../../runtime/timeouts.js';
+
+/** The default of `graft drain --timeout` too. */
+const DRAIN_WAIT_MS = 60_000;
 
 interface Run {
   readonly election: ElectionName;
@@ -75,6 +80,17 @@ export class RunningWork {
       this.#resolveDrained = resolve;
     });
     await this.#drained;
+  }
+
+  /**
+   * Like {@link untilDrained}, for a caller that cannot cancel the wait. Programs for release 0.3 may await a drain in the
+   * work itself, or have work that never returns, and must not hang.
+   */
+  async untilDrainedOrTimeout(report: (error: GraftError) => void): Promise<void> {
+    if (await within(this.#clock, DRAIN_WAIT_MS, this.untilDrained())) return;
+    const elections = this.unfinished().map(({ election }) => givenElection(election));
+    const text = `drain() has stopped waiting, although the work on ${elections.join(', ')} still runs after ${DRAIN_WAIT_MS} ms`;
+    report(new GraftError('WORK_FAILED', `${text}: to wait longer, give it a signal`));
   }
 
   /**

@@ -56,3 +56,30 @@ test('a draining member reports its work before it is overdue, which is no probl
   expect(problems).toEqual([]);
   await sim.run(client[Symbol.asyncDispose]());
 });
+
+test('work that awaits its own drain goes on, as in release 0.3, and is reported', async () => {
+  const sim = new PoolSim();
+  await sim.startVoters();
+  const { pool } = await sim.join('a');
+  const messages = [];
+  let isDrained = false;
+  pool.on('asyncError', ({ message }) => messages.push(message));
+  void pool.lead('job', async () => {
+    await pool.drain();
+    isDrained = true;
+  });
+  await sim.clock.advanceUntil(() => isDrained, 90_000);
+  expect(messages.at(-1)).toMatch(/drain\(\) has stopped waiting, although the work on job still runs/);
+});
+
+test('with a signal, drain() waits for as long as the work takes', async () => {
+  const { sim, pool, finish } = await working('a shard');
+  let isDrained = false;
+  const draining = pool.drain({ signal: new AbortController().signal }).then(() => {
+    isDrained = true;
+  });
+  await sim.clock.advance(90_000);
+  expect(isDrained).toBe(false);
+  finish();
+  await sim.run(draining);
+});
