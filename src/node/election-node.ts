@@ -118,6 +118,9 @@ export interface ElectionNode extends AsyncDisposable {
   close(): Promise<void>;
 }
 
+/** What operators can reach of a node's schedules. */
+export type ServedSchedules = Pick<Schedules, 'status'>;
+
 /** What runs behind a {@link NodeApi}: a `Shell` in this thread, or the `MainThreadSide` of a worker. */
 export interface NodeBackend
   extends Pick<ElectionNode, 'state' | 'leader' | 'term' | 'vote' | 'fencingToken' | 'status' | 'close'> {
@@ -130,6 +133,8 @@ export interface NodeBackend
   readonly isOpen: boolean;
   /** The pending or completed shutdown. */
   readonly closing: Promise<void> | undefined;
+  /** Set by the first call of `schedule()`. */
+  schedules: ServedSchedules | undefined;
   transfer(term: Term, to: NodeId | undefined): Promise<NodeId>;
   stepDown(term: Term): Promise<void>;
   /** A call of `untilLeader()` has to wait. */
@@ -226,6 +231,7 @@ export class NodeApi implements ElectionNode {
     options: ScheduleOptions = {},
   ): Promise<void> {
     this.#assertOpen('schedule');
+    this.#backend.schedules = this.#schedules;
     await this.#schedules.run({ name, pattern, job, options });
   }
 

@@ -21,6 +21,8 @@ import {
   type RollCall,
   sessionKey,
 } from '../../wire/pool/bucket-json.js';
+import { MAX_POOL_PAYLOAD_BYTES } from '../../wire/pool/codec.js';
+import { fitSchedules, jsonBytes } from '../../wire/schedule-json.js';
 import { BucketScheduleStore } from './bucket-schedule-store.js';
 import { BucketLeaders } from './leaders/bucket-leaders.js';
 import type { BackendOwner, MemberListener, PoolBackend } from './member.js';
@@ -185,11 +187,10 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     const elections = all.map(({ election, term, leaseLeftMs }) => ({ election, term, leaseLeftMs }));
     const [groups, profile] = [[...this.#groups.values()], this.#profile.current()];
     const [bucket, trouble] = [this.rules.bucket, this.#bucket?.misfit ?? this.rules.conflict];
-    const schedules = this.#listener?.schedules();
-    this.#bucket?.tell(
-      asker,
-      encodeRecord({ kind: 'report', schedules, session, member, elections, groups, bucket, trouble, profile }),
-    );
+    const report = { kind: 'report', session, member, elections, groups, bucket, trouble, profile } as const;
+    const room =
+      Math.min(this.#bucket?.longestPayload ?? MAX_POOL_PAYLOAD_BYTES, MAX_POOL_PAYLOAD_BYTES) - jsonBytes(report);
+    this.#bucket?.tell(asker, encodeRecord({ ...report, ...fitSchedules(this.#listener?.schedules() ?? [], room) }));
   }
 
   /** Reports a silent bucket once. Members would otherwise wait forever without anyone noticing. */

@@ -5,20 +5,21 @@ import type { ElectionName, FrameNumber, PoolName } from '../../core/pool/ids.js
 import { MemberRules } from '../../core/pool/member/member-rules.js';
 import type { VoterLink } from '../../core/pool/member/voter-links.js';
 import type { Broadcast, FromVoter } from '../../core/pool/member-io.js';
-import { MAX_CLAIMS } from '../../core/pool/messages.js';
+import { type Frame, MAX_CLAIMS } from '../../core/pool/messages.js';
 import { MissingNames } from '../../core/pool/missing-names.js';
 import { DEFAULT_VOTER_OPTIONS } from '../../core/pool/options.js';
 import type { Timers } from '../../runtime/clock.js';
 import { drawIncarnation } from '../../runtime/host.js';
 import type { WarmUpSchedule } from '../../runtime/warm-up.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
-import type { PoolQuestion } from '../../wire/pool/codec.js';
+import { type PoolQuestion, payloadRoom } from '../../wire/pool/codec.js';
 import { openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
 import { startWarmUps } from '../warm-up.js';
 import { type VoterConnection, VoterLeaders } from './leaders/voter-leaders.js';
 import type { BackendOwner, MemberListener, PoolBackend } from './member.js';
 import type { PoolSettings } from './options.js';
 import { type OwnProfile, ProfileSchedule } from './own-profile.js';
+import { SchedulePages } from './schedule-pages.js';
 
 /** Connects {@link MemberRules} to the voters. */
 export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterConnection {
@@ -30,6 +31,7 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
   readonly #missingNames = new WeakMap<object, MissingNames>();
   readonly #silence: SilenceWatch;
   readonly #profiles: ProfileSchedule;
+  readonly #schedulePages = new SchedulePages();
   #leaders: VoterLeaders | undefined;
   #listener: MemberListener | undefined;
   #channel: PoolChannel | undefined;
@@ -97,10 +99,19 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
     const isLarge = frame.claims.length > MAX_CLAIMS / 2 || frame.namedGroups?.some(({ names }) => names !== undefined);
     const profile =
       isLarge && !this.#profile.running.hasOverdue ? undefined : this.#profiles.take(host.clock, frame.epochs);
-    this.#channel?.send(toVoters(pool), profile === undefined ? frame : { ...frame, profile });
+    this.#channel?.send(toVoters(pool), this.#withSchedules(profile === undefined ? frame : { ...frame, profile }));
     for (const { pace } of links) if (pace !== undefined) host.keepPaceWith(pace.heartbeatMs);
     const error = this.#silence.check(host.clock.nowMs(), frame.number, links);
     if (error !== undefined) this.#listener?.report(error);
+  }
+
+  #withSchedules(frame: Frame): Frame {
+    const schedules = this.#schedulePages.take(
+      this.#settings.host.clock.nowMs(),
+      () => this.#listener?.schedules(),
+      () => payloadRoom(frame, this.#channel?.longestPayload),
+    );
+    return schedules === undefined ? frame : { ...frame, schedules };
   }
 
   createLeaderSource(timers: Timers): VoterLeaders {

@@ -28,6 +28,8 @@ export interface ReportBuilderDeps {
   readonly status: () => VoterStatus;
   readonly directoryOf: VoterRules['directoryOf'];
   readonly nowMs: () => number;
+  /** Completes a report about one pool. */
+  readonly addSchedules?: (report: Report) => Report;
   /** Returns the foreign voters and clones that this voter has noticed. */
   readonly conflicts?: () => Pick<Report, 'foreignVoters' | 'isDuplicate'>;
 }
@@ -54,7 +56,10 @@ export class ReportBuilder {
    * @returns `undefined` if the time budget is used up.
    */
   answer(asker: Session, pool: PoolName | undefined, election?: ElectionName, member?: NodeId): Report | undefined {
-    return this.#reports.spend(() => this.#report(asker, pool, { election, member }));
+    return this.#reports.spend(() => {
+      const report = this.#report(asker, pool, { election, member });
+      return pool === undefined ? report : (this.#deps.addSchedules?.(report) ?? report);
+    });
   }
 
   /** Responds to a member's lookup; `undefined` if the time budget is used up, or the pool is unknown. */

@@ -22,6 +22,7 @@ import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, 
 import { startWarmUps } from '../warm-up.js';
 import { parseVoterOptions, type VoterStartOptions, type VoterStartSettings } from './options.js';
 import { ReportBuilder } from './reports.js';
+import { ScheduleCache } from './schedule-cache.js';
 
 /** The events of a voter. */
 export interface VoterEvents {
@@ -49,6 +50,7 @@ export class Voter implements AsyncDisposable {
   readonly #reporter: Reporter<VoterEvents>;
   readonly #held = new HeldMessages();
   readonly #reports: ReportBuilder;
+  readonly #schedules: ScheduleCache;
   readonly #clones: CloneDetector;
   /** The write that records this voter's bootstrap; 0 if that happened before this start. */
   #begunWrite: WriteNumber = 0;
@@ -87,12 +89,14 @@ export class Voter implements AsyncDisposable {
     this.#durable = durable;
     const incarnation = drawIncarnation(rng);
     this.#rules = new VoterRules({ settings, incarnation, durable });
+    this.#schedules = new ScheduleCache(this.#rules);
     this.#reports = new ReportBuilder({
       ...settings,
       status: () => this.status(),
       directoryOf: (pool) => this.#rules.directoryOf(pool),
       incarnation,
       nowMs: () => clock.nowMs(),
+      addSchedules: (report) => this.#schedules.addTo(report, this.#channel?.longestPayload, clock.nowMs()),
       conflicts: () => ({
         foreignVoters: this.#rules.foreignVoters(clock.nowMs()),
         isDuplicate: this.#isSuspended || undefined,
@@ -203,6 +207,7 @@ export class Voter implements AsyncDisposable {
     if (message.kind !== 'frame' || pool === undefined) return false;
     // To the rules, a suspension is a network partition: grants expire, and members get new epochs afterwards.
     if (!this.#isSuspended) this.#loop.post({ kind: 'frame', pool, frame: message });
+    if (message.schedules !== undefined) this.#schedules.receive(pool, message, this.#clock.nowMs());
     return true;
   }
 

@@ -48,6 +48,8 @@ export type ToWorker =
   | { readonly kind: 'verdict'; readonly number: number; readonly granted: boolean }
   /** The result of the user's `currentState`, valid until the next one comes. */
   | { readonly kind: 'position'; readonly position: Position }
+  /** The status of the user's schedules, valid until the next one comes. */
+  | { readonly kind: 'schedules'; readonly schedules: NodeStatus['schedules'] }
   /** The user has seen the lease of this term expire, so it must not be renewed (rule 8, lease). */
   | { readonly kind: 'leaseExpired'; readonly term: Term };
 

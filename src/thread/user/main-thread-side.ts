@@ -9,7 +9,7 @@ import type { StateChange } from '../../base/node-events.js';
 import type { State } from '../../base/states.js';
 import type { Settings } from '../../core/election/options.js';
 import { NOTHING_MEASURED } from '../../core/tuning/measured.js';
-import type { NodeBackend } from '../../node/election-node.js';
+import type { NodeBackend, ServedSchedules } from '../../node/election-node.js';
 import { NodeReporter } from '../../node/node-reporter.js';
 import { type NodeStatus, StatusView } from '../../node/status.js';
 import { ownLocation } from '../../runtime/host.js';
@@ -32,6 +32,8 @@ import { WorkerLink, type WorkerListener } from './worker-link.js';
 const MAX_PULSE_INTERVAL_MS = 100;
 const PULSES_PER_TIMEOUT = 10;
 const EXIT_TIMEOUT_MS = 2000;
+/** How stale the status of schedules in the worker may be. */
+const SCHEDULES_INTERVAL_MS = 250;
 
 /**
  * The half of a `ThreadedNode` in the user's thread. It runs the user's handler, listeners and work when the worker's
@@ -43,6 +45,7 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
   readonly leaderTasks: LeaderTasks;
   /** Resolves when the node has joined. Rejects if it cannot join; nothing is left running then. */
   readonly started: Promise<void>;
+  schedules: ServedSchedules | undefined;
   readonly #options: ThreadedSettings;
   readonly #relayed = RELAYED.map((name) => channel(name));
   readonly #sharedStatus = new SharedStatus();
@@ -52,6 +55,8 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
   #rejectStart: (error: Error) => void = () => undefined;
   #joined: WorkerNodeFacts | undefined;
   #position: Position;
+  #publishedSchedules: string | undefined;
+  #nextSchedulesMs = Number.NEGATIVE_INFINITY;
   #workerErrors: NodeStatus['errors'] = {};
   #measured: NodeStatus['measured'] = NOTHING_MEASURED;
   /** Follows the worker's messages, so that work starts and stops in step with the events. */
@@ -89,6 +94,7 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
     });
     const pulse = (): void => {
       if (hooks.currentState) this.#publishPosition();
+      this.#publishSchedules();
       this.#sharedStatus.want(
         this.#relayed.reduce((bits, each, bit) => bits | (each.hasSubscribers ? 1 << bit : 0), 0),
       );
@@ -107,6 +113,16 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
     if (areBytes ? Buffer.compare(last, position) === 0 : last === position) return;
     this.#position = position;
     this.#link.post({ kind: 'position', position });
+  }
+
+  /** The worker serves status requests without waiting for this thread. */
+  #publishSchedules(): void {
+    if (this.schedules === undefined || processClock.nowMs() < this.#nextSchedulesMs) return;
+    this.#nextSchedulesMs = processClock.nowMs() + SCHEDULES_INTERVAL_MS;
+    const { schedules } = this.schedules.status();
+    const json = JSON.stringify(schedules);
+    if (json !== this.#publishedSchedules) this.#link.post({ kind: 'schedules', schedules });
+    this.#publishedSchedules = json;
   }
 
   // ---------------------------------------------------------------- state

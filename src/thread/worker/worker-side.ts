@@ -16,6 +16,7 @@ import { processClock, SharedStatus, snapshotOf } from '../between/shared-status
 import { GrantVoteDriver, makeDriver } from './drivers.js';
 import type { WorkerOutbox } from './main-thread-link.js';
 import { GrantVoteRequests, MainThreadWatch } from './main-thread-link.js';
+import { MainThreadSchedules } from './main-thread-schedules.js';
 
 /** How stale the measurements in the main thread may be. Percentiles over an hour change little in a second. */
 const MEASURED_INTERVAL_MS = 1000;
@@ -29,6 +30,7 @@ export class WorkerSide {
   readonly #outbox: WorkerOutbox;
   readonly #grantVoteRequests: GrantVoteRequests;
   readonly #watch: MainThreadWatch;
+  readonly #schedules: MainThreadSchedules;
   /** Relays each diagnostics channel to the user's thread, if it has a subscriber there. */
   readonly #relays = RELAYED.map((name, channel) => ({
     name,
@@ -57,6 +59,7 @@ export class WorkerSide {
     // The candidate retransmits its request after this time, so a later response would be obsolete.
     const { heartbeatIntervalMs } = parseTimings(start.election.timings ?? {});
     this.#grantVoteRequests = new GrantVoteRequests(outbox, processClock, heartbeatIntervalMs);
+    this.#schedules = new MainThreadSchedules(() => this.#shell?.fencingToken !== undefined);
     this.#watch = new MainThreadWatch({
       sharedStatus: this.#sharedStatus,
       clock: processClock,
@@ -80,6 +83,7 @@ export class WorkerSide {
     const node = new NodeApi(this.#shell);
     const { settings } = this.#shell;
     this.#node = node;
+    this.#shell.schedules = this.#schedules;
     const { incarnation, uptimeMs } = node.status();
     node.on('leaderChange', ({ leader, term }) => this.#outbox.post({ kind: 'leaderChange', leader, term }));
     this.#outbox.post({ kind: 'started', settings, incarnation, startedAtMs: processClock.nowMs() - uptimeMs });
@@ -106,6 +110,9 @@ export class WorkerSide {
         return;
       case 'position':
         this.#position = message.position;
+        return;
+      case 'schedules':
+        this.#schedules.published = message.schedules;
         return;
       case 'leaseExpired':
         this.#onLeaseExpired(message.term);

@@ -3,7 +3,7 @@
 
 import type { Term } from '../../base/messages.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
-import { isTime, readRunStatus, type ScheduleStatus } from '../../base/schedule.js';
+import type { ScheduleStatus } from '../../base/schedule.js';
 import { MAX_TIMING_MS } from '../../base/timings.js';
 import { type ElectionName, isElectionName, type Session } from '../../core/pool/ids.js';
 import type {
@@ -32,6 +32,7 @@ import {
   MAX_SHARDS,
   type ShardGroup,
 } from '../../core/pool/shards.js';
+import { readListedSchedules } from '../schedule-json.js';
 
 /** The inbox shared by all members of a pool; see `BucketContext`. */
 export const MEMBERS_EAR = 'members';
@@ -58,6 +59,8 @@ export interface MemberReport {
   readonly trouble?: string | undefined;
   /** Absent if the member has none, and in release 03c27d7. */
   readonly schedules?: readonly ScheduleStatus[] | undefined;
+  /** How many of the schedules that it leads had no room. */
+  readonly omittedSchedules?: number | undefined;
   /** `undefined` in release 03c27d7. */
   readonly profile?: MemberProfile | undefined;
 }
@@ -160,7 +163,7 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | Drain
 }
 
 export function decodeMemberReport(payload: Uint8Array): MemberReport | undefined {
-  const { kind, session, member, elections, groups, bucket, trouble, schedules, profile } = parse(payload);
+  const { kind, session, member, elections, groups, bucket, trouble, profile, ...rest } = parse(payload);
   if (kind !== 'report' || !isCount(session) || !isNodeId(member) || !Array.isArray(elections)) return undefined;
   return {
     kind,
@@ -170,7 +173,7 @@ export function decodeMemberReport(payload: Uint8Array): MemberReport | undefine
     groups: readList(groups, readGroup, MAX_GROUPS),
     bucket: readBucket(bucket),
     trouble: readText(trouble),
-    ...(schedules !== undefined && { schedules: readList(schedules, readSchedule) }),
+    ...readListedSchedules(rest),
     profile: profile === undefined ? undefined : readProfile(fieldsOf(profile)),
   };
 }
@@ -197,13 +200,6 @@ function readBucket(value: unknown): KnownBucket | undefined {
 /** The string ends up in logs and terminals, so it is truncated and its control characters are replaced. */
 function readText(value: unknown): string | undefined {
   return typeof value === 'string' ? value.slice(0, MAX_TEXT_LENGTH).replace(/\p{Cc}/gu, '?') : undefined;
-}
-
-function readSchedule({ name, last, nextMs, problem, ...fields }: Fields): ScheduleStatus | undefined {
-  const [pattern, timezone] = [readText(fields['pattern']), readText(fields['timezone'])];
-  if (!isElectionName(name) || pattern === undefined || timezone === undefined) return undefined;
-  const next = isTime(nextMs) ? nextMs : undefined;
-  return { name, pattern, timezone, last: readRunStatus(last), nextMs: next, problem: readText(problem) };
 }
 
 function readGroup({ group, shards, names }: Fields): ShardGroup | undefined {

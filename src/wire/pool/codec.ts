@@ -86,6 +86,9 @@ export interface PoolReport {
   readonly spreads: readonly ShardSpread[];
   /** As many as fit. `undefined` if there are none, for a query about all pools, and from release 03c27d7. */
   readonly members?: readonly ReportedMember[] | undefined;
+  /** As many as fit, as JSON. Absent before release 0.4. */
+  readonly schedules?: string | undefined;
+  readonly omittedSchedules?: number | undefined;
 }
 
 export interface ElectionReport {
@@ -124,6 +127,14 @@ export const MAX_REPORTED = 500;
 
 /** The largest message that release 0.3 reads, in bytes. It fits {@link MAX_CLAIMS} elections with the longest names. */
 export const MAX_POOL_PAYLOAD_BYTES = 262_144;
+
+/** The most that the status of schedules adds to a heartbeat. */
+export const MAX_SCHEDULE_PAGE_BYTES = 4_096;
+
+/** The bytes that can be added to `message` on a channel with this limit. */
+export function payloadRoom(message: PoolMessage | ControlMessage, longestPayload = MAX_POOL_PAYLOAD_BYTES): number {
+  return Math.min(longestPayload, MAX_POOL_PAYLOAD_BYTES) - encodePoolMessage(message).length;
+}
 
 /** Encodes a message with its kind. The bytes are not reused, so a transport may keep them. */
 export function encodePoolMessage(message: PoolMessage | ControlMessage): Uint8Array {

@@ -85,11 +85,11 @@ export function checkPoolMessage(what: string, m: RawPoolMessage) {
 export interface Frame {
   session: number; member: string; number: number; epochs: readonly VoterEpoch[]; claims: readonly Claim[];
   groups?: readonly ShardGroup[] | undefined; namedGroups?: readonly ShardGroup[] | undefined;
-  profile?: Profile | undefined;
+  profile?: Profile | undefined; schedules?: string | undefined;
 }
 export interface RawFrame {
   session: WireInteger; member: string; number: WireInteger; epochs: RawVoterEpoch[]; claims: RawClaim[];
-  groups: RawShardGroup[]; namedGroups: RawShardGroup[]; profile: RawProfile | undefined;
+  groups: RawShardGroup[]; namedGroups: RawShardGroup[]; profile: RawProfile | undefined; schedules: string;
 }
 export function writeFrame(w: WireWriter, m: Frame): WireWriter {
   if (m.session) w.tag(8).integer(m.session);
@@ -100,10 +100,14 @@ export function writeFrame(w: WireWriter, m: Frame): WireWriter {
   if (m.groups) for (const each of m.groups) writeShardGroup(w.begin(50), each).ldelim();
   if (m.namedGroups) for (const each of m.namedGroups) writeShardGroup(w.begin(58), each).ldelim();
   if (m.profile) writeProfile(w.begin(122), m.profile).ldelim();
+  if (m.schedules) w.tag(242).string(m.schedules);
   return w;
 }
 export function readFrame(r: WireReader, m?: RawFrame): RawFrame {
-  m ??= { session: 0, member: '', number: 0, epochs: [], claims: [], groups: [], namedGroups: [], profile: undefined };
+  m ??= {
+    session: 0, member: '', number: 0, epochs: [], claims: [], groups: [], namedGroups: [], profile: undefined,
+    schedules: '',
+  };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.session = r.integer();
@@ -114,6 +118,7 @@ export function readFrame(r: WireReader, m?: RawFrame): RawFrame {
     else if (tag === 50) m.groups.push(r.nested(readShardGroup, undefined));
     else if (tag === 58) m.namedGroups.push(r.nested(readShardGroup, undefined));
     else if (tag === 122) m.profile = r.nested(readProfile, m.profile);
+    else if (tag === 242) m.schedules = r.text();
     else r.skipField(tag);
   }
   return m;
@@ -126,6 +131,7 @@ export function checkFrame(what: string, m: RawFrame) {
     groups: m.groups.length > 0 ? m.groups.map((each) => checkShardGroup(what, each)) : undefined,
     ...(m.namedGroups.length > 0 ? { namedGroups: m.namedGroups.map((each) => checkShardGroup(what, each)) } : undefined),
     ...(m.profile ? { profile: checkProfile(what, m.profile) } : undefined),
+    ...(m.schedules ? { schedules: m.schedules } : undefined),
   };
 }
 
@@ -879,11 +885,12 @@ export function checkReport(what: string, m: RawReport) {
 
 export interface PoolReport {
   pool: string; memberCount: number; electionCount: number; ledCount: number; elections: readonly ElectionReport[];
-  spreads: readonly SpreadReport[]; members?: readonly ReportedMember[] | undefined;
+  spreads: readonly SpreadReport[]; members?: readonly ReportedMember[] | undefined; schedules?: string | undefined;
+  omittedSchedules?: number | undefined;
 }
 export interface RawPoolReport {
   pool: string; memberCount: number; electionCount: number; ledCount: number; elections: RawElectionReport[];
-  spreads: RawSpreadReport[]; members: RawReportedMember[];
+  spreads: RawSpreadReport[]; members: RawReportedMember[]; schedules: string; omittedSchedules: number;
 }
 export function writePoolReport(w: WireWriter, m: PoolReport): WireWriter {
   if (m.pool) w.tag(10).string(m.pool);
@@ -893,10 +900,15 @@ export function writePoolReport(w: WireWriter, m: PoolReport): WireWriter {
   for (const each of m.elections) writeElectionReport(w.begin(42), each).ldelim();
   for (const each of m.spreads) writeSpreadReport(w.begin(50), each).ldelim();
   if (m.members) for (const each of m.members) writeReportedMember(w.begin(58), each).ldelim();
+  if (m.schedules) w.tag(242).string(m.schedules);
+  if (m.omittedSchedules) w.tag(248).uint32(m.omittedSchedules);
   return w;
 }
 export function readPoolReport(r: WireReader, m?: RawPoolReport): RawPoolReport {
-  m ??= { pool: '', memberCount: 0, electionCount: 0, ledCount: 0, elections: [], spreads: [], members: [] };
+  m ??= {
+    pool: '', memberCount: 0, electionCount: 0, ledCount: 0, elections: [], spreads: [], members: [], schedules: '',
+    omittedSchedules: 0,
+  };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.pool = r.text();
@@ -906,6 +918,8 @@ export function readPoolReport(r: WireReader, m?: RawPoolReport): RawPoolReport 
     else if (tag === 42) m.elections.push(r.nested(readElectionReport, undefined));
     else if (tag === 50) m.spreads.push(r.nested(readSpreadReport, undefined));
     else if (tag === 58) m.members.push(r.nested(readReportedMember, undefined));
+    else if (tag === 242) m.schedules = r.text();
+    else if (tag === 248) m.omittedSchedules = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -917,6 +931,8 @@ export function checkPoolReport(what: string, m: RawPoolReport) {
     elections: m.elections.map((each) => checkElectionReport(what, each)),
     spreads: m.spreads.map((each) => checkSpreadReport(what, each)),
     ...(m.members.length > 0 ? { members: m.members.map((each) => checkReportedMember(what, each)) } : undefined),
+    ...(m.schedules ? { schedules: m.schedules } : undefined),
+    ...(m.omittedSchedules ? { omittedSchedules: m.omittedSchedules } : undefined),
   };
 }
 
