@@ -27,6 +27,7 @@ export const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['dashboard', async () => (await import('./dashboard/command.js')).dashboardCommand],
   ['step-down', async () => (await import('./commands/step-down.js')).stepDownCommand],
   ['drain', async () => (await import('./commands/drain.js')).drainCommand],
+  ['trigger', async () => (await import('./commands/trigger.js')).triggerCommand],
   ['tune', async () => (await import('./commands/tune.js')).tuneCommand],
   ['log', async () => (await import('./commands/log.js')).logCommand],
   ['kv', async () => (await import('./kv/command.js')).kvCommand],
@@ -53,6 +54,7 @@ export const POOL_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['watch', async () => (await import('./commands/watch.js')).poolWatchCommand],
   ['dashboard', async () => (await import('./dashboard/command.js')).poolDashboardCommand],
   ['step-down', async () => (await import('./commands/step-down.js')).poolStepDownCommand],
+  ['trigger', async () => (await import('./commands/trigger.js')).poolTriggerCommand],
   ['demo', async () => (await import('./demo/command.js')).poolDemoCommand],
 ]);
 
@@ -174,7 +176,7 @@ async function help(): Promise<string> {
     [
       'Pools, for any number of diskless instances (docs/guide/pools.md):',
       '  voters     runs a voter, which all pools share; graft voters status shows the voters',
-      '  run, status, watch, dashboard, step-down and demo with --pool: graft COMMAND --pool --help',
+      '  run, status, watch, dashboard, step-down, trigger and demo with --pool: graft COMMAND --pool --help',
     ].join('\n'),
     'graft COMMAND --help shows the options, exit codes and examples of a command. graft --version prints the version.',
     'Try it: graft demo',

@@ -9,11 +9,20 @@ import {
   type OptionTable,
   required,
 } from '../base/options.js';
+import { fromTriggerOutcome, type TriggerRequest } from '../base/trigger.js';
+import {
+  TRIGGER_RESPONSE_MS,
+  type TriggerCall,
+  triggerOnLeader,
+  unconfirmedTrigger,
+} from '../runtime/schedule/remote-trigger.js';
 import { onAbort, pause, TimeLimit } from '../runtime/timeouts.js';
 import { warnIgnored } from '../runtime/warnings.js';
 import type { Arrival, AskFailure, Inquirer, Question } from '../transport/control/inquirer.js';
 import { isRefusal, type NodeRefusal, type NodeReport, readArrival } from '../transport/control/node-report.js';
 import type { ControlError } from '../transport/control/protocol.js';
+import { encodeTriggerTarget } from '../transport/control/trigger-request.js';
+import { type JsonObject, parseJsonObject } from '../transport/json.js';
 import { AdminClient } from './admin-client.js';
 import { downloadSnapshot, type RemoteSnapshot, type SnapshotRequest } from './backups.js';
 import { type ClusterMembers, RemoteMembers } from './cluster-members.js';
@@ -169,10 +178,7 @@ export class ClusterClient {
     const successor = to === undefined ? undefined : parseNodeId(to, 'to');
     checkValue('limitMs', limitMs, milliseconds(1));
     const { leader, missing } = await this.status({ limitMs: Math.min(limitMs, STATUS_LIMIT_MS), signal });
-    if (leader === undefined) {
-      const silent = missing.length === 0 ? '' : `; no answer from ${missing.join(', ')}`;
-      throw new GraftError('NO_LEADER', `nobody leads cluster ${this.#cluster}, according to its nodes${silent}`);
-    }
+    if (leader === undefined) throw this.#noLeader(missing);
     if (leader === successor) throw new GraftError('INVALID_OPTION', `to is ${describe(to)}, which leads already`);
     return await this.#stepDown(leader, successor, limitMs, signal);
   }
@@ -194,6 +200,53 @@ export class ClusterClient {
   /** Does the same as {@link ClusterClient.close}, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /**
+   * Requests a manual run of a schedule, for `graft trigger`.
+   * @internal
+   */
+  static trigger(client: ClusterClient, call: TriggerCall): Promise<Date> {
+    const { timeoutMs, signal } = call;
+    const findLeader = async (): Promise<NodeReport> => {
+      const { leader, nodes, missing } = await client.status({ limitMs: Math.min(timeoutMs, STATUS_LIMIT_MS), signal });
+      const report = nodes.find(({ id, isLeader }) => id === leader && isLeader);
+      if (report === undefined) throw client.#noLeader(missing);
+      if (!/^0\.[0-3]\./.test(report.version)) return report;
+      throw new GraftError(
+        'PEER_TOO_OLD',
+        `the leader ${leader} cannot run a schedule on request: upgrade it to release 0.4`,
+      );
+    };
+    return triggerOnLeader({ findLeader, send: ({ id }, request) => client.#trigger(id, request, signal) }, call);
+  }
+
+  async #trigger(leader: NodeId, request: TriggerRequest, signal: AbortSignal): Promise<Date> {
+    let response: JsonObject | undefined;
+    let failure: AskFailure | undefined;
+    const question = { inquiry: 'stepDown', of: leader, body: { to: encodeTriggerTarget(request) } } as const;
+    await this.#request(question, TRIGGER_RESPONSE_MS, signal, {
+      onArrival: ({ payload }, end) => {
+        const fields = parseJsonObject(payload);
+        if (fields?.['id'] !== leader || fields['cluster'] !== this.#cluster) return;
+        response ??= fields;
+        end();
+      },
+      onFailure(failed, end) {
+        failure = failed;
+        end();
+      },
+    });
+    if (response !== undefined) return fromTriggerOutcome(response);
+    if (failure?.mayBeTaken === false) {
+      throw new GraftError('DRIVER_FAILED', `${leader} cannot be asked to run ${request.schedule}: ${failure.reason}`);
+    }
+    throw unconfirmedTrigger(request.schedule, failure?.reason ?? `${leader} has not responded`);
+  }
+
+  #noLeader(missing: readonly NodeId[]): GraftError {
+    const silent = missing.length === 0 ? '' : `; no answer from ${missing.join(', ')}`;
+    return new GraftError('NO_LEADER', `nobody leads cluster ${this.#cluster}, according to its nodes${silent}`);
   }
 
   async #stepDown(
@@ -244,8 +297,9 @@ export class ClusterClient {
     const end = (): void => done.abort();
     const stopListening = onAbort(signal, end);
     const receive = (arrival: Arrival): void => {
+      collector.onArrival?.(arrival, end);
       const response = readArrival(arrival, cluster);
-      if (response !== undefined) collector.onResponse(response, end);
+      if (response !== undefined) collector.onResponse?.(response, end);
     };
     try {
       const timeout = pause(limitMs, done.signal);
@@ -259,9 +313,11 @@ export class ClusterClient {
   }
 }
 
-/** Collects the results of one request. Either method may call `end` to stop waiting. */
+/** Collects the results of one request. Each method may call `end` to stop waiting. */
 interface Collector {
-  onResponse(response: NodeReport | NodeRefusal, end: () => void): void;
+  /** Receives every response before it is validated. */
+  onArrival?(arrival: Arrival, end: () => void): void;
+  onResponse?(response: NodeReport | NodeRefusal, end: () => void): void;
   onFailure(failure: AskFailure, end: () => void): void;
 }
 

@@ -10,7 +10,7 @@ import type { Settings } from '../core/election/options.js';
 import type { Listener } from '../runtime/events.js';
 import type { CronLike } from '../runtime/schedule/cron.js';
 import type { ScheduledJob, ScheduleOptions } from '../runtime/schedule/options.js';
-import { Schedules } from '../runtime/schedule/schedules.js';
+import { Schedules, type TriggerOptions } from '../runtime/schedule/schedules.js';
 import { checkWaiting, untilAborted, WAITING_GROUPS, type Waiting, type WaitingGroups } from '../runtime/timeouts.js';
 import { type LeadOptions, parseLead } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
@@ -119,7 +119,7 @@ export interface ElectionNode extends AsyncDisposable {
 }
 
 /** What operators can reach of a node's schedules. */
-export type ServedSchedules = Pick<Schedules, 'status'>;
+export type ServedSchedules = Pick<Schedules, 'status' | 'trigger'>;
 
 /** What runs behind a {@link NodeApi}: a `Shell` in this thread, or the `MainThreadSide` of a worker. */
 export interface NodeBackend
@@ -235,6 +235,24 @@ export class NodeApi implements ElectionNode {
     await this.#schedules.run({ name, pattern, job, options });
   }
 
+  /**
+   * Requests a run of a schedule now. Call it on the leader. The run starts when the current one has ended, even if
+   * the leader changes. See docs/guide/schedules.md.
+   *
+   * @returns the run's `scheduledAt`, once the request is durable. It does not wait for the run.
+   * @throws GraftError `OUTCOME_UNKNOWN` or the reason of `signal`, after which the run may still start. Nothing was
+   *   recorded after `NOT_LEADER`, `SCHEDULE_BLOCKED`, `BUSY`, `INVALID_OPTION` or `NODE_CLOSED`.
+   */
+  async trigger(name: string, options: Waiting = {}): Promise<Date> {
+    const signal = checkWaiting('trigger', options);
+    signal?.throwIfAborted();
+    this.#assertOpen('trigger');
+    const { fencingToken: term, leader = 'nobody' } = this.#backend;
+    if (term !== undefined) return await this.#schedules.trigger(name, { term, signal });
+    const text = `node ${this.id} does not lead; ${leader} does, as far as is known`;
+    throw new GraftError('NOT_LEADER', `${text}: call trigger() on the leader, or use graft trigger`);
+  }
+
   async transfer(options: TransferOptions = {}): Promise<NodeId> {
     const signal = this.#checkCall('transfer', options, TRANSFER_GROUPS);
     this.#assertOpen('transfer');
@@ -300,6 +318,16 @@ export class NodeApi implements ElectionNode {
     if (this.#backend.isOpen) return;
     throw new GraftError('NODE_CLOSED', `${call}() was called on node ${this.id}, which is closed or closing`);
   }
+}
+
+/** Serves an operator's request for a manual run. */
+export async function triggerServed(
+  { schedules, settings }: NodeBackend,
+  name: string,
+  options: TriggerOptions,
+): Promise<Date> {
+  if (schedules !== undefined) return await schedules.trigger(name, options);
+  throw new GraftError('INVALID_OPTION', `node ${settings.id} has no schedule ${name}: it has not called schedule()`);
 }
 
 function neverLeads({ id, membership }: Settings): GraftError {

@@ -16,7 +16,7 @@ import { untilAborted, within } from '../runtime/timeouts.js';
 import type { WarmUpSchedule } from '../runtime/warm-up.js';
 import { LeaderTasks } from '../runtime/work/leader-tasks.js';
 import { type NodeControls, warmUpDriver } from '../transport/rpc-driver.js';
-import { NodeApi, type NodeBackend, type ServedSchedules } from './election-node.js';
+import { NodeApi, type NodeBackend, type ServedSchedules, triggerServed } from './election-node.js';
 import { Eligibility } from './eligibility.js';
 import { EventLoopDelay, LeaderWatch, Measurements, TimingsWatch } from './health.js';
 import { LeadershipTransfer } from './leadership-transfer.js';
@@ -283,6 +283,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
           status: () => this.status(),
           schedules: () => this.schedules?.status().schedules,
           stepDown: async (to) => void (to === undefined ? await api.stepDown() : await api.transfer({ to })),
+          trigger: (name, options) => triggerServed(this, name, options),
           admin,
         },
       },

@@ -9,6 +9,7 @@ const MAX_TEXT_LENGTH = 500;
 const SHORT_TEXT_LENGTH = 60;
 /** Room for the names of the fields of {@link ListedSchedules}, and for the count. */
 const ENVELOPE_BYTES = 48;
+const MAX_FRAGMENTED_SCHEDULES_BYTES = 131_072;
 
 export interface ListedSchedules<Status extends ScheduleStatus = ScheduleStatus> {
   readonly schedules?: readonly Status[];
@@ -38,6 +39,16 @@ export function fitSchedules<Status extends ScheduleStatus>(
   const schedules = firstSchedules(ranked, maxBytes);
   const omittedSchedules = ranked.slice(schedules.length).filter((each) => scheduleRank(each) < 2).length;
   return { ...(schedules.length > 0 && { schedules }), ...(omittedSchedules > 0 && { omittedSchedules }) };
+}
+
+/**
+ * Does the same for a pool's report, which is fragmented if it exceeds its `room`. Release 0.3 cannot read fragments, so
+ * schedules use them only if the report needs them anyway, or if it would otherwise show no sign of a failure.
+ */
+export function fitPoolSchedules(all: readonly ScheduleStatus[], room: number): ListedSchedules {
+  const fitted = fitSchedules(all, room);
+  const hidesFailure = fitted.schedules === undefined && all.some((each) => scheduleRank(each) === 0);
+  return room < 0 || hidesFailure ? fitSchedules(all, MAX_FRAGMENTED_SCHEDULES_BYTES) : fitted;
 }
 
 /** Returns the longest prefix of `all` that fits. */

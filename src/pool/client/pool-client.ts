@@ -6,10 +6,17 @@ import { bucketNameOf } from '../../core/pool/jetstream/bucket-identity.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import type { JetstreamBucketDriver, ObservedBucket } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
-import { decodeMemberReport, encodeRecord, MEMBERS_EAR, type MemberReport } from '../../wire/pool/bucket-json.js';
-import type { Report } from '../../wire/pool/codec.js';
+import {
+  decodeMemberReport,
+  decodeTriggerNotice,
+  encodeRecord,
+  MEMBERS_EAR,
+  type MemberReport,
+} from '../../wire/pool/bucket-json.js';
+import { type PoolTrigger, type PoolTriggerResponse, type Report, triggerEnvelope } from '../../wire/pool/codec.js';
 import { AMONG_VOTERS, openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
 import { DEFAULT_BUCKET } from '../member/options.js';
+import type { TriggerLink } from '../trigger-sender.js';
 import { isAllLed, overviewOf, overviewOfMembers, type PoolOverview } from './pool-overview.js';
 import { VoterReports } from './voter-reports.js';
 
@@ -24,7 +31,8 @@ export interface QueryOptions {
 }
 
 /** Queries a pool from outside, without being a member or a voter. */
-export interface PoolClient extends AsyncDisposable {
+export interface PoolClient extends AsyncDisposable, TriggerLink {
+  onTriggerResponse: ((response: PoolTriggerResponse) => void) | undefined;
   /**
    * Resolves once everyone has responded, or after the timeout. Rejects with `DRIVER_*` if nobody can be reached.
    * @param election is listed even if there are too many to list them all.
@@ -40,6 +48,7 @@ export interface PoolClient extends AsyncDisposable {
 
 /** Queries the voters, about one pool or about themselves. */
 export class VoterClient implements PoolClient {
+  onTriggerResponse: PoolClient['onTriggerResponse'];
   readonly #pool: PoolName | undefined;
   /** Tells the responses to this client from those to others on the same subject. */
   readonly #asker: Session = randomInt(1, MAX_RANDOM_ID);
@@ -66,6 +75,7 @@ export class VoterClient implements PoolClient {
       subjects: [pool === undefined ? AMONG_VOTERS : toMember(pool, client.#asker)],
       receive: (message) => {
         if (message.kind === 'report' && message.asker === client.#asker) client.#onReport(message);
+        if (message.kind === 'leaders' && message.triggerResponse) client.onTriggerResponse?.(message.triggerResponse);
         return true;
       },
       report: onError,
@@ -115,6 +125,11 @@ export class VoterClient implements PoolClient {
     this.#channel?.send(toMember(pool, session), { kind: 'drain', isDraining });
   }
 
+  sendTrigger(session: Session, request: PoolTrigger): void {
+    const message = triggerEnvelope(parseNodeId('graft'), { trigger: { ...request, asker: this.#asker } });
+    if (this.#pool !== undefined) this.#channel?.send(toMember(this.#pool, session), message);
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#channel?.close();
   }
@@ -122,6 +137,7 @@ export class VoterClient implements PoolClient {
 
 /** Queries the members of a pool on JetStream, and the servers that hold its bucket. */
 export class BucketClient implements PoolClient {
+  onTriggerResponse: PoolClient['onTriggerResponse'];
   readonly #inbox = randomUUID();
   readonly #reports = new Map<Session, MemberReport>();
   readonly #bucketName: string;
@@ -152,6 +168,8 @@ export class BucketClient implements PoolClient {
         answered: () => undefined,
         heard: () => undefined,
         told: (payload) => {
+          const notice = client.onTriggerResponse && decodeTriggerNotice(payload);
+          if (notice?.kind === 'triggerResponse') client.onTriggerResponse?.(notice);
           const report = decodeMemberReport(payload);
           if (report !== undefined) client.#reports.set(report.session, report);
         },
@@ -205,6 +223,10 @@ export class BucketClient implements PoolClient {
 
   requestDrain(_pool: PoolName, session: Session, isDraining: boolean): void {
     this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'drain', session, isDraining }));
+  }
+
+  sendTrigger(session: Session, request: PoolTrigger): void {
+    this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'trigger', session, asker: this.#inbox, ...request }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

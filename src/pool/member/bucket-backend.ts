@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import type { ElectionName } from '../../core/pool/ids.js';
+import type { ElectionName, Session } from '../../core/pool/ids.js';
 import type { BucketMessage, FromBucket } from '../../core/pool/jetstream/bucket-member-io.js';
 import { BucketMemberRules } from '../../core/pool/jetstream/bucket-member-rules.js';
 import type { BucketAction, BucketAnswer } from '../../core/pool/jetstream/records.js';
@@ -14,6 +14,7 @@ import {
   decodeNotice,
   decodeObservedWrite,
   decodeSessionRecord,
+  decodeTriggerNotice,
   electionKey,
   encodeRecord,
   IDENTITY_KEY,
@@ -21,8 +22,8 @@ import {
   type RollCall,
   sessionKey,
 } from '../../wire/pool/bucket-json.js';
-import { MAX_POOL_PAYLOAD_BYTES } from '../../wire/pool/codec.js';
-import { fitSchedules, jsonBytes } from '../../wire/schedule-json.js';
+import { MAX_POOL_PAYLOAD_BYTES, type PoolTrigger } from '../../wire/pool/codec.js';
+import { fitPoolSchedules, jsonBytes } from '../../wire/schedule-json.js';
 import { BucketScheduleStore } from './bucket-schedule-store.js';
 import { BucketLeaders } from './leaders/bucket-leaders.js';
 import type { BackendOwner, MemberListener, PoolBackend } from './member.js';
@@ -100,8 +101,8 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
         },
         told: (payload) => {
           const notice = decodeNotice(payload);
-          if (notice === undefined) return;
-          if (notice.kind === 'rollCall') this.#sendReport(notice, owner.status());
+          if (notice === undefined) this.#receiveTrigger(payload, listener);
+          else if (notice.kind === 'rollCall') this.#sendReport(notice, owner.status());
           else if (notice.kind !== 'stepDown' && notice.kind !== 'drain') postIfOpen({ kind: 'notice', notice });
           else if (notice.session !== this.rules.session) return;
           else if (notice.kind === 'drain') listener.drainRequested(notice.isDraining);
@@ -162,6 +163,20 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     this.#bucket?.write(number, { key, expected: action.expected, value, keepSeconds });
   }
 
+  sendTrigger(session: Session, request: PoolTrigger): void {
+    this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'trigger', session, asker: MEMBERS_EAR, ...request }));
+  }
+
+  #receiveTrigger(payload: Uint8Array, listener: MemberListener): void {
+    const notice = decodeTriggerNotice(payload);
+    if (notice?.kind === 'triggerResponse') listener.triggerAnswered(notice);
+    else if (notice?.session === this.rules.session) {
+      listener.triggerRequested(notice, (response) => {
+        this.#bucket?.tell(notice.asker, encodeRecord({ kind: 'triggerResponse', ...response }));
+      });
+    }
+  }
+
   watchReleases(): (() => boolean) | undefined {
     return this.rules.isHandingOver ? () => !this.rules.isHandingOver : undefined;
   }
@@ -190,7 +205,10 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     const report = { kind: 'report', session, member, elections, groups, bucket, trouble, profile } as const;
     const room =
       Math.min(this.#bucket?.longestPayload ?? MAX_POOL_PAYLOAD_BYTES, MAX_POOL_PAYLOAD_BYTES) - jsonBytes(report);
-    this.#bucket?.tell(asker, encodeRecord({ ...report, ...fitSchedules(this.#listener?.schedules() ?? [], room) }));
+    this.#bucket?.tell(
+      asker,
+      encodeRecord({ ...report, ...fitPoolSchedules(this.#listener?.schedules() ?? [], room) }),
+    );
   }
 
   /** Reports a silent bucket once. Members would otherwise wait forever without anyone noticing. */

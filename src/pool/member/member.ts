@@ -22,6 +22,8 @@ import { toCalendarMs } from '../../runtime/clock.js';
 import type { ScheduleStore } from '../../runtime/schedule/options.js';
 import { type Deadline, StepLoop } from '../../runtime/step-loop.js';
 import { within } from '../../runtime/timeouts.js';
+import type { PoolTrigger, PoolTriggerResponse } from '../../wire/pool/codec.js';
+import type { TriggerLink } from '../trigger-sender.js';
 import type { LeaderSource } from './leaders/leader-source.js';
 import type { PoolSettings } from './options.js';
 
@@ -35,6 +37,9 @@ export interface MemberListener {
   stepDownRequested(election: ElectionName): void;
   /** An operator wants this member to give up all leadership, or to take part again. */
   drainRequested(isDraining: boolean): void;
+  /** An operator or another member wants a manual run of a schedule. */
+  triggerRequested(request: PoolTrigger, respond: (response: PoolTriggerResponse) => void): void;
+  triggerAnswered(response: PoolTriggerResponse): void;
   report(error: GraftError): void;
   /** The driver has failed permanently. */
   ended(error: GraftError): void;
@@ -56,7 +61,7 @@ export interface BackendOwner<Event> {
  * An election algorithm with its transport: `VoterBackend` or `BucketBackend`. It feeds what it receives to the member
  * as an `Event`, and sends each `Message` of its rules.
  */
-export interface PoolBackend<Event, Message> {
+export interface PoolBackend<Event, Message> extends TriggerLink {
   readonly rules: {
     readonly session: Session;
     handle(input: Instant & (MemberCall | Deadline | Event)): MemberOutcome<LeadershipEffect | Message>;
@@ -136,6 +141,10 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
 
   get scheduleStore(): ScheduleStore | undefined {
     return this.#backend.scheduleStore;
+  }
+
+  get triggerLink(): TriggerLink {
+    return this.#backend;
   }
 
   get timers(): Timers {

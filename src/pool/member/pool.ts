@@ -38,6 +38,7 @@ import { type AnyPoolMember, type MemberListener, PoolMember } from './member.js
 import { checkNameClashes } from './name-clashes.js';
 import { type PoolOptions, type PoolSettings, parsePoolOptions } from './options.js';
 import { OwnProfile } from './own-profile.js';
+import { PoolTriggers } from './pool-triggers.js';
 import { type NamedShardWork, ShardedWork, type ShardWork } from './sharded-work.js';
 import { VoterBackend } from './voter-backend.js';
 
@@ -102,6 +103,7 @@ export class Pool implements AsyncDisposable {
   readonly #schedules: Schedules;
   readonly #profile: OwnProfile;
   readonly #leaders: LeaderDirectory;
+  readonly #triggers: PoolTriggers;
   readonly #shardGroups = new Map<string, ShardedWork>();
   /** Elections that were won without work to run. No `elected` was emitted for them, so no `deposed` is. */
   readonly #unwanted = new Set<ElectionName>();
@@ -147,6 +149,8 @@ export class Pool implements AsyncDisposable {
         void this.stepDown(election);
       },
       drainRequested: (isDraining) => this.#setDraining(isDraining),
+      triggerRequested: (request, respond) => void this.#triggers.serve(request, respond),
+      triggerAnswered: (response) => this.#triggers.receive(response),
       handOver: (election) => void this.stepDown(election),
       ended: (error) => this.#closeWithError(error),
       failed: (error) => this.#fail(error),
@@ -166,6 +170,12 @@ export class Pool implements AsyncDisposable {
       return term === undefined ? undefined : { member: member.name, session: this.#member.session, term, metadata };
     };
     this.#leaders = new LeaderDirectory({ member: this.#member, clock, ownLeadership });
+    this.#triggers = new PoolTriggers({
+      member: this.#member,
+      leaders: this.#leaders,
+      schedules: this.#schedules,
+      clock,
+    });
   }
 
   // ---------------------------------------------------------------- queries
@@ -324,6 +334,26 @@ export class Pool implements AsyncDisposable {
       throw new GraftError('POOL_CLOSED', `schedule() was called on pool ${this.name}, which is closed or closing`);
     }
     await this.#schedules.run({ name, pattern, job: this.#profile.running.track(name, job), options });
+  }
+
+  /**
+   * Requests a run of a schedule now, on whichever member leads it. The run starts when the current one has ended. The
+   * request is retried for up to 30 s, also across a change of leader. With voters, a member that does not lead the
+   * schedule needs the NATS permission of `graft drain`. See docs/guide/schedules.md.
+   *
+   * @returns the run's `scheduledAt`, once the request is durable. It does not wait for the run.
+   * @throws GraftError `OUTCOME_UNKNOWN` or the reason of `signal`, after which the run may still start. Nothing was
+   *   recorded after `NO_LEADER`, `NOT_LEADER`, `NO_ANSWER`, `PEER_TOO_OLD`, `DRIVER_FAILED`, `SCHEDULE_BLOCKED`, `BUSY`,
+   *   `INVALID_OPTION` or `POOL_CLOSED`.
+   */
+  async trigger(name: string, options: Waiting = {}): Promise<Date> {
+    const schedule = parseElectionName(name, "the schedule's name");
+    const signal = checkWaiting('trigger', options);
+    signal?.throwIfAborted();
+    if (this.#closing !== undefined) {
+      throw new GraftError('POOL_CLOSED', `trigger() was called on pool ${this.name}, which is closed or closing`);
+    }
+    return await this.#triggers.trigger(schedule, signal);
   }
 
   async #leadOne(name: ElectionName, work: Work, settings: LeadSettings): Promise<void> {
@@ -490,6 +520,7 @@ export class Pool implements AsyncDisposable {
 
   async #close(failure: GraftError | undefined): Promise<void> {
     const reason = `pool ${this.name} is closing`;
+    this.#triggers.close();
     this.#leaders.close(new GraftError('POOL_CLOSED', `pool ${this.name} is closed or closing`));
     const sharded = [...this.#shardGroups.values()].map((group) => group.stop(reason, failure));
     await Promise.all([...sharded, ...[...this.#works.all.values()].map((work) => work.close(reason, failure))]);

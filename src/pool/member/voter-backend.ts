@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
-import type { ElectionName, FrameNumber, PoolName } from '../../core/pool/ids.js';
+import type { ElectionName, FrameNumber, PoolName, Session } from '../../core/pool/ids.js';
 import { MemberRules } from '../../core/pool/member/member-rules.js';
 import type { VoterLink } from '../../core/pool/member/voter-links.js';
 import type { Broadcast, FromVoter } from '../../core/pool/member-io.js';
@@ -12,7 +12,14 @@ import type { Timers } from '../../runtime/clock.js';
 import { drawIncarnation } from '../../runtime/host.js';
 import type { WarmUpSchedule } from '../../runtime/warm-up.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
-import { type PoolQuestion, payloadRoom } from '../../wire/pool/codec.js';
+import {
+  type LeadersReport,
+  type PoolQuestion,
+  type PoolTrigger,
+  payloadRoom,
+  triggerEnvelope,
+  UNUSED_LOOKUP,
+} from '../../wire/pool/codec.js';
 import { openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
 import { startWarmUps } from '../warm-up.js';
 import { type VoterConnection, VoterLeaders } from './leaders/voter-leaders.js';
@@ -25,6 +32,8 @@ import { SchedulePages } from './schedule-pages.js';
 export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterConnection {
   readonly rules: MemberRules;
   readonly blockRemedy = 'unblockVoterPool';
+  /** The driver reports a missing permission only once, so it is kept until a member has responded. */
+  refusal: GraftError | undefined;
   readonly #settings: PoolSettings;
   readonly #driver: ChannelDriver;
   readonly #profile: OwnProfile;
@@ -68,12 +77,15 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
         else if (message.kind === 'invitation') owner.post({ kind: 'invitation', invitation: message });
         else if (message.kind === 'stepDown') listener.stepDownRequested(message.election);
         else if (message.kind === 'drain') listener.drainRequested(message.isDraining);
-        else if (message.kind === 'leaders') this.#leaders?.receive(message);
+        else if (message.kind === 'leaders') this.#receiveLeaders(message, listener);
         else if (message.kind === 'report' && this.#leaders !== undefined) this.#leaders.receiveStatus(message.voter);
         else return false;
         return true;
       },
-      report: (error) => listener.report(error),
+      report: (error) => {
+        if (error.message.includes(`publish to graft-pool.${pool}.member.`)) this.refusal = error;
+        listener.report(error);
+      },
       ended: (error) => listener.ended(error),
       signal,
     });
@@ -125,6 +137,26 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
 
   ask(question: Pick<PoolQuestion, 'lookUp' | 'elections'>): void {
     this.#channel?.send(toVoters(this.#settings.pool), { kind: 'question', asker: this.rules.session, ...question });
+  }
+
+  sendTrigger(to: Session, request: PoolTrigger): void {
+    const { pool, member } = this.#settings;
+    const trigger = { ...request, asker: this.rules.session };
+    this.#channel?.send(toMember(pool, to), triggerEnvelope(member.name, { trigger }));
+  }
+
+  #receiveLeaders(message: LeadersReport, listener: MemberListener): void {
+    const { trigger, triggerResponse } = message;
+    if (trigger !== undefined) {
+      // A service may publish to the voters only, so they pass the response on.
+      const relay = { kind: 'question', asker: trigger.asker, lookUp: UNUSED_LOOKUP } as const;
+      listener.triggerRequested(trigger, (response) => {
+        this.#channel?.send(toVoters(this.#settings.pool), { ...relay, triggerResponse: response });
+      });
+    } else if (triggerResponse !== undefined) {
+      this.refusal = undefined;
+      listener.triggerAnswered(triggerResponse);
+    } else this.#leaders?.receive(message);
   }
 
   /** One voter's response is enough. It is read from the rules, which ignore foreign voters. */

@@ -2,7 +2,12 @@ import { isElectionName, type PoolName } from '../../core/pool/ids.js';
 import type { Frame } from '../../core/pool/messages.js';
 import type { VoterRules } from '../../core/pool/voter/voter-rules.js';
 import { MAX_SCHEDULE_PAGE_BYTES, payloadRoom, type Report } from '../../wire/pool/codec.js';
-import { fitSchedules, parseRelayedSchedules, type RelayedSchedule, withoutRuns } from '../../wire/schedule-json.js';
+import {
+  fitPoolSchedules,
+  parseRelayedSchedules,
+  type RelayedSchedule,
+  withoutRuns,
+} from '../../wire/schedule-json.js';
 
 /** For all pools together. Beyond it, the status that was received longest ago is dropped. */
 const MAX_CACHED = 20_000;
@@ -54,7 +59,7 @@ export class ScheduleCache {
     if (all.length === 0) return report;
     // Sorted, so that all voters omit the same ones.
     all.sort((one, other) => (one.name < other.name ? -1 : 1));
-    const { schedules, omittedSchedules } = fitSchedules(all, payloadRoom(report, longestPayload));
+    const { schedules, omittedSchedules } = fitPoolSchedules(all, payloadRoom(report, longestPayload));
     return { ...report, pools: [{ ...asked, schedules: schedules && JSON.stringify(schedules), omittedSchedules }] };
   }
 

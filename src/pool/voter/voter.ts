@@ -17,7 +17,7 @@ import { Reporter } from '../../runtime/reporter.js';
 import { StepLoop } from '../../runtime/step-loop.js';
 import type { WarmUpSchedule } from '../../runtime/warm-up.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
-import type { ControlMessage, PoolQuestion } from '../../wire/pool/codec.js';
+import { type ControlMessage, type PoolQuestion, triggerEnvelope } from '../../wire/pool/codec.js';
 import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, toMember } from '../channel.js';
 import { startWarmUps } from '../warm-up.js';
 import { parseVoterOptions, type VoterStartOptions, type VoterStartSettings } from './options.js';
@@ -239,8 +239,12 @@ export class Voter implements AsyncDisposable {
   }
 
   #onQuestion(question: PoolQuestion, subject: string): boolean {
-    const { asker, election, member, lookUp, elections = [] } = question;
+    const { asker, election, member, lookUp, elections = [], triggerResponse } = question;
     const pool = poolOf(subject);
+    if (triggerResponse !== undefined && pool !== undefined) {
+      this.#send(toMember(pool, asker), triggerEnvelope(this.id, { triggerResponse }));
+      return true;
+    }
     const report =
       lookUp === undefined || pool === undefined
         ? this.#reports.answer(asker, pool, election, member)

@@ -2,9 +2,11 @@ import { causeText, GraftError, type GraftErrorCode, isError } from '../../base/
 import type { Incarnation, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { StateChange } from '../../base/node-events.js';
+import type { TriggerOutcome } from '../../base/trigger.js';
 import type { ElectionOptions, Settings } from '../../core/election/options.js';
 import type { NodeStatus } from '../../node/status.js';
 import type { TraceEvents } from '../../node/tracer.js';
+import type { TriggerOptions } from '../../runtime/schedule/schedules.js';
 import type { WorkStatus } from '../../runtime/work/leader-tasks.js';
 import type { GrpcDriverOptions } from '../../transport/grpc/grpc-rpc-driver.js';
 import type { HttpDriverOptions, HttpListenOptions } from '../../transport/http/index.js';
@@ -50,6 +52,7 @@ export type ToWorker =
   | { readonly kind: 'position'; readonly position: Position }
   /** The status of the user's schedules, valid until the next one comes. */
   | { readonly kind: 'schedules'; readonly schedules: NodeStatus['schedules'] }
+  | { readonly kind: 'triggered'; readonly number: number; readonly outcome: TriggerOutcome }
   /** The user has seen the lease of this term expire, so it must not be renewed (rule 8, lease). */
   | { readonly kind: 'leaseExpired'; readonly term: Term };
 
@@ -79,6 +82,13 @@ export type WorkerEvent =
   | { readonly kind: 'lead'; readonly term: Term }
   /** Leadership of `term` is about to be transferred, so work should stop. Answered by `drained`. */
   | { readonly kind: 'drain'; readonly term: Term }
+  /** An operator's request for a manual run. Answered by `triggered`. */
+  | {
+      readonly kind: 'trigger';
+      readonly number: number;
+      readonly name: string;
+      readonly options: Pick<TriggerOptions, 'id' | 'term'>;
+    }
   /** Answered by `verdict`. */
   | { readonly kind: 'grantVote'; readonly number: number; readonly position: Uint8Array }
   /** A message on the diagnostics channel with this number in `RELAYED`. */

@@ -7,9 +7,10 @@ import type { Term } from '../../base/messages.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
 import type { StateChange } from '../../base/node-events.js';
 import type { State } from '../../base/states.js';
+import { toTriggerOutcome } from '../../base/trigger.js';
 import type { Settings } from '../../core/election/options.js';
 import { NOTHING_MEASURED } from '../../core/tuning/measured.js';
-import type { NodeBackend, ServedSchedules } from '../../node/election-node.js';
+import { type NodeBackend, type ServedSchedules, triggerServed } from '../../node/election-node.js';
 import { NodeReporter } from '../../node/node-reporter.js';
 import { type NodeStatus, StatusView } from '../../node/status.js';
 import { ownLocation } from '../../runtime/host.js';
@@ -300,6 +301,9 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
         this.#workTerm = undefined;
         void this.leaderTasks.drain().then(() => this.#link.post({ kind: 'drained', term: event.term }));
         return;
+      case 'trigger':
+        void this.#trigger(event);
+        return;
       case 'grantVote':
         this.#link.post({ kind: 'verdict', number: event.number, granted: this.reporter.hooks.grants(event.position) });
         return;
@@ -321,6 +325,11 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
     void this.leaderTasks.stop(failure.message, failure);
     this.reporter.report(failure);
     this.reporter.closed(term);
+  }
+
+  async #trigger({ number, name, options }: Extract<WorkerEvent, { readonly kind: 'trigger' }>): Promise<void> {
+    const outcome = await toTriggerOutcome(triggerServed(this, name, options));
+    this.#link.post({ kind: 'triggered', number, outcome });
   }
 
   #onStateChange(change: StateChange): void {

@@ -1,14 +1,41 @@
+import { GraftError } from '../../base/errors.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
+import { fromTriggerOutcome, type TriggerOutcome } from '../../base/trigger.js';
 import type { ServedSchedules } from '../../node/election-node.js';
+import type { TriggerOptions } from '../../runtime/schedule/schedules.js';
+import type { WorkerOutbox } from './main-thread-link.js';
+
+const MAX_PENDING = 64;
 
 /** Represents the user's schedules, which run in the main thread, to the driver in the worker. */
 export class MainThreadSchedules implements ServedSchedules {
   /** The latest status from the main thread. */
   published: readonly ScheduleStatus[] | undefined;
   readonly #isLeader: () => boolean;
+  readonly #outbox: WorkerOutbox;
+  readonly #pending = new Map<number, (outcome: TriggerOutcome) => void>();
+  #lastNumber = 0;
 
-  constructor(isLeader: () => boolean) {
+  constructor(outbox: WorkerOutbox, isLeader: () => boolean) {
+    this.#outbox = outbox;
     this.#isLeader = isLeader;
+  }
+
+  /** Stays pending while the main thread hangs. The client has its own timeout. */
+  async trigger(name: string, { id, term }: TriggerOptions = {}): Promise<Date> {
+    if (this.#pending.size >= MAX_PENDING) {
+      throw new GraftError('BUSY', `${MAX_PENDING} requests are waiting for the main thread: try again later`);
+    }
+    this.#lastNumber += 1;
+    const number = this.#lastNumber;
+    const outcome = new Promise<TriggerOutcome>((resolve) => this.#pending.set(number, resolve));
+    this.#outbox.post({ kind: 'trigger', number, name, options: { id, term } });
+    return fromTriggerOutcome(await outcome);
+  }
+
+  settle(number: number, outcome: TriggerOutcome): void {
+    this.#pending.get(number)?.(outcome);
+    this.#pending.delete(number);
   }
 
   status(): { readonly schedules?: readonly ScheduleStatus[] } {

@@ -59,7 +59,7 @@ export class WorkerSide {
     // The candidate retransmits its request after this time, so a later response would be obsolete.
     const { heartbeatIntervalMs } = parseTimings(start.election.timings ?? {});
     this.#grantVoteRequests = new GrantVoteRequests(outbox, processClock, heartbeatIntervalMs);
-    this.#schedules = new MainThreadSchedules(() => this.#shell?.fencingToken !== undefined);
+    this.#schedules = new MainThreadSchedules(outbox, () => this.#shell?.fencingToken !== undefined);
     this.#watch = new MainThreadWatch({
       sharedStatus: this.#sharedStatus,
       clock: processClock,
@@ -113,6 +113,9 @@ export class WorkerSide {
         return;
       case 'schedules':
         this.#schedules.published = message.schedules;
+        return;
+      case 'triggered':
+        this.#schedules.settle(message.number, message.outcome);
         return;
       case 'leaseExpired':
         this.#onLeaseExpired(message.term);

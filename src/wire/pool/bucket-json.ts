@@ -5,6 +5,7 @@ import type { Term } from '../../base/messages.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
 import { MAX_TIMING_MS } from '../../base/timings.js';
+import { readTriggerOutcome, readTriggerRequest } from '../../base/trigger.js';
 import { type ElectionName, isElectionName, type Session } from '../../core/pool/ids.js';
 import type {
   ElectionRecord,
@@ -33,6 +34,7 @@ import {
   type ShardGroup,
 } from '../../core/pool/shards.js';
 import { readListedSchedules } from '../schedule-json.js';
+import type { PoolTrigger, PoolTriggerResponse } from './codec.js';
 
 /** The inbox shared by all members of a pool; see `BucketContext`. */
 export const MEMBERS_EAR = 'members';
@@ -87,6 +89,11 @@ export interface DrainWish {
   readonly isDraining: boolean;
 }
 
+/** A request to a session for a manual run, or its response to the inbox `asker`. Release 0.3 ignores both. */
+export type TriggerNotice =
+  | ({ readonly kind: 'trigger'; readonly session: Session; readonly asker: string } & PoolTrigger)
+  | ({ readonly kind: 'triggerResponse' } & PoolTriggerResponse);
+
 const MAX_TEXT_LENGTH = 1_000;
 
 /** The key that identifies the bucket. Like the other keys, it is relative to the pool's prefix. */
@@ -106,7 +113,16 @@ export function scheduleKey(name: string): string {
 }
 
 export function encodeRecord(
-  value: IdentityRecord | SessionRecord | ElectionRecord | Notice | StepDownWish | DrainWish | RollCall | MemberReport,
+  value:
+    | IdentityRecord
+    | SessionRecord
+    | ElectionRecord
+    | Notice
+    | StepDownWish
+    | DrainWish
+    | RollCall
+    | MemberReport
+    | TriggerNotice,
 ): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(value));
 }
@@ -160,6 +176,16 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | Drain
   const [bucket, { isLeading, promiseMs }] = [readBucket(fields['bucket']), fields];
   if (kind !== 'bucket' || bucket === undefined || typeof isLeading !== 'boolean') return undefined;
   return isDuration(promiseMs) ? { kind, session, member, bucket, isLeading, promiseMs, everyMs } : undefined;
+}
+
+export function decodeTriggerNotice(payload: Uint8Array): TriggerNotice | undefined {
+  const fields = parse(payload);
+  const { kind, session, asker, id, number, isProbe } = fields;
+  if (typeof id !== 'string' || !isCount(number)) return undefined;
+  if (kind === 'triggerResponse') return { kind, id, number, ...readTriggerOutcome(fields) };
+  const request = readTriggerRequest(fields);
+  if (kind !== 'trigger' || request === undefined || !isCount(session) || !isNodeId(asker)) return undefined;
+  return { kind, session, asker, number, isProbe: isProbe === true, ...request };
 }
 
 export function decodeMemberReport(payload: Uint8Array): MemberReport | undefined {

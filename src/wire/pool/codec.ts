@@ -1,6 +1,7 @@
 // Encodes and decodes the messages of a pool with voters, and defines its control messages.
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { TriggerOutcome, TriggerRequest } from '../../base/trigger.js';
 import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
 import { MAX_CLAIMS, type PoolMessage, type VoterList } from '../../core/pool/messages.js';
 import type { LeadingMember, ReportedMember } from '../../core/pool/profile.js';
@@ -26,6 +27,8 @@ export interface PoolQuestion {
   readonly lookUp?: number | undefined;
   /** At most {@link MAX_LOOKED_UP}. */
   readonly elections?: readonly ElectionName[] | undefined;
+  /** A member's response, which the voter passes on to {@link asker}. */
+  readonly triggerResponse?: PoolTriggerResponse | undefined;
 }
 
 /** A voter's response to a member's lookup. */
@@ -36,6 +39,29 @@ export interface LeadersReport {
   /** Differs from this voter's last one if any election of the pool may have gained or lost its leader. */
   readonly changes: number;
   readonly leaders: readonly LeadingMember[];
+  readonly trigger?: (PoolTrigger & { readonly asker: Session }) | undefined;
+  readonly triggerResponse?: PoolTriggerResponse | undefined;
+}
+
+/** A request to the leader of a schedule, on either backend. */
+export interface PoolTrigger extends TriggerRequest {
+  /** Counts the messages of one call, so that a late response is not taken for that to the next one. */
+  readonly number: number;
+  /** The leader only responds, and records nothing. */
+  readonly isProbe: boolean;
+}
+
+export interface PoolTriggerResponse extends TriggerOutcome, Pick<PoolTrigger, 'id' | 'number'> {}
+
+/** The number of a lookup that no member ever makes. */
+export const UNUSED_LOOKUP: number = Number.MAX_SAFE_INTEGER;
+
+/** Wraps a request or a response in a message that a member of release 0.3 ignores. */
+export function triggerEnvelope(
+  from: NodeId,
+  content: Pick<LeadersReport, 'trigger' | 'triggerResponse'>,
+): LeadersReport {
+  return { kind: 'leaders', voter: from, lookUp: UNUSED_LOOKUP, changes: 0, leaders: [], ...content };
 }
 
 /** The maximum number of elections in a lookup. The response fits into one message, even with a leader for each. */

@@ -694,10 +694,11 @@ export function checkAcceptedList(what: string, m: RawAcceptedList) {
 
 export interface Question {
   asker: number; election?: string | undefined; lookUp?: number | undefined; elections?: readonly string[] | undefined;
-  member?: string | undefined;
+  member?: string | undefined; triggerResponse?: TriggerResponse | undefined;
 }
 export interface RawQuestion {
   asker: WireInteger; election: string; lookUp: WireInteger; elections: string[]; member: string;
+  triggerResponse: RawTriggerResponse | undefined;
 }
 export function writeQuestion(w: WireWriter, m: Question): WireWriter {
   if (m.asker) w.tag(8).integer(m.asker);
@@ -705,10 +706,11 @@ export function writeQuestion(w: WireWriter, m: Question): WireWriter {
   if (m.lookUp) w.tag(24).integer(m.lookUp);
   if (m.elections) for (const each of m.elections) w.tag(34).string(each);
   if (m.member) w.tag(42).string(m.member);
+  if (m.triggerResponse) writeTriggerResponse(w.begin(242), m.triggerResponse).ldelim();
   return w;
 }
 export function readQuestion(r: WireReader, m?: RawQuestion): RawQuestion {
-  m ??= { asker: 0, election: '', lookUp: 0, elections: [], member: '' };
+  m ??= { asker: 0, election: '', lookUp: 0, elections: [], member: '', triggerResponse: undefined };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.asker = r.integer();
@@ -716,6 +718,7 @@ export function readQuestion(r: WireReader, m?: RawQuestion): RawQuestion {
     else if (tag === 24) m.lookUp = r.integer();
     else if (tag === 34) m.elections.push(r.text());
     else if (tag === 42) m.member = r.text();
+    else if (tag === 242) m.triggerResponse = r.nested(readTriggerResponse, m.triggerResponse);
     else r.skipField(tag);
   }
   return m;
@@ -727,26 +730,37 @@ export function checkQuestion(what: string, m: RawQuestion) {
     ...(m.lookUp ? { lookUp: readInteger(what, 'LookUp', m.lookUp) } : undefined),
     ...(m.elections.length > 0 ? { elections: m.elections.map((each) => (isElectionName(each) ? each : refuse(what, 'Elections', each, 'the name of an election'))) } : undefined),
     ...(m.member ? { member: readId(what, 'Member', m.member) } : undefined),
+    ...(m.triggerResponse ? { triggerResponse: checkTriggerResponse(what, m.triggerResponse) } : undefined),
   };
 }
 
-export interface Leaders { voter: string; lookUp: number; changes: number; leaders: readonly LeadingMember[] }
-export interface RawLeaders { voter: string; lookUp: WireInteger; changes: WireInteger; leaders: RawLeadingMember[] }
+export interface Leaders {
+  voter: string; lookUp: number; changes: number; leaders: readonly LeadingMember[]; trigger?: Trigger | undefined;
+  triggerResponse?: TriggerResponse | undefined;
+}
+export interface RawLeaders {
+  voter: string; lookUp: WireInteger; changes: WireInteger; leaders: RawLeadingMember[];
+  trigger: RawTrigger | undefined; triggerResponse: RawTriggerResponse | undefined;
+}
 export function writeLeaders(w: WireWriter, m: Leaders): WireWriter {
   if (m.voter) w.tag(10).string(m.voter);
   if (m.lookUp) w.tag(16).integer(m.lookUp);
   if (m.changes) w.tag(24).integer(m.changes);
   for (const each of m.leaders) writeLeadingMember(w.begin(34), each).ldelim();
+  if (m.trigger) writeTrigger(w.begin(242), m.trigger).ldelim();
+  if (m.triggerResponse) writeTriggerResponse(w.begin(250), m.triggerResponse).ldelim();
   return w;
 }
 export function readLeaders(r: WireReader, m?: RawLeaders): RawLeaders {
-  m ??= { voter: '', lookUp: 0, changes: 0, leaders: [] };
+  m ??= { voter: '', lookUp: 0, changes: 0, leaders: [], trigger: undefined, triggerResponse: undefined };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.voter = r.text();
     else if (tag === 16) m.lookUp = r.integer();
     else if (tag === 24) m.changes = r.integer();
     else if (tag === 34) m.leaders.push(r.nested(readLeadingMember, undefined));
+    else if (tag === 242) m.trigger = r.nested(readTrigger, m.trigger);
+    else if (tag === 250) m.triggerResponse = r.nested(readTriggerResponse, m.triggerResponse);
     else r.skipField(tag);
   }
   return m;
@@ -755,6 +769,78 @@ export function checkLeaders(what: string, m: RawLeaders) {
   return {
     kind: 'leaders' as const, voter: readId(what, 'Voter', m.voter), lookUp: readPositive(what, 'LookUp', m.lookUp),
     changes: readInteger(what, 'Changes', m.changes), leaders: m.leaders.map((each) => checkLeadingMember(what, each)),
+    ...(m.trigger ? { trigger: checkTrigger(what, m.trigger) } : undefined),
+    ...(m.triggerResponse ? { triggerResponse: checkTriggerResponse(what, m.triggerResponse) } : undefined),
+  };
+}
+
+export interface Trigger { asker: number; schedule: string; id: string; term: number; number: number; isProbe: boolean }
+export interface RawTrigger {
+  asker: WireInteger; schedule: string; id: string; term: WireInteger; number: number; isProbe: boolean;
+}
+export function writeTrigger(w: WireWriter, m: Trigger): WireWriter {
+  if (m.asker) w.tag(8).integer(m.asker);
+  if (m.schedule) w.tag(18).string(m.schedule);
+  if (m.id) w.tag(26).string(m.id);
+  if (m.term) w.tag(32).integer(m.term);
+  if (m.number) w.tag(40).uint32(m.number);
+  if (m.isProbe) w.tag(48).bool(m.isProbe);
+  return w;
+}
+export function readTrigger(r: WireReader, m?: RawTrigger): RawTrigger {
+  m ??= { asker: 0, schedule: '', id: '', term: 0, number: 0, isProbe: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.asker = r.integer();
+    else if (tag === 18) m.schedule = r.text();
+    else if (tag === 26) m.id = r.text();
+    else if (tag === 32) m.term = r.integer();
+    else if (tag === 40) m.number = r.uint32();
+    else if (tag === 48) m.isProbe = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkTrigger(what: string, m: RawTrigger) {
+  return {
+    asker: readPositive(what, 'Asker', m.asker), schedule: m.schedule, id: m.id,
+    term: readInteger(what, 'Term', m.term), number: m.number, isProbe: m.isProbe,
+  };
+}
+
+export interface TriggerResponse {
+  id: string; number: number; scheduledAtMs?: number | undefined; code?: string | undefined;
+  message?: string | undefined;
+}
+export interface RawTriggerResponse {
+  id: string; number: number; scheduledAtMs: WireInteger; code: string; message: string;
+}
+export function writeTriggerResponse(w: WireWriter, m: TriggerResponse): WireWriter {
+  if (m.id) w.tag(10).string(m.id);
+  if (m.number) w.tag(16).uint32(m.number);
+  if (m.scheduledAtMs) w.tag(24).integer(m.scheduledAtMs);
+  if (m.code) w.tag(34).string(m.code);
+  if (m.message) w.tag(42).string(m.message);
+  return w;
+}
+export function readTriggerResponse(r: WireReader, m?: RawTriggerResponse): RawTriggerResponse {
+  m ??= { id: '', number: 0, scheduledAtMs: 0, code: '', message: '' };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.id = r.text();
+    else if (tag === 16) m.number = r.uint32();
+    else if (tag === 24) m.scheduledAtMs = r.integer();
+    else if (tag === 34) m.code = r.text();
+    else if (tag === 42) m.message = r.text();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkTriggerResponse(what: string, m: RawTriggerResponse) {
+  return {
+    id: m.id, number: m.number,
+    ...(m.scheduledAtMs ? { scheduledAtMs: readInteger(what, 'ScheduledAtMs', m.scheduledAtMs) } : undefined),
+    ...(m.code ? { code: m.code } : undefined), ...(m.message ? { message: m.message } : undefined),
   };
 }
 

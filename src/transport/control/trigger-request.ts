@@ -1,0 +1,19 @@
+// A manual run is requested on the route of a step-down, so that the same permissions apply on every transport.
+//
+// The request is in the field `to`, as `trigger:SCHEDULE:TERM:ID`. That is not a valid node id, so a node of release 0.3
+// rejects it. It would skip a new field, in JSON as in gRPC, and then step down.
+import type { NodeId } from '../../base/names.js';
+import { readTriggerRequest, type TriggerRequest } from '../../base/trigger.js';
+import { parseJsonObject } from '../json.js';
+
+export function encodeTriggerTarget({ schedule, term, id }: TriggerRequest): NodeId {
+  return `trigger:${schedule}:${term}:${id}` as NodeId;
+}
+
+/** Returns `undefined` unless the body of a step-down request is a valid request for a manual run. */
+export function decodeTriggerBody(body: Uint8Array, version: number): TriggerRequest | undefined {
+  const { v = version, to } = parseJsonObject(body) ?? {};
+  if (v !== version || typeof to !== 'string') return undefined;
+  const [, schedule, term, id] = /^trigger:([^:]+):(\d+):([^:]+)$/.exec(to) ?? [];
+  return readTriggerRequest({ schedule, id, term: Number(term) });
+}

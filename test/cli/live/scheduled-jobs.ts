@@ -1,0 +1,32 @@
+import { onTestFinished } from 'vitest';
+import type { Node, ScheduleStore } from '../../../src/index.js';
+import { every } from '../../runtime/schedule/stage.js';
+
+const MILLENNIUM = every(1_000 * 365 * 86_400);
+
+/** Schedules that run only on request, with one store for all instances. */
+export class ScheduledJobs {
+  /** The `scheduledAt` of each run. */
+  readonly runs: string[] = [];
+  readonly records = new Map<string, string>();
+  readonly #store: ScheduleStore = {
+    read: async (name) => this.records.get(name),
+    replace: async (name, expected, record) => this.records.get(name) === expected && !!this.records.set(name, record),
+  };
+
+  /** The job named `mail` fails. */
+  add(owner: Pick<Node, 'schedule'>, ...names: readonly string[]): void {
+    for (const name of names) {
+      const job = ({ scheduledAt }: { readonly scheduledAt: Date }) => {
+        this.runs.push(scheduledAt.toISOString());
+        if (name === 'mail') throw new Error('SMTP 451');
+      };
+      void owner.schedule(name, MILLENNIUM, job, { store: this.#store });
+    }
+  }
+}
+
+export function closedAfterTest<T extends { close(): Promise<void> }>(instance: T): T {
+  onTestFinished(() => instance.close());
+  return instance;
+}

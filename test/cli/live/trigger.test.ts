@@ -1,0 +1,197 @@
+// graft trigger, trigger() and the schedules in graft status, over real servers with the documented permissions.
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { ReplicatedMap } from '../../../src/host/index.js';
+import { MemoryLog, Node } from '../../../src/index.js';
+import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
+import { GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
+import { HttpRpcDriver } from '../../../src/transport/http/index.js';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
+import { scratchDirectory } from '../../storage/scratch.js';
+import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+import { compiledThreads } from '../../thread/threads.js';
+import { freePorts } from '../../verification/chaos/free-ports.js';
+import { graftHere } from '../graft-here.js';
+import { closedAfterTest, ScheduledJobs } from './scheduled-jobs.js';
+
+const CONFIG = `
+max_payload: 8192
+no_auth_user: all
+authorization { users: [
+  { user: all, password: x }
+  { user: service, password: x, permissions: { publish: "graft-pool.*.voters", subscribe: "graft-pool.*.member.*" } }
+  { user: operator, password: x, permissions: {
+    publish: ["graft-pool.*.voters", "graft-pool.*.member.*", "graft.*.status", "graft.*.*.step_down"]
+    subscribe: ["graft-pool.*.member.*", "graft.*.*.answer"]
+  } }
+  { user: monitor, password: x, permissions: { publish: "graft.*.status", subscribe: "graft.*.*.answer" } }
+  { user: bucket, password: x, permissions: {
+    publish: ["graft-pool.>", "$KV.graft-pools.>", "$JS.API.STREAM.>"], subscribe: ["graft-pool.>", "$KV.graft-pools.>"]
+  } }
+] }`;
+const LIMIT = { timeout: 30_000, interval: 100 };
+const FAILED = { name: 'mail', error: 'SMTP 451', last: { state: 'failed', isManual: true } };
+
+let server: JetstreamCluster;
+let voter: Voter;
+const login = (user: string) => ({ servers: server.urls.join(), user, pass: 'x' });
+const as = (user: string) => ['--server', server.urls.join(), '--user', user, '--password', 'x'];
+const names = (count: number) => Array.from({ length: count }, (_, index) => `a${index}`);
+
+beforeAll(async () => {
+  server = await JetstreamCluster.start(1, CONFIG);
+  const rpc = new NatsRpcDriver(login('all'));
+  voter = await Voter.start({ id: 'v', voters: ['v'], directory: new MemoryJournal(), rpc, promiseMs: 2_000 });
+});
+afterAll(async () => {
+  await voter.close();
+  await server[Symbol.asyncDispose]();
+});
+
+async function graft(...words: readonly string[]) {
+  const { code, stdout, stderr } = await graftHere([...words, '--json']);
+  return { exit: code, ...JSON.parse(stdout || stderr) };
+}
+
+async function expectOneRun(jobs: ScheduledJobs, request: () => Promise<Date | { scheduledAt: string }>) {
+  const before = [...jobs.runs];
+  const result = await request();
+  if (!(result instanceof Date)) expect(result).toMatchObject({ exit: 0 });
+  const scheduledAt = result instanceof Date ? result.toISOString() : result.scheduledAt;
+  expect([...jobs.records.values()].join()).toContain(String(Date.parse(scheduledAt)));
+  await vi.waitFor(() => expect(jobs.runs).toEqual([...before, scheduledAt]), LIMIT);
+}
+
+async function joinPool(backend: string, name: string, user = 'service'): Promise<Pool> {
+  const options =
+    backend === 'voters' ? { rpc: new NatsRpcDriver(login(user)) } : { jetstream: login('bucket'), promiseMs: 2_000 };
+  return closedAfterTest(await Pool.join({ name, ...options })).on('asyncError', () => undefined);
+}
+
+describe.each(['voters', 'jetstream'])('a pool on %s', (backend) => {
+  const flags = (pool: string) => [
+    '--pool',
+    pool,
+    ...(backend === 'voters' ? as('operator') : ['--jetstream', ...as('bucket')]),
+  ];
+
+  test('the leader, another member and the command each cause one run, and status shows how they ended', async () => {
+    const jobs = new ScheduledJobs();
+    const [leader, other] = [await joinPool(backend, backend), await joinPool(backend, backend, 'operator')];
+    jobs.add(leader, 'mail', 'report');
+    await vi.waitUntil(() => jobs.records.size === 2, LIMIT);
+    await expectOneRun(jobs, () => leader.trigger('report'));
+    await expectOneRun(jobs, () => other.trigger('report'));
+    await expectOneRun(jobs, () => graft('trigger', 'mail', ...flags(backend)));
+    const schedules = [FAILED, { name: 'report', lastSuccessMs: expect.any(Number), nextMs: expect.any(Number) }];
+    await vi.waitFor(async () => expect(await graft('status', ...flags(backend))).toMatchObject({ schedules }), LIMIT);
+    expect(await graft('trigger', 'reprot', ...flags(backend))).toMatchObject({
+      exit: 2,
+      message: `pool ${backend} has no schedule reprot: it has mail, report`,
+    });
+    await leader.drain();
+    await vi.waitFor(async () => {
+      expect(await graft('trigger', 'report', '--timeout=200ms', ...flags(backend))).toMatchObject({ exit: 3 });
+    }, LIMIT);
+  });
+
+  test('with more schedules than fit max_payload, no message is lost, and status keeps the failed one', async () => {
+    const [jobs, name] = [new ScheduledJobs(), `many-${backend}`];
+    const pool = await joinPool(backend, name);
+    jobs.add(pool, ...names(89), 'mail');
+    await vi.waitUntil(() => jobs.records.size === 90, LIMIT);
+    await expectOneRun(jobs, () => pool.trigger('mail'));
+    await vi.waitFor(async () => {
+      const { schedules, omittedSchedules } = await graft('status', ...flags(name));
+      expect([schedules.at(-1), schedules.length + omittedSchedules]).toMatchObject([FAILED, 90]);
+    }, LIMIT);
+    expect(pool.status().errors).not.toHaveProperty('DRIVER_FAILED');
+  });
+});
+
+test("with voters, the service's permissions do not allow forwarding, and the error names the subject", async () => {
+  const jobs = new ScheduledJobs();
+  jobs.add(await joinPool('voters', 'denied'), 'report');
+  const other = await joinPool('voters', 'denied');
+  await vi.waitUntil(() => jobs.records.size === 1, LIMIT);
+  const message = expect.stringContaining('does not let this user publish to graft-pool.denied.member.');
+  expect(await graft('trigger', 'report', '--pool=denied', ...as('service'))).toMatchObject({ exit: 6, message });
+  // The driver reports only the first denial.
+  for (const _ of [1, 2])
+    await expect(other.trigger('report')).rejects.toMatchObject({ code: 'DRIVER_FAILED', message });
+  expect(jobs.runs).toEqual([]);
+});
+
+test.each([
+  ['node', 'nats'],
+  ['node', 'grpc'],
+  ['thread', 'nats'],
+  ['replica', 'http'],
+])('a %s with 500 schedules runs one on request over %s, keeps leading, and reports it', async (kind, transport) => {
+  const [jobs, name, directory] = [new ScheduledJobs(), `${kind}-${transport}`, await scratchDirectory()];
+  const peers = { a: `${transport}://127.0.0.1:${(await freePorts(1))[0]}` };
+  const options = { allowStepDown: true };
+  const driver = () => {
+    if (transport === 'nats') return new NatsRpcDriver(login('all'), options);
+    return new (transport === 'http' ? HttpRpcDriver : GrpcRpcDriver)({ peers, ...options });
+  };
+  const timings = { electionTimeoutMinMs: 2_000, electionTimeoutMaxMs: 2_500 };
+  const common = { id: 'a', cluster: { name, voters: ['a'] }, timings };
+  const start = async () => {
+    if (kind === 'replica') return await ReplicatedMap.start({ ...common, rpc: driver(), directory });
+    if (kind === 'node') return await Node.start({ ...common, rpc: driver(), log: new MemoryLog() });
+    const { ThreadedNode } = await compiledThreads();
+    return await ThreadedNode.start({ ...common, rpc: { nats: login('all'), options }, log: join(directory, 'log') });
+  };
+  const instance = closedAfterTest(await start());
+  const owner = 'replica' in instance ? instance.replica : instance;
+  const election = 'election' in owner ? owner.election : owner;
+  election.on('asyncError', () => undefined);
+  const flags = ['--cluster', name, ...(transport === 'nats' ? as('operator') : [`--peers=a=${peers.a}`])];
+  await election.untilLeader();
+  expect(await graft('trigger', ...flags)).toMatchObject({ exit: 2, message: expect.stringContaining('no schedule') });
+  jobs.add(owner, name, ...names(498), 'mail');
+  await vi.waitUntil(() => jobs.records.size === 500, LIMIT);
+  const token = election.fencingToken;
+  await expectOneRun(jobs, () => graft('trigger', ...flags));
+  await expectOneRun(jobs, () => owner.trigger('mail'));
+  expect(await graft('trigger', 'reprot', ...flags)).toMatchObject({ exit: 2, error: 'INVALID_OPTION' });
+  await vi.waitFor(async () => {
+    const [{ schedules, omittedSchedules = 0 }] = (await graft('status', ...flags)).nodes;
+    expect([schedules[0], schedules.length + omittedSchedules]).toMatchObject([FAILED, 500]);
+  }, LIMIT);
+  expect(election.fencingToken).toBe(token);
+});
+
+test('a cluster refuses without a leader, the permission or allowStepDown, and a follower names the leader', async () => {
+  const [jobs, cluster] = [new ScheduledJobs(), { name: 'closed', voters: ['a'] }];
+  const trigger = (user: string, ...more: string[]) => graft('trigger', '--cluster=closed', ...as(user), ...more);
+  expect(await trigger('operator', '--timeout=100ms')).toMatchObject({ exit: 3, error: 'NO_LEADER' });
+  const start = async (id: string) => {
+    const rpc = new NatsRpcDriver(login('all'));
+    return closedAfterTest(await Node.start({ id, cluster, rpc, log: new MemoryLog(), observer: id === 'b' }));
+  };
+  jobs.add(await start('a'), 'closed');
+  expect(await trigger('operator')).toMatchObject({ exit: 5, error: 'STEP_DOWN_OFF' });
+  expect(await trigger('monitor')).toMatchObject({ exit: 6, message: expect.stringContaining('closed.a.step_down') });
+  const follower = await start('b');
+  await follower.untilLeader();
+  await expect(follower.trigger('closed')).rejects.toMatchObject({
+    code: 'NOT_LEADER',
+    message: expect.stringContaining('a does'),
+  });
+  expect(jobs.runs).toEqual([]);
+});
+
+test('an interrupted command does not exit with 0', async () => {
+  const abort = new AbortController();
+  const listening = vi.spyOn(abort.signal, 'addEventListener');
+  const result = graftHere(['trigger', '--cluster=nobody', ...as('operator')], { signal: abort.signal });
+  await vi.waitUntil(() => listening.mock.calls.length > 0, LIMIT);
+  abort.abort();
+  expect(await result).toMatchObject({ code: 10, stdout: '', stderr: expect.stringContaining('interrupted') });
+});
+
+test.each([[[]], [['a', 'b']], [['a:b']], [['']]])('the words %j are a usage error', async (words) => {
+  expect(await graft('trigger', ...words, '--pool=p', ...as('operator'))).toMatchObject({ exit: 2, error: 'USAGE' });
+});
