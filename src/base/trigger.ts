@@ -1,5 +1,4 @@
 // A request for a manual run of a schedule, and its outcome, as they travel between processes and threads.
-import { causeText, GraftError } from './errors.js';
 import type { Term } from './messages.js';
 import { isClusterName, shortLine } from './names.js';
 import { isTime } from './schedule.js';
@@ -19,8 +18,6 @@ export interface TriggerOutcome {
   readonly message?: string | undefined;
 }
 
-/** The errors after which nothing was recorded. */
-const REFUSALS = ['INVALID_OPTION', 'NOT_LEADER', 'BUSY', 'SCHEDULE_BLOCKED', 'STEP_DOWN_OFF'] as const;
 const MAX_MESSAGE_LENGTH = 500;
 
 /** Returns `undefined` unless `value` has the fields of a request. */
@@ -28,16 +25,6 @@ export function readTriggerRequest(value: unknown): TriggerRequest | undefined {
   const { schedule, id, term }: Readonly<Record<string, unknown>> = Object(value);
   if (!isClusterName(schedule) || typeof id !== 'string' || !/^[\w-]{1,64}$/.test(id)) return undefined;
   return typeof term === 'number' && Number.isSafeInteger(term) && term > 0 ? { schedule, id, term } : undefined;
-}
-
-/** Never rejects. */
-export async function toTriggerOutcome(recorded: Promise<Date>): Promise<TriggerOutcome> {
-  try {
-    return { scheduledAtMs: (await recorded).getTime() };
-  } catch (error) {
-    const code = error instanceof GraftError ? error.code : 'OUTCOME_UNKNOWN';
-    return { code, message: shortLine(causeText(error), MAX_MESSAGE_LENGTH) };
-  }
 }
 
 /** Returns the valid fields of an untrusted outcome. */
@@ -48,11 +35,4 @@ export function readTriggerOutcome(value: unknown): TriggerOutcome {
     ...(typeof code === 'string' && { code }),
     ...(typeof message === 'string' && { message: shortLine(message, MAX_MESSAGE_LENGTH) }),
   };
-}
-
-/** The inverse of {@link toTriggerOutcome}. An error that this release does not know becomes `OUTCOME_UNKNOWN`. */
-export function fromTriggerOutcome(outcome: unknown): Date {
-  const { scheduledAtMs, code, message = "the leader's response is unreadable" } = readTriggerOutcome(outcome);
-  if (scheduledAtMs !== undefined) return new Date(scheduledAtMs);
-  throw new GraftError(REFUSALS.find((each) => each === code) ?? 'OUTCOME_UNKNOWN', message);
 }

@@ -9,8 +9,9 @@ import {
   type OptionTable,
   required,
 } from '../base/options.js';
-import { fromTriggerOutcome, type TriggerRequest } from '../base/trigger.js';
+import type { TriggerRequest } from '../base/trigger.js';
 import {
+  fromTriggerOutcome,
   TRIGGER_RESPONSE_MS,
   type TriggerCall,
   triggerOnLeader,

@@ -1,8 +1,13 @@
 import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
-import { fromTriggerOutcome, type TriggerRequest } from '../base/trigger.js';
+import type { TriggerRequest } from '../base/trigger.js';
 import type { Session } from '../core/pool/ids.js';
-import { TRIGGER_RESPONSE_MS, type TriggerCall, unconfirmedTrigger } from '../runtime/schedule/remote-trigger.js';
+import {
+  fromTriggerOutcome,
+  TRIGGER_RESPONSE_MS,
+  type TriggerCall,
+  unconfirmedTrigger,
+} from '../runtime/schedule/remote-trigger.js';
 import { ChildSignal, sleepUnlessAborted } from '../runtime/timeouts.js';
 import type { PoolTrigger, PoolTriggerResponse } from '../wire/pool/codec.js';
 

@@ -12,7 +12,7 @@ import { JETSTREAM_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } fro
 import { durationText } from '../text/time-text.js';
 
 const TIMEOUT_HELP = 'how long to keep trying';
-const DETAILS = [
+const DETAILS: readonly string[] = [
   "The command ends once the request is in the schedule's record, and does not wait for the run. The run starts when",
   'the current one has ended, even if the leader changes. See docs/guide/schedules.md.',
 ];

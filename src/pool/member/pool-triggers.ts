@@ -1,10 +1,11 @@
 import { GraftError } from '../../base/errors.js';
-import { readTriggerRequest, toTriggerOutcome } from '../../base/trigger.js';
+import { readTriggerRequest } from '../../base/trigger.js';
 import type { ElectionName } from '../../core/pool/ids.js';
 import type { Clock } from '../../runtime/clock.js';
 import {
   TRIGGER_TIMEOUT_MS,
   type TriggerCall,
+  toTriggerOutcome,
   triggerOnLeader,
   unconfirmedTrigger,
 } from '../../runtime/schedule/remote-trigger.js';

@@ -1,6 +1,6 @@
-import { GraftError, type GraftErrorCode } from '../../base/errors.js';
+import { causeText, GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import type { TriggerRequest } from '../../base/trigger.js';
+import { readTriggerOutcome, type TriggerOutcome, type TriggerRequest } from '../../base/trigger.js';
 import type { Clock } from '../clock.js';
 import { sleepUnlessAborted } from '../timeouts.js';
 
@@ -10,6 +10,8 @@ export const TRIGGER_RESPONSE_MS = 2_000;
 /** Long enough for a failover with the default timings. */
 const NO_LEADER_MS = 10_000;
 const RETRY_MS = 200;
+/** The errors after which nothing was recorded. */
+const REFUSALS = ['INVALID_OPTION', 'NOT_LEADER', 'BUSY', 'SCHEDULE_BLOCKED', 'STEP_DOWN_OFF'] as const;
 const TRANSIENT: readonly GraftErrorCode[] = [
   'NO_LEADER',
   'NOT_LEADER',
@@ -68,4 +70,21 @@ export async function triggerOnLeader<Leader extends { readonly term: Term }>(
 export function unconfirmedTrigger(schedule: string, reason: string): GraftError {
   const advice = 'The run may still start: check the status before you trigger it again';
   return new GraftError('OUTCOME_UNKNOWN', `the request to run ${schedule} was not confirmed: ${reason}. ${advice}`);
+}
+
+/** Never rejects. */
+export async function toTriggerOutcome(recorded: Promise<Date>): Promise<TriggerOutcome> {
+  try {
+    return { scheduledAtMs: (await recorded).getTime() };
+  } catch (error) {
+    const code = error instanceof GraftError ? error.code : 'OUTCOME_UNKNOWN';
+    return readTriggerOutcome({ code, message: causeText(error) });
+  }
+}
+
+/** The inverse of {@link toTriggerOutcome}. An error that this release does not know becomes `OUTCOME_UNKNOWN`. */
+export function fromTriggerOutcome(outcome: unknown): Date {
+  const { scheduledAtMs, code, message = "the leader's response is unreadable" } = readTriggerOutcome(outcome);
+  if (scheduledAtMs !== undefined) return new Date(scheduledAtMs);
+  throw new GraftError(REFUSALS.find((each) => each === code) ?? 'OUTCOME_UNKNOWN', message);
 }

@@ -7,13 +7,13 @@ import type { Term } from '../../base/messages.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
 import type { StateChange } from '../../base/node-events.js';
 import type { State } from '../../base/states.js';
-import { toTriggerOutcome } from '../../base/trigger.js';
 import type { Settings } from '../../core/election/options.js';
 import { NOTHING_MEASURED } from '../../core/tuning/measured.js';
 import { type NodeBackend, type ServedSchedules, triggerServed } from '../../node/election-node.js';
 import { NodeReporter } from '../../node/node-reporter.js';
 import { type NodeStatus, StatusView } from '../../node/status.js';
 import { ownLocation } from '../../runtime/host.js';
+import { toTriggerOutcome } from '../../runtime/schedule/remote-trigger.js';
 import { within } from '../../runtime/timeouts.js';
 import { LeaderTasks } from '../../runtime/work/leader-tasks.js';
 import {

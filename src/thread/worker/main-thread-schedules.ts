@@ -1,7 +1,8 @@
 import { GraftError } from '../../base/errors.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
-import { fromTriggerOutcome, type TriggerOutcome } from '../../base/trigger.js';
+import type { TriggerOutcome } from '../../base/trigger.js';
 import type { ServedSchedules } from '../../node/election-node.js';
+import { fromTriggerOutcome } from '../../runtime/schedule/remote-trigger.js';
 import type { TriggerOptions } from '../../runtime/schedule/schedules.js';
 import type { WorkerOutbox } from './main-thread-link.js';
 
