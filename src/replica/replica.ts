@@ -228,6 +228,12 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
     await this.#election.schedule(name, pattern, job, options);
   }
 
+  /** Requests a run of a schedule now, as `Node.trigger` does. Call it on the leader. */
+  async trigger(name: string, options: Waiting = {}): Promise<Date> {
+    this.#assertOpen('trigger');
+    return await this.#election.trigger(name, options);
+  }
+
   /**
    * Transfers leadership if this replica leads, and closes log and driver. Pending calls reject. Idempotent, and never
    * rejects. A stalled disk is reported (`LOG_WRITE_FAILED`), and abandoned after two seconds.

@@ -54,6 +54,8 @@ export interface OpenBucket {
   readonly location?: string;
   /** Set to the reason while the bucket's settings are unsafe. Requests are dropped meanwhile. */
   readonly misfit?: string | undefined;
+  /** The payload limit in bytes, if there is one. It may change after a reconnect. */
+  readonly longestPayload?: number | undefined;
   read(request: number, key: string): void;
   write(request: number, write: BucketWrite): void;
   /** Sends `payload` to all users of the same scope that have this `ear`. */

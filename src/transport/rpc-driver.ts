@@ -1,6 +1,7 @@
 import type { GraftError } from '../base/errors.js';
 import type { Message } from '../base/messages.js';
 import type { ClusterName, NodeId } from '../base/names.js';
+import type { ScheduleStatus } from '../base/schedule.js';
 import type { SharedParts } from '../runtime/host.js';
 
 /** What operators may query and command over the driver's transport. */
@@ -9,11 +10,20 @@ export interface NodeControls {
   readonly heartbeatIntervalMs: number;
   /** Returns the node's current status as plain data. Never throws. */
   readonly status: () => { readonly isLeader: boolean };
+  /** Returns the status of the node's schedules, if it has any. Never throws. */
+  readonly schedules?: (() => readonly ScheduleStatus[] | undefined) | undefined;
   /**
    * Transfers leadership to `to`, or to the designated successor (rule 9, leadership transfer). Rejects with
    * `NOT_LEADER`, `NO_HEIR` or `NO_SUCCESSOR` if `to` is given and does not take over.
    */
   readonly stepDown: (to?: NodeId) => Promise<void>;
+  /**
+   * Requests a manual run of a schedule if the node leads `term`, as `Node.trigger` does. A repeated `id` starts no
+   * second run. Serve it only where a step-down is allowed.
+   */
+  readonly trigger?:
+    | ((name: string, options: { readonly id: string; readonly term: number }) => Promise<Date>)
+    | undefined;
   /**
    * Performs an administrative request, such as a change of members. Only a replica has it. Serve it only if the user
    * has allowed that. `args` may be any JSON object, and `signal` aborts when the reply is not wanted any more.

@@ -19,7 +19,7 @@ export const NODE_FLAGS = {
   log: { value: 'FILE', help: 'file for its term and vote; must survive restarts' },
   priority: { value: 'N', help: 'a node with a higher priority takes over first; 0 never leads', default: '1' },
   'first-term': { value: 'N', help: 'lowest term in which a new log votes', default: 'the time in ms' },
-  'allow-step-down': { help: 'let graft step-down make this node hand over' },
+  'allow-step-down': { help: 'accept graft step-down and graft trigger' },
   metrics: { value: 'HOST:PORT', help: 'serve /metrics; needs @prometheus-io/client or prom-client' },
 } as const satisfies Flags;
 

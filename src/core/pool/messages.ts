@@ -28,6 +28,8 @@ export interface Frame {
   readonly namedGroups?: readonly ShardOffer[] | undefined;
   /** Replaces the previous one. The runtime adds it to some heartbeats, if there is something to tell. */
   readonly profile?: MemberProfile | undefined;
+  /** The status of some schedules as JSON, for operators. The rules ignore it. */
+  readonly schedules?: string | undefined;
 }
 
 export interface VoterEpoch {

@@ -17,7 +17,7 @@ import {
   mergeMembers,
   problemsOf,
 } from './election-problems.js';
-import { schedulesOf } from './schedule-overview.js';
+import { omittedSchedulesOf, relayedSchedulesOf, schedulesOf } from './schedule-overview.js';
 
 /** The state of a pool, merged from the reports of all voters or, on JetStream, of all members. */
 export interface PoolOverview {
@@ -35,8 +35,10 @@ export interface PoolOverview {
   readonly problems: readonly ElectionProblem[];
   readonly voters: readonly Omit<Report, 'kind' | 'asker' | 'pools'>[];
   readonly notInStep: readonly VoterLag[];
-  /** Absent if there are none. JetStream only, since voters know nothing of schedules. */
+  /** Absent if there are none. With voters, the leaders and a voter must run release 0.4. */
   readonly schedules?: readonly ScheduleStatus[];
+  /** How many schedules had no room in the responses. Healthy ones are omitted first. */
+  readonly omittedSchedules?: number;
   /** The servers that hold the bucket. JetStream only. */
   readonly servers?: readonly BucketServer[];
   /** True if neither a member nor JetStream has responded, so that nothing is known. JetStream only. */
@@ -89,6 +91,7 @@ export function overviewOf(pool: string, reports: readonly Report[], wanted?: El
     spreads,
     members: members.map(memberOverviewOf),
     outdated: [],
+    ...relayedSchedulesOf(ofPool),
     problems: problemsOf(leaderlessOf(seen), members, wanted),
     voters: reports.map(({ kind: _kind, asker: _asker, pools: _pools, ...voter }) => voter),
     notInStep: notInStepOf(reports, spreads, quorum),
@@ -144,6 +147,7 @@ export function overviewOfMembers(
     voters: [],
     notInStep: [],
     ...(schedules.length > 0 && { schedules }),
+    ...omittedSchedulesOf(reports),
     servers,
     isUnreachable: isSilent && memberCount === 0,
     missing,

@@ -37,11 +37,15 @@ import { MapStore } from './map-store.js';
  * that JSON would lose as a whole, such as a `Map` or a promise, is rejected with `INVALID_VALUE`.
  */
 export class ReplicatedMap<Value> implements AsyncDisposable {
-  /** The replica below: `map.replica.lead(...)`, `map.replica.election.isLeader()`. */
+  /**
+   * The replica below: `map.replica.lead(...)`, `map.replica.election.isLeader()`. It always has `trigger`, which is
+   * optional only for test doubles.
+   */
   readonly replica: Pick<
     Replica<unknown, unknown>,
     'id' | 'election' | 'lead' | 'schedule' | 'snapshot' | 'members' | 'leave'
-  >;
+  > &
+    Partial<Pick<Replica<unknown, unknown>, 'trigger'>>;
   readonly #store: MapStore<Value>;
   readonly #json = new JsonCheck('value');
 

@@ -5,7 +5,7 @@ import { type QuestionKind, respond } from './protocol.js';
 
 /** What the user of a driver allows clients to do, besides reading the status. */
 export interface ControlPermissions {
-  /** Whether a client may make the leader hand over. Default false. */
+  /** Whether a client may make the leader hand over, or run a schedule. Default false. */
   readonly allowStepDown?: boolean | undefined;
   /** Whether a client may change the members of a cluster of replicas, and take backups. Default false. */
   readonly allowAdmin?: boolean | undefined;
@@ -44,11 +44,12 @@ export class ControlServer {
   /**
    * Serves a status or step-down request, whose `body` comes from `encodeQuestion`. A refusal is a response too. Resolves
    * with `undefined` if the context has no `node`. Never rejects.
+   * @param maxBytes the transport's limit for a response. Schedules that exceed it are omitted.
    */
-  async answer(kind: QuestionKind, body: Uint8Array): Promise<Uint8Array | undefined> {
+  async answer(kind: QuestionKind, body: Uint8Array, maxBytes?: number): Promise<Uint8Array | undefined> {
     const { id, cluster, node } = this.#context;
     if (node === undefined) return undefined;
-    const response = await respond({ id, cluster, node, allowStepDown: this.#allowStepDown }, kind, body);
+    const response = await respond({ id, cluster, node, allowStepDown: this.#allowStepDown, maxBytes }, kind, body);
     return new TextEncoder().encode(JSON.stringify({ ...response, ...this.#admin.statusFields }));
   }
 

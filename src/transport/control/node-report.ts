@@ -1,4 +1,5 @@
 import { type ClusterName, isNodeId, MAX_NAME_LENGTH, type NodeId } from '../../base/names.js';
+import type { ScheduleStatus } from '../../base/schedule.js';
 import {
   GROUP_PROBLEMS,
   type GroupsStatus,
@@ -12,6 +13,7 @@ import {
 } from '../../base/states.js';
 import type { Timings } from '../../base/timings.js';
 import type { Measured, Spread } from '../../core/tuning/measured.js';
+import { type ListedSchedules, readListedSchedules } from '../../wire/schedule-json.js';
 import {
   arrayOf,
   INVALID,
@@ -61,6 +63,10 @@ export interface NodeReport {
   readonly replica?: ReplicaStatus;
   /** The summary of its groups. Absent unless it is a `ReplicaHost`, whose catalogue the other fields describe. */
   readonly groups?: GroupsStatus;
+  /** Its schedules, the unhealthy ones first. Only the leader knows their runs. Absent before release 0.4. */
+  readonly schedules?: readonly ScheduleStatus[];
+  /** How many of the leader's schedules had no room in the response. */
+  readonly omittedSchedules?: number;
   /** Present if it accepts changes of members and backups from outside. */
   readonly allowAdmin?: true;
   /** Counts by error code. */
@@ -106,6 +112,7 @@ export function readArrival(
     roundTripMs,
     ...(replica !== INVALID && { replica }),
     ...(groups !== INVALID && { groups }),
+    ...readListedSchedules(fields),
     ...admin,
   };
 }
@@ -198,7 +205,9 @@ const readGroups = objectWith<GroupsStatus>({
   diskUsage: lenient(numberWhere((share) => share >= 0)),
 });
 
-const readReport = objectWith<Omit<NodeReport, 'replica' | 'groups' | 'allowAdmin' | 'roundTripMs'>>({
+const readReport = objectWith<
+  Omit<NodeReport, 'replica' | 'groups' | 'allowAdmin' | 'roundTripMs' | keyof ListedSchedules>
+>({
   id,
   version: (value) => (typeof value === 'string' && /^[\w.+-]{1,64}$/.test(value) ? value : INVALID),
   voters: optional((value) => (Array.isArray(value) && value.length <= 255 && value.every(isNodeId) ? value : INVALID)),

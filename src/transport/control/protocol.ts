@@ -1,12 +1,20 @@
 // The control protocol: the status and step-down requests that a node serves over any transport.
 import { causeText, GraftError } from '../../base/errors.js';
 import { type ClusterName, describe, isNodeId, type NodeId } from '../../base/names.js';
+import type { TriggerOutcome, TriggerRequest } from '../../base/trigger.js';
+import { toTriggerOutcome } from '../../runtime/schedule/remote-trigger.js';
+import { fitSchedules, jsonBytes } from '../../wire/schedule-json.js';
 import { parseJsonObject } from '../json.js';
 import type { NodeControls } from '../rpc-driver.js';
+import { decodeTriggerBody } from './trigger-request.js';
 
 /** Fields may be added within a version, but their meaning never changes. */
 export const CONTROL_VERSION = 1;
 export const MAX_QUESTION_BYTES = 1_024;
+/** Schedules fill a status up to this size. Clients of every release read 64 KiB, and drivers add their addresses. */
+const MAX_STATUS_BYTES = 49_152;
+/** Room for the field that `ControlServer` adds. */
+const ADMIN_FIELD_BYTES = 32;
 
 export type QuestionKind = 'status' | 'stepDown';
 
@@ -44,6 +52,8 @@ interface ControlledNode {
   readonly cluster: ClusterName;
   readonly node: NodeControls;
   readonly allowStepDown: boolean;
+  /** The transport's limit for a response. */
+  readonly maxBytes?: number | undefined;
 }
 
 /** The fields of every response. The node's status or an error is added to them. */
@@ -74,14 +84,38 @@ export async function respond(
   kind: QuestionKind,
   body: Uint8Array,
 ): Promise<ControlResponse | (ControlResponse & ControlError)> {
+  const run = kind === 'stepDown' && body.length <= MAX_QUESTION_BYTES && decodeTriggerBody(body, CONTROL_VERSION);
+  if (run) return { v: CONTROL_VERSION, id: target.id, cluster: target.cluster, ...(await trigger(target, run)) };
   const request = decodeQuestion(body);
   const error = 'error' in request ? request : kind === 'stepDown' && (await stepDown(target, request));
   return error ? { v: CONTROL_VERSION, id: target.id, cluster: target.cluster, ...error } : statusResponse(target);
 }
 
 /** In interop mode there is no lease, and `leaseLeftMs` becomes null in JSON. */
-export function statusResponse({ id, cluster, node }: Omit<ControlledNode, 'allowStepDown'>): ControlResponse {
-  return { v: CONTROL_VERSION, id, cluster, ...node.status() };
+export function statusResponse({
+  id,
+  cluster,
+  node,
+  maxBytes = MAX_STATUS_BYTES,
+}: Omit<ControlledNode, 'allowStepDown'>): ControlResponse {
+  const status = { v: CONTROL_VERSION, id, cluster, ...node.status() };
+  const schedules = node.schedules?.();
+  if (schedules === undefined) return status;
+  const room = Math.min(maxBytes, MAX_STATUS_BYTES) - jsonBytes(status) - ADMIN_FIELD_BYTES;
+  return { ...status, ...fitSchedules(schedules, room) };
+}
+
+async function trigger(
+  { id, node, allowStepDown }: ControlledNode,
+  { schedule, ...options }: TriggerRequest,
+): Promise<TriggerOutcome & Partial<Pick<ControlError, 'error'>>> {
+  if (!allowStepDown || node.trigger === undefined) {
+    const advice = 'start it with --allow-step-down, or its driver with allowStepDown: true';
+    const message = `node ${id} does not accept requests to run a schedule: ${advice}`;
+    return { error: 'stepDownOff', code: 'STEP_DOWN_OFF', message };
+  }
+  const outcome = await toTriggerOutcome(node.trigger(schedule, options));
+  return outcome.code === undefined ? outcome : { ...outcome, error: ERRORS_BY_CODE.get(outcome.code) ?? 'failed' };
 }
 
 async function stepDown(target: ControlledNode, { to }: QuestionBody): Promise<ControlError | undefined> {

@@ -280,8 +280,11 @@ class NodeSession {
   #serve(inquiry: QuestionKind, { data, reply }: NatsMessageLike): void {
     if (this.#context.node === undefined || !this.channel.isOpen || !reply || !this.#isWithinRateLimit()) return;
     if (!this.#mayRespond(`a ${inquiry}`, reply)) return;
+    const maxBytes = this.channel.linked?.connection.info?.max_payload;
     // A response that cannot be sent is not reported: the client then counts this node as missing.
-    void this.control.answer(inquiry, data).then((payload) => payload && this.channel.publish(reply, payload));
+    void this.control
+      .answer(inquiry, data, maxBytes)
+      .then((payload) => payload && this.channel.publish(reply, payload));
   }
 
   #mayRespond(kind: string, reply: string): boolean {

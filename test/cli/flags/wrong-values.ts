@@ -8,6 +8,7 @@ export const VALID_LINES: Readonly<Record<string, string>> = {
   dashboard: '--cluster=c --listen=0 --timeout=50ms',
   'step-down': '--cluster=c',
   drain: '--pool=p --member=m',
+  trigger: '--cluster=c',
   tune: '--cluster=c',
   log: '$NEW',
   kv: '--cluster=c --voters=a,b,c --id=a --dir=$NEW --serve=0',
@@ -27,6 +28,7 @@ export const VALID_LINES: Readonly<Record<string, string>> = {
   'watch --pool': '--pool=p',
   'dashboard --pool': '--pool=p --listen=0 --timeout=20s',
   'step-down --pool': '--pool=p --member=m',
+  'trigger --pool': 's --pool=p',
   'demo --pool': '--pool',
 };
 

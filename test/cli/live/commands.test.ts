@@ -59,6 +59,7 @@ describe('graft', () => {
       'dashboard',
       'step-down',
       'drain',
+      'trigger',
       'tune',
       'log',
       'kv',

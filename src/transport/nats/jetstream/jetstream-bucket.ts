@@ -59,6 +59,10 @@ export class JetstreamBucket implements OpenBucket {
     return this.#closed.signal;
   }
 
+  get longestPayload(): number | undefined {
+    return this.channel.linked?.connection.info?.max_payload;
+  }
+
   read(request: number, key: string): void {
     if (this.misfit !== undefined) return;
     this.#sendRequest(`r${request}`, this.subjects.read, { last_by_subj: this.subjects.keys + key });
