@@ -1,18 +1,13 @@
 import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
+import { clusterVerdict } from '../../client/cluster-verdict.js';
 import type { CallLimit, ClusterClient, ClusterStatus } from '../../client/index.js';
 import { mayBeStalled, STALL_MS } from '../../client/problems.js';
 import { parseGivenElection } from '../../core/pool/shard-names.js';
 import { VoterClient } from '../../pool/client/pool-client.js';
-import {
-  isDegraded,
-  lacksLeader,
-  missingOf,
-  type PoolOverview,
-  poolTroublesOf,
-} from '../../pool/client/pool-overview.js';
+import { missingOf, poolTroublesOf } from '../../pool/client/pool-overview.js';
+import { backendVerdict, electionVerdict, listedTroubles, poolVerdict } from '../../pool/client/pool-verdict.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
-import { EXIT } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import {
   createQueryDriver,
@@ -23,8 +18,8 @@ import {
   TIMEOUT_FLAG,
 } from '../flags/pool-flags.js';
 import { statusLines } from '../text/cluster-text.js';
-import { countGroups } from '../text/groups-text.js';
 import { electionLines, overviewLines, voterLines } from '../text/pool-text.js';
+import { SHOWN_AS } from '../text/verdict-text.js';
 
 /** The polling interval while a node may be stalled. */
 const RECHECK_MS = 100;
@@ -48,7 +43,7 @@ export const statusCommand: Command = {
     await using client = await openClient(call);
     const status = await settledStatus(client, { limitMs: call.flags.durationMs('timeout'), signal: call.signal });
     call.terminal.result(status, statusLines(status, call.terminal));
-    return exitCodeFor(status);
+    return SHOWN_AS[clusterVerdict(status).severity].exitCode;
   },
 };
 
@@ -64,14 +59,6 @@ async function settledStatus(client: ClusterClient, limit: CallLimit): Promise<C
     status = await client.status(limit);
   }
   return status;
-}
-
-export function exitCodeFor({ leader, missingCount, troubles, nodes }: ClusterStatus): number {
-  if (leader === undefined) return EXIT.noLeader;
-  // Healthy hosts briefly lead fewer groups too, while they balance them.
-  if (missingCount === 0 && troubles.length === 0) return EXIT.done;
-  const { listed = 0, led = 0 } = countGroups(nodes) ?? {};
-  return led < listed ? EXIT.noLeader : EXIT.degraded;
 }
 
 export const poolStatusCommand: Command = {
@@ -105,15 +92,16 @@ export const poolStatusCommand: Command = {
       const [problem] = overview.problems;
       const { metadata } = overview.members.find(({ session }) => session === state?.session) ?? {};
       const { isFailing = false, lastFailure } = problem ?? {};
+      const schedule = overview.schedules?.find(({ name }) => name === election);
       call.terminal.result(
-        { election, ...state, metadata, isFailing, lastFailure },
+        { election, ...state, metadata, isFailing, lastFailure, schedule },
         electionLines(overview, election, call.terminal),
       );
-      if (state?.leader === undefined) return EXIT.noLeader;
-      return isFailing ? EXIT.degraded : EXIT.done;
+      return SHOWN_AS[electionVerdict(overview, election).severity].exitCode;
     }
-    call.terminal.result(overview, overviewLines(overview, call.terminal));
-    return poolExitCodeFor(overview);
+    const verdict = poolVerdict(overview);
+    call.terminal.result({ ...overview, troubles: listedTroubles(verdict) }, overviewLines(overview, call.terminal));
+    return SHOWN_AS[verdict.severity].exitCode;
   },
 };
 
@@ -137,12 +125,8 @@ export const votersStatusCommand: Command = {
     const reports = await poolClient.reports({ timeoutMs: readTimeoutFlag(flags), signal });
     const [missing, troubles] = [missingOf(reports), poolTroublesOf(reports)];
     const voters = reports.map(({ kind: _kind, asker: _asker, ...voter }) => voter);
-    terminal.result({ voters, missing, troubles }, voterLines({ voters, notInStep: [], missing, troubles }, terminal));
-    return missing.length + troubles.length > 0 ? EXIT.degraded : EXIT.done;
+    const backend = { voters, notInStep: [], missing, troubles };
+    terminal.result({ voters, missing, troubles }, voterLines(backend, terminal));
+    return SHOWN_AS[backendVerdict(backend).severity].exitCode;
   },
 };
-
-export function poolExitCodeFor(overview: PoolOverview): number {
-  if (lacksLeader(overview)) return EXIT.noLeader;
-  return isDegraded(overview) ? EXIT.degraded : EXIT.done;
-}

@@ -1,6 +1,11 @@
+import { verdictMessages } from '../../base/verdict.js';
+import { clusterSchedules, omittedScheduleCount } from '../../client/cluster-schedules.js';
+import { clusterVerdict } from '../../client/cluster-verdict.js';
 import { type ClusterStatus, changesBetween, type NodeReport } from '../../client/index.js';
 import { changeText, percentOf } from '../text/cluster-text.js';
 import { summariseGroups } from '../text/groups-text.js';
+import { scheduleViewOf } from '../text/schedule-text.js';
+import { SHOWN_AS } from '../text/verdict-text.js';
 import type { LeaderPeriod, NodeView, PastChange, Snapshot } from './page-protocol.js';
 
 const MAX_CHANGES = 40;
@@ -11,6 +16,7 @@ const MAX_CHANGES = 40;
 const MAX_NODES = 300;
 /** A sender that impersonates many nodes could make up a warning for each of them. */
 const MAX_WARNINGS = 40;
+const MAX_SCHEDULES = 200;
 /** A forged report could list every possible voter in one warning. */
 const MAX_TEXT = 400;
 
@@ -55,6 +61,8 @@ export class Observation {
     const nodes = status === undefined ? [] : shownOf(status);
     const periods = this.#history.all;
     const groups = summariseGroups(nodes);
+    const schedules = clusterSchedules(nodes);
+    const verdict = status && clusterVerdict(status);
     return {
       ...{ atMs, ageMs, sinceMs: this.#sinceMs },
       leader: status?.leader ?? null,
@@ -64,7 +72,13 @@ export class Observation {
       unshownNodes: (status?.nodes.length ?? 0) - nodes.length,
       missing,
       unnamedMissing: (status?.missingCount ?? 0) - missing.length,
-      troubles: (status?.troubles ?? []).slice(0, MAX_WARNINGS).map(truncate),
+      headline:
+        verdict === undefined || this.#obstacle !== undefined
+          ? { tone: 'unseen', text: 'Unreachable' }
+          : { tone: SHOWN_AS[verdict.severity].tone, text: verdict.headline },
+      schedules: schedules.slice(0, MAX_SCHEDULES).map(scheduleViewOf),
+      omittedSchedules: omittedScheduleCount(nodes) + Math.max(0, schedules.length - MAX_SCHEDULES),
+      troubles: (verdict === undefined ? [] : verdictMessages(verdict)).slice(0, MAX_WARNINGS).map(truncate),
       obstacle: this.#obstacle ?? null,
       ...(groups && { groups: { ...groups, unhealthy: groups.unhealthy.slice(0, MAX_WARNINGS).map(truncate) } }),
       periods,

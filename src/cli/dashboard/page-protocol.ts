@@ -34,6 +34,20 @@ export interface LogStateView {
   readonly entriesBehind?: number | undefined;
   /** How much it has of the snapshot that the leader is sending to it, in percent. */
   readonly snapshotPercent?: number | undefined;
+  /** Absent unless it is a replica of a map, and its version reports that. */
+  readonly map?: { readonly keys: number; readonly bytes: number } | undefined;
+}
+
+/** A schedule as text, for the terminal and the dashboard. */
+export interface ScheduleView {
+  readonly name: string;
+  readonly pattern: string;
+  readonly state: StateView;
+  readonly lastRun: string;
+  readonly lastSuccess: string;
+  readonly nextRun: string;
+  /** The job's last error, which is untrusted text. Empty if there is none. */
+  readonly error: string;
 }
 
 /** The groups of all hosts as text, for the terminal and the dashboard. */
@@ -89,7 +103,13 @@ export interface Snapshot {
   readonly missing: readonly string[];
   /** The number of voters that did not answer and whose ids are unknown. */
   readonly unnamedMissing: number;
+  /** Its tone is `unseen` while the cluster or pool is unreachable. The rest of the snapshot is stale then. */
+  readonly headline: StateView;
+  /** The messages of the health verdict. */
   readonly troubles: readonly string[];
+  readonly schedules: readonly ScheduleView[];
+  /** The number of schedules that are not shown. */
+  readonly omittedSchedules: number;
   /** Why the cluster is unreachable, while it is. The rest of the snapshot is stale then. */
   readonly obstacle: string | null;
   /** Absent unless the nodes are hosts of groups. It has untrusted text. */
@@ -136,9 +156,8 @@ export interface PoolRow extends StateView {
 }
 
 /** Everything that the page of a pool shows at one instant. */
-export interface PoolSnapshot extends Pick<Snapshot, 'sinceMs' | 'troubles' | 'changes'> {
-  /** Its tone is `unseen` while the pool is unreachable. The rest of the snapshot is stale then. */
-  readonly headline: StateView;
+export interface PoolSnapshot
+  extends Pick<Snapshot, 'sinceMs' | 'headline' | 'troubles' | 'schedules' | 'omittedSchedules' | 'changes'> {
   readonly counts: string;
   readonly spreads: readonly SpreadView[];
   /** The shards and elections that have no leader or have failed, and the members that drain. It has untrusted text. */

@@ -1,8 +1,11 @@
-import { quorumSize } from '../../base/quorum.js';
-import { isDegraded, isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/client/pool-overview.js';
+import { verdictMessages } from '../../base/verdict.js';
+import { isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/client/pool-overview.js';
+import { poolVerdict } from '../../pool/client/pool-verdict.js';
 import { lastFailureText, problemText, shownProblemsOf, spreadText } from '../text/pool-text.js';
+import { scheduleViewOf } from '../text/schedule-text.js';
 import { elapsed } from '../text/time-text.js';
-import type { PastChange, PoolRow, PoolSnapshot, SpreadView, StateView } from './page-protocol.js';
+import { SHOWN_AS } from '../text/verdict-text.js';
+import type { PastChange, PoolRow, PoolSnapshot, SpreadView } from './page-protocol.js';
 
 const MAX_CHANGES = 100;
 const KINDS = { good: 'state', warn: 'trouble', bad: 'silent', unseen: 'obstacle' } as const;
@@ -28,12 +31,17 @@ export class PoolObservation {
     const overview = this.#overview;
     const spreads = [...this.#moves.values()].map((moves) => moves.view(this.#seenMs));
     const isSeen = this.#obstacle === undefined;
+    const handingOver = spreads.filter(({ state }) => state.tone !== 'bad').map(({ group }) => group);
+    const verdict = poolVerdict(overview, handingOver);
+    const headline = { tone: SHOWN_AS[verdict.severity].tone, text: verdict.headline };
     return {
       sinceMs: this.#sinceMs,
-      headline: isSeen ? poolHeadline(overview, spreads) : { tone: 'unseen', text: 'Unreachable' },
+      headline: isSeen ? headline : { tone: 'unseen', text: 'Unreachable' },
       counts: isSeen ? poolCounts(overview) : '',
-      troubles: isSeen ? overview.troubles : [`Unreachable, so this is the last known state: ${this.#obstacle}`],
+      troubles: isSeen ? verdictMessages(verdict) : [`Unreachable, so this is the last known state: ${this.#obstacle}`],
       spreads,
+      schedules: (overview.schedules ?? []).map(scheduleViewOf),
+      omittedSchedules: overview.omittedSchedules ?? 0,
       problems: problemRows(overview),
       isOnJetstream: overview.servers !== undefined,
       keepers: backendRows(overview),
@@ -87,27 +95,6 @@ const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], 
   listed: 'does not vote yet',
   replaced: 'was replaced or removed',
 };
-
-/** Returns the most severe state of the pool. It has no changing numbers, since screen readers announce it. */
-function poolHeadline(overview: PoolOverview, spreads: readonly SpreadView[]): StateView {
-  const tones = spreads.map(({ state }) => state.tone);
-  if (overview.memberCount === 0) return { tone: 'bad', text: 'The pool has no members' };
-  const failing = overview.problems.filter(({ isFailing }) => isFailing);
-  if (failing.some(({ isLeaderless }) => isLeaderless)) return { tone: 'bad', text: 'Work is failing' };
-  if (tones.includes('bad')) return { tone: 'bad', text: 'Shards have no leader' };
-  if (electionRows(overview).some(({ tone }) => tone === 'bad'))
-    return { tone: 'bad', text: 'An election has no leader' };
-  const { voters, missing, servers } = overview;
-  const voterCount = voters.filter(({ membership }) => membership !== 'replaced').length + missing.length;
-  if (servers === undefined && voters.filter(({ votes }) => votes).length < quorumSize(voterCount)) {
-    return { tone: 'bad', text: 'The voters have no quorum' };
-  }
-  if (failing.length > 0) return { tone: 'warn', text: 'Work is failing' };
-  if (tones.includes('warn')) return { tone: 'warn', text: 'Shards are moving' };
-  if (isDegraded(overview)) return { tone: 'warn', text: 'The pool is degraded' };
-  if (servers === undefined && voterCount === 1) return { tone: 'warn', text: 'The pool depends on a single voter' };
-  return { tone: 'good', text: spreads.length > 0 ? 'All shards are led, evenly' : 'All elections are led' };
-}
 
 /** Returns the line below the headline. */
 function poolCounts(overview: PoolOverview): string {

@@ -4,6 +4,8 @@ import type { Output } from './output.js';
 
 /** Notes are dropped while this many bytes are unread, so that they cannot fill the memory. */
 const MAX_UNREAD_BYTES = 65_536;
+const MIN_WIDTH = 60;
+const MAX_WIDTH = 100;
 
 interface TerminalOptions {
   readonly out: Output;
@@ -45,8 +47,11 @@ export class Terminal {
     this.isLive = out.isTerminal && !isDumb && !json;
   }
 
-  get columns(): number {
-    return this.#out.columns ?? 100;
+  /** The number of columns that a status must fit into. It is infinite unless the output is a terminal. */
+  get width(): number {
+    if (!this.#out.isTerminal) return Number.POSITIVE_INFINITY;
+    // A terminal of unknown size reports 0 columns.
+    return Math.max(MIN_WIDTH, Math.min(MAX_WIDTH, this.#out.columns || MAX_WIDTH));
   }
 
   /** Writes a line of the result. */
@@ -114,6 +119,6 @@ export function table(rows: readonly (readonly string[])[], gap = '  '): readonl
   );
 }
 
-function shownWidth(cell: string): number {
+export function shownWidth(cell: string): number {
   return stripVTControlCharacters(cell).length;
 }

@@ -1,8 +1,14 @@
 import type { ReplicaMember, TransferProgress } from '../../base/states.js';
+import { verdictMessages } from '../../base/verdict.js';
+import { clusterSchedules, omittedScheduleCount } from '../../client/cluster-schedules.js';
+import { clusterVerdict } from '../../client/cluster-verdict.js';
 import type { ClusterChange, ClusterStatus, NodeReport } from '../../client/index.js';
+import { fitLines, fitTable } from '../output/fit.js';
 import { type Terminal, table } from '../output/terminal.js';
 import { summariseGroups } from './groups-text.js';
+import { scheduleLines } from './schedule-text.js';
 import { brief, elapsed } from './time-text.js';
+import { SHOWN_AS, warningLines } from './verdict-text.js';
 
 const HEADINGS: readonly string[] = [
   '',
@@ -21,27 +27,39 @@ const HEADINGS: readonly string[] = [
 
 const REPLICA_HEADINGS: readonly string[] = ['counts', 'committed', 'applied', 'role', 'behind'];
 
+/** The columns that a terminal leaves out if it lacks room, in this order. */
+const OPTIONAL_HEADINGS: readonly string[] = [
+  'round trip',
+  'priority',
+  'heir',
+  'lease left',
+  'committed',
+  'leader',
+  'counts',
+  'up',
+  'term',
+];
+
 /** Renders the status of a cluster for the terminal. */
 export function statusLines(status: ClusterStatus, terminal: Terminal): readonly string[] {
-  const { cluster, leader, term, nodes, missing, missingCount, troubles } = status;
-  const head =
-    leader === undefined ? terminal.paint('red', 'nobody leads') : terminal.paint('green', `${leader} leads`);
+  const { cluster, leader, term, nodes, missing } = status;
+  const verdict = clusterVerdict(status);
+  const head = terminal.paint(SHOWN_AS[verdict.severity].style, `${leader ?? 'nobody'} leads`);
   const headings = nodes.some(({ replica }) => replica !== undefined) ? [...HEADINGS, ...REPLICA_HEADINGS] : HEADINGS;
-  const unnamed = missingCount - missing.length;
-  return [
+  const rows = [
+    headings.map((heading) => terminal.paint('dim', heading)),
+    ...nodes.map((node) => row(node, status, terminal)),
+    ...missing.map((id) => ['✗', id, terminal.paint('red', 'no answer')]),
+  ];
+  const lines = [
     `${terminal.paint('bold', cluster)}: ${head}, term ${term}`,
     '',
-    ...table([
-      headings.map((heading) => terminal.paint('dim', heading)),
-      ...nodes.map((node) => row(node, status, terminal)),
-      ...missing.map((id) => ['✗', id, terminal.paint('red', 'no answer')]),
-    ]),
-    ...(unnamed > 0
-      ? ['', terminal.paint('red', `${unnamed} of the voters did not answer; their ids are not known`)]
-      : []),
+    ...fitTable(rows, terminal.width, OPTIONAL_HEADINGS),
     ...groupLines(nodes, terminal),
-    ...(troubles.length > 0 ? ['', ...troubles.map((text) => terminal.paint('yellow', `! ${text}`))] : []),
+    ...['', ...scheduleLines(clusterSchedules(nodes), terminal, omittedScheduleCount(nodes))].slice(0, -1),
+    ...warningLines(verdictMessages(verdict), terminal),
   ];
+  return fitLines(lines, terminal.width);
 }
 
 function groupLines(nodes: readonly NodeReport[], terminal: Terminal): readonly string[] {
@@ -49,7 +67,13 @@ function groupLines(nodes: readonly NodeReport[], terminal: Terminal): readonly 
   if (summary === undefined) return [];
   const rows = summary.rows.map((cells, at) => (at === 0 ? cells.map((cell) => terminal.paint('dim', cell)) : cells));
   const unhealthy = summary.unhealthy.map((text) => terminal.paint('red', text));
-  return ['', summary.headline, '', ...table(rows), ...(unhealthy.length > 0 ? ['', ...unhealthy] : [])];
+  return [
+    '',
+    summary.headline,
+    '',
+    ...fitTable(rows, terminal.width),
+    ...(unhealthy.length > 0 ? ['', ...unhealthy] : []),
+  ];
 }
 
 function row(node: NodeReport, status: ClusterStatus, terminal: Terminal): readonly string[] {

@@ -1,5 +1,6 @@
 import { describe } from '../../base/names.js';
 import { GROUP_PROBLEMS, type GroupProblem, type GroupsStatus } from '../../base/states.js';
+import { countGroups } from '../../client/cluster-verdict.js';
 import type { NodeReport } from '../../client/index.js';
 import type { GroupsSummary } from '../dashboard/page-protocol.js';
 
@@ -13,13 +14,6 @@ const PROBLEM_TEXT: Readonly<Record<GroupProblem, string>> = {
   voterSilent: 'with a silent voter',
   underReplicated: 'under-replicated',
 };
-
-/** Counts the groups in the catalogue, and those that these nodes lead. Returns undefined unless the nodes are hosts. */
-export function countGroups(nodes: readonly NodeReport[]): Record<'listed' | 'maxGroups' | 'led', number> | undefined {
-  const groups = nodes.find(({ isLeader }) => isLeader)?.groups ?? nodes.find((node) => node.groups)?.groups;
-  const led = nodes.reduce((sum, node) => sum + (node.groups?.leading ?? 0), 0);
-  return groups && { listed: groups.listed, maxGroups: groups.maxGroups, led };
-}
 
 /** Returns undefined unless the nodes are hosts. */
 export function summariseGroups(nodes: readonly NodeReport[]): GroupsSummary | undefined {

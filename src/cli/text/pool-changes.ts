@@ -5,6 +5,7 @@ import {
   type PoolOverview,
   type SpreadOverview,
 } from '../../pool/client/pool-overview.js';
+import { listedTroubles, poolVerdict, workProblemsOf } from '../../pool/client/pool-verdict.js';
 import { spreadText, workErrorText } from './pool-text.js';
 
 /** More changes than this in one shard group and one poll are summarised. */
@@ -97,8 +98,8 @@ function leaderFact({ election, leader, term }: ElectionOverview): string {
 }
 
 /** The key leaves out the member, so that a shard that fails in the same way on each one is reported once. */
-function failuresOf({ problems }: PoolOverview): readonly { readonly key: string; readonly text: string }[] {
-  return problems.flatMap(({ election, lastFailure }) => {
+function failuresOf(overview: PoolOverview): readonly { readonly key: string; readonly text: string }[] {
+  return workProblemsOf(overview).flatMap(({ election, lastFailure }) => {
     if (lastFailure === undefined) return [];
     const error = workErrorText(lastFailure);
     return { key: `${election} failed: ${error}`, text: `! ${election} failed on ${lastFailure.member}: ${error}` };
@@ -106,11 +107,12 @@ function failuresOf({ problems }: PoolOverview): readonly { readonly key: string
 }
 
 /** The state of the pool apart from its leaders. A sentence that was not in the previous poll is a change. */
-function factsOf({ voters, servers, members, missing, troubles }: PoolOverview): readonly string[] {
+function factsOf(overview: PoolOverview): readonly string[] {
+  const { voters, servers, members, missing } = overview;
   if (voters.length === 0 && servers === undefined) return ['no voter answers'];
   return [
     ...members.filter(({ isDraining }) => isDraining).map(({ member }) => `${member} is draining`),
     ...missing.map((name) => `${servers === undefined ? 'voter' : 'server'} ${name} does not answer`),
-    ...troubles.map((text) => `! ${text}`),
+    ...listedTroubles(poolVerdict(overview)).map((text) => `! ${text}`),
   ];
 }

@@ -1,9 +1,19 @@
+import { verdictMessages } from '../../base/verdict.js';
 import { MAX_METADATA_LENGTH, shortLine } from '../../core/pool/profile.js';
 import type { ElectionProblem } from '../../pool/client/election-problems.js';
 import { isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/client/pool-overview.js';
-import { type Terminal, table } from '../output/terminal.js';
+import {
+  backendVerdict,
+  electionVerdict,
+  listedTroubles,
+  poolVerdict,
+  workProblemsOf,
+} from '../../pool/client/pool-verdict.js';
+import { fitLines, fitTable } from '../output/fit.js';
+import type { Terminal } from '../output/terminal.js';
 import { scheduleLines } from './schedule-text.js';
 import { brief, elapsed } from './time-text.js';
+import { warningLines } from './verdict-text.js';
 
 const MAX_SHOWN_PROBLEMS = 20;
 
@@ -23,7 +33,7 @@ export function overviewLines(overview: PoolOverview, terminal: Terminal): reado
   const draining = overview.members.filter(({ isDraining }) => isDraining).map(({ member }) => member);
   const counted = spreads.reduce((sum, { shards }) => sum + shards, 0);
   const unnamed = Math.max(0, electionCount - listed.length - counted);
-  return [
+  const lines = [
     `${terminal.paint('bold', pool)}: ${count(memberCount, 'member')}, ${count(electionCount, 'election')}`,
     ...(draining.length > 0 ? [terminal.paint('yellow', `draining: ${draining.join(', ')}`)] : []),
     ...spreads.flatMap((spread) => ['', ...spreadLines(spread, terminal)]),
@@ -31,30 +41,40 @@ export function overviewLines(overview: PoolOverview, terminal: Terminal): reado
     ...problemLines(overview, terminal),
     ...(listed.length === 0
       ? []
-      : table([
-          ['election', 'leader', 'term', ...(servers === undefined ? ['promise left', 'voters'] : ['lease left'])].map(
-            (heading) => terminal.paint('dim', heading),
-          ),
-          ...listed.map(({ election, leader, term, promiseLeftMs, standingBy }) => [
-            election,
-            leader === undefined ? terminal.paint('red', 'nobody') : terminal.paint('green', leader),
-            leader === undefined && servers !== undefined ? '' : String(term),
-            leader === undefined ? '' : brief(promiseLeftMs),
-            leader === undefined || servers !== undefined
-              ? ''
-              : `${standingBy} of ${voters.length + overview.missing.length}`,
-          ]),
-        ])),
+      : fitTable(
+          [
+            [
+              'election',
+              'leader',
+              'term',
+              ...(servers === undefined ? ['promise left', 'voters'] : ['lease left']),
+            ].map((heading) => terminal.paint('dim', heading)),
+            ...listed.map(({ election, leader, term, promiseLeftMs, standingBy }) => [
+              election,
+              leader === undefined ? terminal.paint('red', 'nobody') : terminal.paint('green', leader),
+              leader === undefined && servers !== undefined ? '' : String(term),
+              leader === undefined ? '' : brief(promiseLeftMs),
+              leader === undefined || servers !== undefined
+                ? ''
+                : `${standingBy} of ${voters.length + overview.missing.length}`,
+            ]),
+          ],
+          terminal.width,
+        )),
     ...(unnamed > 0 ? [`and ${count(unnamed, 'more election')}`] : []),
     ...(listed.length + unnamed > 0 ? [''] : []),
-    ...scheduleLines(overview.schedules, terminal),
-    ...(servers === undefined ? voterLines(overview, terminal) : serverLines({ ...overview, servers }, terminal)),
+    ...scheduleLines(overview.schedules, terminal, overview.omittedSchedules),
+    ...(servers === undefined ? voterTable(overview, terminal) : serverTable(servers, terminal)),
+    ...warningLines(verdictMessages(poolVerdict(overview)), terminal),
   ];
+  return fitLines(lines, terminal.width);
 }
 
 /** The problems that the table of elections does not show. */
-export function shownProblemsOf({ problems, spreads }: PoolOverview): readonly ElectionProblem[] {
-  return problems.filter(({ election, lastFailure }) => lastFailure !== undefined || isShardOf(spreads, election));
+export function shownProblemsOf(overview: PoolOverview): readonly ElectionProblem[] {
+  return workProblemsOf(overview).filter(
+    ({ election, lastFailure }) => lastFailure !== undefined || isShardOf(overview.spreads, election),
+  );
 }
 
 function problemLines(overview: PoolOverview, terminal: Terminal): readonly string[] {
@@ -65,7 +85,10 @@ function problemLines(overview: PoolOverview, terminal: Terminal): readonly stri
     return [problem.election, terminal.paint(colour, problemText(problem)), lastFailureText(problem)];
   });
   return [
-    ...table([['needs attention', 'state', 'last error'].map((heading) => terminal.paint('dim', heading)), ...rows]),
+    ...fitTable(
+      [['needs attention', 'state', 'last error'].map((heading) => terminal.paint('dim', heading)), ...rows],
+      terminal.width,
+    ),
     ...(problems.length > MAX_SHOWN_PROBLEMS ? ['and more: see --json, or name one with --election'] : []),
     '',
   ];
@@ -87,13 +110,8 @@ export function workErrorText({ error }: { readonly error: string }): string {
 
 /** Renders all that is known about one election or shard, from an overview that was queried for it. */
 export function electionLines(overview: PoolOverview, election: string, terminal: Terminal): readonly string[] {
-  const {
-    pool,
-    elections,
-    members,
-    problems: [problem],
-    troubles,
-  } = overview;
+  const { pool, elections, members, troubles, schedules = [] } = overview;
+  const [problem] = workProblemsOf(overview);
   const state = elections.find((each) => each.election === election);
   const { metadata = {} } = members.find(({ session }) => session === state?.session) ?? {};
   const draining = members.filter(({ isDraining }) => isDraining).map(({ member }) => member);
@@ -105,24 +123,33 @@ export function electionLines(overview: PoolOverview, election: string, terminal
     ['last error', problem === undefined ? '' : lastFailureText(problem)],
     ['draining', state?.leader === undefined ? draining.join(', ') : ''],
   ];
-  return [
+  const schedule = schedules.filter(({ name }) => name === election);
+  const own = listedTroubles(electionVerdict(overview, election));
+  const lines = [
     terminal.paint('bold', election),
-    ...table(
+    ...fitTable(
       rows
         .filter(([, value]) => value !== '')
         .map(([name = '', value = '']) => [`  ${terminal.paint('dim', name)}`, value]),
+      terminal.width,
     ),
-    ...warningLines(troubles, terminal),
+    ...['', ...scheduleLines(schedule, terminal)].slice(0, -1),
+    ...warningLines([...own, ...troubles.filter((text) => text !== schedule[0]?.problem)], terminal),
   ];
+  return fitLines(lines, terminal.width);
 }
 
-export function voterLines(
-  { voters, notInStep, missing, troubles }: Pick<PoolOverview, 'voters' | 'notInStep' | 'missing' | 'troubles'>,
-  terminal: Terminal,
-): readonly string[] {
+type Voters = Pick<PoolOverview, 'voters' | 'notInStep' | 'missing' | 'troubles'>;
+
+export function voterLines(voters: Voters, terminal: Terminal): readonly string[] {
+  const warnings = warningLines(verdictMessages(backendVerdict(voters)), terminal);
+  return fitLines([...voterTable(voters, terminal), ...warnings], terminal.width);
+}
+
+function voterTable({ voters, notInStep, missing }: Voters, terminal: Terminal): readonly string[] {
   const lagging = new Set(notInStep.map(({ voter }) => voter));
-  return [
-    ...table([
+  return fitTable(
+    [
       ['', 'voter', 'votes', 'in step for', 'version'].map((heading) => terminal.paint('dim', heading)),
       ...voters.map(({ voter, votes, membership, inStepMs, version }) => [
         votes ? terminal.paint('green', '●') : '○',
@@ -132,30 +159,20 @@ export function voterLines(
         version,
       ]),
       ...missing.map((voter) => ['✗', voter, terminal.paint('red', 'no answer')]),
-    ]),
-    ...warningLines(
-      [...troubles, ...notInStep.map(({ voter, reason }) => `${voter} is not in step: it ${reason}`)],
-      terminal,
-    ),
-  ];
+    ],
+    terminal.width,
+  );
 }
 
 /** Renders the JetStream servers that replicate the bucket. */
-function serverLines(
-  { servers, troubles }: Required<Pick<PoolOverview, 'servers' | 'troubles'>>,
-  terminal: Terminal,
-): readonly string[] {
+function serverTable(servers: NonNullable<PoolOverview['servers']>, terminal: Terminal): readonly string[] {
   const rows = servers.map(({ server, leads, answers }) => [
     answers ? terminal.paint('green', leads ? '●' : '○') : '✗',
     server,
     answers ? (leads ? 'takes the writes' : 'follows') : terminal.paint('red', 'no answer'),
   ]);
   const headings = ['', 'server', 'bucket'].map((heading) => terminal.paint('dim', heading));
-  return [...(rows.length > 0 ? table([headings, ...rows]) : []), ...warningLines(troubles, terminal)];
-}
-
-function warningLines(troubles: readonly string[], terminal: Terminal): readonly string[] {
-  return troubles.length > 0 ? ['', ...troubles.map((text) => terminal.paint('yellow', `! ${text}`))] : [];
+  return rows.length > 0 ? fitTable([headings, ...rows], terminal.width) : [];
 }
 
 function count(number: number, what: string): string {
@@ -181,7 +198,7 @@ export function spreadLines(spread: SpreadOverview, terminal: Terminal): readonl
   const more = holders.length - shown.length;
   return [
     `${terminal.paint('bold', group)}: ${grouped(shards)} shards over ${grouped(holders.length)} members, ${state(spread, terminal)}`,
-    ...table(rows),
+    ...fitTable(rows, terminal.width),
     ...(more > 0 ? [`  and ${grouped(more)} more members`] : []),
   ];
 }

@@ -1,31 +1,67 @@
-import type { RunState, RunStatus, ScheduleStatus } from '../../base/schedule.js';
+import type { RunStatus, ScheduleStatus } from '../../base/schedule.js';
+import { scheduleFinding } from '../../base/verdict.js';
+import type { ScheduleView, StateView } from '../dashboard/page-protocol.js';
 import { type Terminal, table } from '../output/terminal.js';
+import { elapsed } from './time-text.js';
 
-const COLOURS = {
-  running: 'green',
-  finished: 'green',
-  interrupted: 'yellow',
-  failed: 'red',
-  abandoned: 'red',
-} as const satisfies Record<RunState, string>;
+const HEADINGS: readonly string[] = ['schedule', 'pattern', 'last run', 'next run', 'last success', 'state'];
+const COLOURS = { good: 'green', warn: 'yellow', bad: 'red', unseen: 'dim' } as const;
 
-/** Renders the last and next run of each schedule, with an empty line after the table. */
-export function scheduleLines(schedules: readonly ScheduleStatus[] | undefined, terminal: Terminal): readonly string[] {
-  if (schedules === undefined || schedules.length === 0) return [];
-  const headings = ['schedule', 'pattern', 'last run', 'next run'].map((heading) => terminal.paint('dim', heading));
-  const rows = schedules.map(({ name, pattern, timezone, last, nextMs }) => [
+/** Describes a schedule for the terminal and the dashboard. */
+export function scheduleViewOf(schedule: ScheduleStatus): ScheduleView {
+  const { name, pattern, timezone, last, nextMs, lastSuccessMs, error = '' } = schedule;
+  return {
     name,
-    `${pattern} (${timezone})`,
-    last === undefined ? '-' : runText(last, terminal),
-    nextMs === undefined ? '-' : secondText(nextMs),
+    pattern: `${pattern} (${timezone})`,
+    state: stateOf(schedule),
+    lastRun: last === undefined ? '-' : runText(last),
+    nextRun: secondText(nextMs),
+    lastSuccess: secondText(lastSuccessMs),
+    error,
+  };
+}
+
+/** Renders the schedules, with an empty line after them. Their errors are among the messages of the verdict. */
+export function scheduleLines(
+  schedules: readonly ScheduleStatus[] | undefined,
+  terminal: Terminal,
+  omitted = 0,
+): readonly string[] {
+  if (omitted > 0) return [...scheduleLines(schedules, terminal), `schedules that are not shown: ${omitted}`, ''];
+  if (schedules === undefined || schedules.length === 0) return [];
+  const headings = HEADINGS.map((heading) => terminal.paint('dim', heading));
+  const rows = schedules.map(scheduleViewOf).map(({ name, pattern, lastRun, nextRun, lastSuccess, state }) => {
+    return [name, pattern, lastRun, nextRun, lastSuccess, terminal.paint(COLOURS[state.tone], state.text)];
+  });
+  if (!Number.isFinite(terminal.width)) return [...table([headings, ...rows]), ''];
+  // A pattern and three timestamps do not fit on one line of a terminal.
+  return rows.flatMap(([name = '', pattern, ...values]) => [
+    `schedule ${terminal.paint('bold', name)}: ${pattern}`,
+    ...table(values.map((value, index) => [`  ${headings[index + 2]}`, value])),
+    '',
   ]);
-  return [...table([headings, ...rows]), ''];
 }
 
-function runText({ atMs, attempt, state }: RunStatus, terminal: Terminal): string {
-  return `${secondText(atMs)} ${terminal.paint(COLOURS[state], state)}${attempt > 1 ? `, attempt ${attempt}` : ''}`;
+function stateOf(schedule: ScheduleStatus): StateView {
+  const { last, nextMs, problem, overdueMs, retryAtMs } = schedule;
+  if (scheduleFinding(schedule) === undefined) {
+    // Only the leader of a schedule knows its runs.
+    if (last === undefined && nextMs === undefined) return { tone: 'unseen', text: 'unknown' };
+    if (last?.state === 'abandoned' || last?.state === 'interrupted') return { tone: 'warn', text: last.state };
+    return { tone: 'good', text: 'ok' };
+  }
+  const parts = [
+    ...(problem === undefined ? [] : ['blocked']),
+    ...(overdueMs === undefined ? [] : [`overdue by ${elapsed(overdueMs)}`]),
+    ...(retryAtMs === undefined ? [] : [`retry at ${secondText(retryAtMs)}`]),
+  ];
+  return { tone: 'bad', text: parts.join(', ') || (last?.state === 'running' ? 'running after a failure' : 'failed') };
 }
 
-function secondText(ms: number): string {
-  return new Date(ms).toISOString().replace('.000Z', 'Z');
+function runText({ atMs, attempt, state, isManual }: RunStatus): string {
+  return `${secondText(atMs)} ${state}${attempt > 1 ? `, attempt ${attempt}` : ''}${isManual ? ', manual' : ''}`;
+}
+
+function secondText(ms: number | undefined): string {
+  return ms === undefined ? '-' : new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }

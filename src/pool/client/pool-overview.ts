@@ -222,16 +222,6 @@ function electionOf(election: ElectionName, listed: readonly ElectionReport[], q
   };
 }
 
-/** A pool without members lacks a leader too, although it lists no elections. */
-export function lacksLeader(overview: PoolOverview): boolean {
-  return overview.memberCount === 0 || !isAllLed(overview);
-}
-
-/** Whether something needs an operator, even if every election has a leader. */
-export function isDegraded({ missing, troubles, notInStep, problems }: PoolOverview): boolean {
-  return missing.length + troubles.length + notInStep.length > 0 || problems.some(({ isFailing }) => isFailing);
-}
-
 /** Returns the voters of other sets that any of these reports names (rule P13, voter sets). */
 export function foreignVotersOf(reports: readonly Report[]): readonly NodeId[] {
   return [...new Set(reports.flatMap(({ foreignVoters = [] }) => foreignVoters))].sort();

@@ -42,10 +42,18 @@ test('hosts are inspected, backed up, changed and recovered', async () => {
 
   const a = await start('a', { cluster: { name: 'shop', voters: ['a'] } });
   await (await a.open('tenant')).set('plan', 'gold');
+  const tenant = await a.open('tenant');
+  expect(tenant.replica.election.status().replica?.map).toEqual({ keys: 1, bytes: tenant.usage().bytes });
   await until(['status'], printing(0, /1 of at most 5000 groups; these hosts lead 1\n\nhost +groups.*\na +1 +1 /));
 
   await expect(a.open('broken')).rejects.toThrow('no schema');
-  await until(['status'], printing(3, /a: 1 failed: "broken" \(HANDLER_FAILED\)\n\n! a has groups that have failed/));
+  await until(
+    ['status'],
+    printing(
+      3,
+      /a: 1 failed: "broken" \(HANDLER_FAILED\)\n\n! some groups have no leader.*\n! a has groups that have failed/,
+    ),
+  );
   const registry = new prom.Registry();
   new NodeMetrics({ prom, registry }).watch(a.election);
   expect((await registry.metrics()).split('\n')).toEqual(

@@ -217,7 +217,8 @@ test('the groups of hosts are counted, and the unhealthy ones named', () => {
     unhealthy: ['b: 100 without a leader: "t1", …'],
   });
   expect(troubles).toEqual([
-    expect.stringMatching(/^b has groups without a leader/),
+    expect.stringMatching(/^some groups have no leader/),
+    expect.stringMatching(/^host c does not answer/),
     expect.stringMatching(/^c is being removed/),
   ]);
 });

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { Observation } from '../../../src/cli/dashboard/observation.js';
 import { leadingNode, linkText, listed, membersOf, roleText } from '../../../src/cli/dashboard/page/members.js';
 import { between, frameOf, isNamedAbove, nodeRadius, placesOnRing } from '../../../src/cli/dashboard/page/ring.js';
-import { headlineOf, sinceNobodyLeads } from '../../../src/cli/dashboard/page/summary.js';
+import { sinceNobodyLeads } from '../../../src/cli/dashboard/page/summary.js';
 import { lanesOf, spansWithin } from '../../../src/cli/dashboard/page/timeline.js';
 import type { LeaderPeriod } from '../../../src/cli/dashboard/page-protocol.js';
 import { following, leading, type Report, statusOf } from './reports.js';
@@ -64,7 +64,7 @@ test('the headline, which is read aloud at each change, stays the same without a
   const texts = [1_000, 3_000, 4_000].map((atMs) => {
     observation.take(statusOf(atMs, { id: 'a' }, { id: 'b' }));
     const snapshot = observation.snapshot(atMs, 5);
-    return [headlineOf(snapshot), ...sinceNobodyLeads(snapshot)];
+    return [snapshot.headline.text, ...sinceNobodyLeads(snapshot)];
   });
   expect(texts).toEqual([
     ['Nobody leads'],

@@ -2,11 +2,11 @@
 import * as prom from 'prom-client';
 import { GraftError } from '../../../src/base/errors.js';
 import { parseTimings } from '../../../src/base/timings.js';
-import { exitCodeFor } from '../../../src/cli/commands/status.js';
 import { Observation } from '../../../src/cli/dashboard/observation.js';
-import { toneOf } from '../../../src/cli/dashboard/page/summary.js';
 import { exitCodeOf } from '../../../src/cli/exit.js';
+import { SHOWN_AS } from '../../../src/cli/text/verdict-text.js';
 import { Round } from '../../../src/client/cluster-status.js';
+import { clusterVerdict } from '../../../src/client/cluster-verdict.js';
 import { STALL_MS, StallWatch } from '../../../src/client/problems.js';
 import { NOTHING_MEASURED } from '../../../src/core/tuning/measured.js';
 import { NodeMetrics } from '../../../src/metrics/index.js';
@@ -61,8 +61,10 @@ function state(nodes, { before = [a, b, c], asked = 'jobs', isNatsDown = false }
       if (isNatsDown) observation.recordOutage('NATS is down', 1);
       else observation.take(status);
       const snapshot = observation.snapshot(1, 0);
-      const code = isNatsDown ? exitCodeOf(new GraftError('DRIVER_DISCONNECTED', 'down')) : exitCodeFor(status);
-      return { code, tone: toneOf(snapshot) };
+      const code = isNatsDown
+        ? exitCodeOf(new GraftError('DRIVER_DISCONNECTED', 'down'))
+        : SHOWN_AS[clusterVerdict(status).severity].exitCode;
+      return { code, tone: snapshot.headline.tone };
     },
     scrapes: () => Promise.all([scrape(before), scrape(nodes)]),
   };
@@ -79,6 +81,19 @@ function withMember(role: string, { isActive = true } = {}) {
   return running.map((one) => replica(one.id, { role: one.role, counts: one.role === 'voter', format: 2, members }));
 }
 const uncommitted = { commitIndex: 9, lastIndex: 12 };
+
+const NO_PROBLEMS = { failed: 0, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0, underReplicated: 0 };
+/** One of three hosts of six groups. */
+function host(id: string, leading: number, problems = {}, more = {}) {
+  const unhealthy = Object.keys(problems).map((problem) => ({ name: 'tenant', problem, code: 'HANDLER_FAILED' }));
+  const groups = {
+    ...{ listed: 6, maxGroups: 5_000, local: 6, leading, resting: 6, queued: 0, retiring: [], diskBytes: 1 },
+    ...{ problems: { ...NO_PROBLEMS, ...problems }, unhealthy },
+  };
+  return replica(id, {}, { groups, ...more });
+}
+const [ha, hb, hc] = ['a', 'b', 'c'].map((id) => host(id, 2));
+const ofHosts = (nodes) => state(nodes, { before: [ha, hb, hc] });
 
 export const NODE_STATES: Record<string, Record<string, HealthState>> = {
   Node: {
@@ -124,5 +139,14 @@ export const NODE_STATES: Record<string, Record<string, HealthState>> = {
       rb,
       replica('c', {}, { errors: { STATE_MACHINE_FAILED: 1 } }),
     ]),
+  },
+  hosts: {
+    healthy: ofHosts([ha, hb, hc]),
+    'one host is down': ofHosts([host('a', 3, { voterSilent: 3 }), host('b', 3, { voterSilent: 3 })]),
+    'only one host is left': ofHosts([host('a', 0, { noLeader: 6 }, LOST)]),
+    'a group has no leader': ofHosts([ha, hb, host('c', 1, { noLeader: 1 })]),
+    'a group has failed on one host': ofHosts([host('a', 2, { voterSilent: 1 }), hb, host('c', 2, { failed: 1 })]),
+    'a group is starting or catching up': ofHosts([ha, hb, host('c', 2, { starting: 1, catchingUp: 1 })]),
+    'a group has too few voters': ofHosts([host('a', 2, { underReplicated: 1 }), hb, hc]),
   },
 };

@@ -1,11 +1,12 @@
 // The states of docs/operations/health.md for pools. Reports and metrics are both made from the same `status()` values.
 import * as prom from 'prom-client';
 import { GraftError } from '../../../src/base/errors.js';
-import { poolExitCodeFor } from '../../../src/cli/commands/status.js';
 import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';
 import { exitCodeOf } from '../../../src/cli/exit.js';
+import { SHOWN_AS } from '../../../src/cli/text/verdict-text.js';
 import { PoolMetrics } from '../../../src/metrics/index.js';
 import { overviewOf, overviewOfMembers } from '../../../src/pool/client/pool-overview.js';
+import { poolVerdict } from '../../../src/pool/client/pool-verdict.js';
 import { ReportBuilder } from '../../../src/pool/voter/reports.js';
 import { readBucketServers } from '../../../src/transport/nats/jetstream/stream-settings.js';
 import type { HealthState } from './table.js';
@@ -55,7 +56,9 @@ function lookAt(before, now, isConnected = true) {
   }
   const { tone } = observation.snapshot.headline;
   const code =
-    now !== undefined && isConnected ? poolExitCodeFor(now) : exitCodeOf(new GraftError('DRIVER_FAILED', ''));
+    now !== undefined && isConnected
+      ? SHOWN_AS[poolVerdict(now).severity].exitCode
+      : exitCodeOf(new GraftError('DRIVER_FAILED', ''));
   return { code, tone };
 }
 

@@ -113,7 +113,7 @@ describe('a page of graft dashboard', () => {
     await shows(page, '#counts', /^3 of 3 voters answer · term \d+$/);
     await shows(page, '.node-leader .node-id', new RegExp(`^${leader}$`));
     await shows(page, '.row-leader th', new RegExp(`^${leader}$`));
-    await shows(page, '.middle-lease', /^lease \d+ ms$/);
+    await shows(page, '.caption-lease', /^lease \d+ ms$/);
     await draws(page, { heard: 2, missing: 0 });
     await vi.waitFor(async () => {
       expect(await page.getByRole('row').count()).toBe(1 + VOTERS.length);
@@ -384,6 +384,9 @@ test('replicas have three more columns, which fit every screen; twin: a plain el
   await shows(page, '[data-label="Counts"]', /^yes$/);
   for (const column of ['Committed', 'Applied']) await shows(page, `[data-label="${column}"]`, /^[1-9]\d*$/);
   expect(await headings(page)).toBe(3);
+  await shows(page, '[data-label="Keys"]', /^0$/);
+  await shows(page, '[data-label="Size"]', /^0 B$/);
+  expect(await page.getByRole('columnheader', { name: /Keys|Size/ }).count()).toBe(2);
   for (const width of [1_280, 1_000, 660, 320]) {
     await page.setViewportSize({ width, height: 900 });
     await vi.waitFor(() => expectSound(visit), LIMIT);

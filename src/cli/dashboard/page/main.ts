@@ -5,6 +5,7 @@ import { byId, setText } from './elements.js';
 import { GroupsCard } from './groups-card.js';
 import { type HandOverChoice, NodeTable, StepDown } from './node-table.js';
 import { Ring } from './ring.js';
+import { SchedulesCard } from './schedules-card.js';
 import { ChangeList, hasAnswers, Summary } from './summary.js';
 import { Timeline } from './timeline.js';
 
@@ -22,6 +23,7 @@ class Page {
   readonly #nodes = new NodeTable((choice) => this.#askToHandOver(choice));
   readonly #groups = new GroupsCard();
   readonly #timeline = new Timeline();
+  readonly #schedules = new SchedulesCard();
   readonly #changes = new ChangeList();
   readonly #reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
   #latest: Snapshot | undefined;
@@ -48,6 +50,7 @@ class Page {
     this.#groups.show(snapshot);
     // The server's clock, since the browser's may be wrong.
     this.#timeline.show(snapshot, snapshot.atMs);
+    this.#schedules.show(snapshot);
     this.#changes.show(snapshot);
     this.#ring.lease.draw(0);
     return hasAnswers(snapshot);

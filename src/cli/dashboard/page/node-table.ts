@@ -5,7 +5,18 @@ import { type ClusterMember, linkText, membersOf, roleText, workText } from './m
 
 /** The style hides these unless the table has a replica. */
 const REPLICA_COLUMNS = ['Counts', 'Committed', 'Applied', 'Behind'] as const;
-const COLUMNS = ['Node', 'Role', 'Term', 'Lease left', 'Round trip', 'Up', 'Version', ...REPLICA_COLUMNS] as const;
+const MAP_COLUMNS = ['Keys', 'Size'] as const;
+const COLUMNS = [
+  'Node',
+  'Role',
+  'Term',
+  'Lease left',
+  'Round trip',
+  'Up',
+  'Version',
+  ...REPLICA_COLUMNS,
+  ...MAP_COLUMNS,
+] as const;
 type Column = (typeof COLUMNS)[number];
 
 /** The node that should lead next, or `undefined` to let the leader choose. */
@@ -30,6 +41,8 @@ export class NodeTable {
   show(snapshot: Snapshot, canStepDown: boolean): void {
     const hasReplicas = snapshot.nodes.some(({ replica }) => replica !== null);
     byId('nodes').classList.toggle('with-replicas', hasReplicas);
+    const hasMap = snapshot.nodes.some(({ replica }) => replica?.map !== undefined);
+    byId('nodes').classList.toggle('with-map', hasMap);
     const members = membersOf(snapshot);
     const rows = this.#rows.show(
       members.map(({ key }) => key),
@@ -47,7 +60,13 @@ function headings(): readonly Element[] {
 }
 
 function classOf(heading: Element | string): string {
+  if (MAP_COLUMNS.some((column) => column === heading)) return 'of-map';
   return REPLICA_COLUMNS.some((column) => column === heading) ? 'of-replica' : '';
+}
+
+function sizeText(bytes: number): string {
+  if (bytes < 1_024) return `${bytes} B`;
+  return bytes < 1_048_576 ? `${(bytes / 1_024).toFixed(1)} KiB` : `${(bytes / 1_048_576).toFixed(1)} MiB`;
 }
 
 class NodeRow {
@@ -90,6 +109,8 @@ class NodeRow {
     this.#set('Applied', String(replica?.appliedIndex ?? ''));
     const snapshot = replica?.snapshotPercent === undefined ? '' : ` (snapshot ${replica.snapshotPercent}%)`;
     this.#set('Behind', `${replica?.entriesBehind ?? ''}${snapshot}`.trimStart());
+    this.#set('Keys', replica?.map?.keys.toLocaleString('en') ?? '');
+    this.#set('Size', replica?.map === undefined ? '' : sizeText(replica.map.bytes));
   }
 
   #set(column: Column, text: string): void {

@@ -13,14 +13,16 @@ export class Ring {
   readonly #drawing: Element;
   readonly #links = svg('g');
   readonly #nodes = svg('g');
-  readonly #middle = svg('text', { class: 'middle', y: -6 });
-  readonly #leaseText = svg('text', { class: 'middle-lease', y: 20 });
+  readonly #termText = svg('text', { class: 'caption', y: -30 });
+  readonly #leaseText = svg('text', { class: 'caption-lease', y: -8 });
+  /** Below the ring, since links cross its middle. */
+  readonly #caption = svg('g', {}, this.#termText, this.#leaseText);
   readonly lease = new LeaseArc(this.#leaseText);
   #drawn = '';
 
   constructor(drawing: Element) {
     this.#drawing = drawing;
-    drawing.append(this.#links, this.#middle, this.#leaseText, this.lease.element, this.#nodes);
+    drawing.append(this.#links, this.#caption, this.lease.element, this.#nodes);
   }
 
   show(snapshot: Snapshot): void {
@@ -43,12 +45,12 @@ export class Ring {
     this.#links.replaceChildren(
       ...placed.flatMap(({ member, at }) => (leader === undefined ? [] : linkBetween(leader.at, at, radius, member))),
     );
-    this.#nodes.replaceChildren(
-      ...placed.map(({ member, at }) => nodeAt(at, radius, member, hasNames(members.length))),
-    );
-    this.#middle.textContent = leading === undefined ? 'nobody leads' : `term ${leading.term}`;
+    this.#nodes.replaceChildren(...placed.map(({ member, at }) => nodeAt(at, radius, member, members.length)));
+    this.#termText.textContent = leading === undefined ? 'nobody leads' : `term ${leading.term}`;
     if (leader !== undefined) this.lease.surround(leader.at, radius + LEASE_GAP);
-    this.#drawing.setAttribute('viewBox', frameOf(places, radius).join(' '));
+    const [left, top, width, height] = frameOf(places, radius, Math.max(...members.map(({ id }) => id.length)));
+    this.#caption.setAttribute('transform', `translate(0 ${top + height})`);
+    this.#drawing.setAttribute('viewBox', `${left} ${top} ${width} ${height}`);
     this.#drawing.setAttribute('aria-label', summaryOf(members));
   }
 }
@@ -60,22 +62,23 @@ function linkBetween(from: Point, to: Point, radius: number, { link, role }: Clu
   return [svg('line', { class: `link link-${kind}`, x1: start.x, y1: start.y, x2: end.x, y2: end.y })];
 }
 
-function nodeAt(at: Point, radius: number, member: ClusterMember, isNamed: boolean): Element {
+function nodeAt(at: Point, radius: number, member: ClusterMember, count: number): Element {
   const { id, role, node, link } = member;
   const mark = svg('g', { class: `node node-${role} heard-${link}`, transform: `translate(${at.x} ${at.y})` });
   mark.append(
     svg('title', {}, `${id}: ${roleText(member)}${node === undefined ? '' : `, term ${node.term}`}`),
     svg('circle', { r: radius }),
   );
-  if (!isNamed) return mark;
+  if (!hasNames(count)) return mark;
   const inside = node === undefined ? '✕' : String(node.term);
   // A long term gets smaller digits, so that it fits into its circle.
   const size = Math.min(24, (2.6 * radius) / Math.max(2, inside.length));
   const below = isNamedAbove(at) ? -radius - 34 : radius + 28;
+  const anchor = { 'text-anchor': anchorOf(at, count) };
   mark.append(
     svg('text', { class: 'node-term', 'font-size': size, dy: '0.35em' }, inside),
-    svg('text', { class: 'node-id', y: below }, id.length > MAX_NAME ? `${id.slice(0, MAX_NAME - 1)}…` : id),
-    svg('text', { class: 'node-role', y: below + 18 }, roleText(member)),
+    svg('text', { class: 'node-id', y: below, ...anchor }, id.length > MAX_NAME ? `${id.slice(0, MAX_NAME - 1)}…` : id),
+    svg('text', { class: 'node-role', y: below + 18, ...anchor }, roleText(member)),
   );
   return mark;
 }
@@ -139,6 +142,10 @@ const RING_RADIUS = 128;
 const LARGEST_NODE = 34;
 const SMALLEST_NODE = 3;
 const ROOM_FOR_NAMES = 56;
+const ROOM_FOR_CAPTION = 52;
+/** Estimated widths of the longest role, and of one character of a name. */
+const ROLE_WIDTH = 125;
+const CHARACTER_WIDTH = 11;
 /** The maximum number of nodes whose names fit on the ring. */
 const MAX_NAMED = 12;
 
@@ -155,15 +162,27 @@ export function placesOnRing(count: number): readonly Point[] {
  * link.
  */
 export function isNamedAbove({ y }: Point): boolean {
-  return y < -RING_RADIUS / 4;
+  return y < -1;
+}
+
+/** With more than three nodes, a centred name would reach into the ring, where the links are. So it extends outward. */
+function anchorOf({ x }: Point, count: number): 'start' | 'middle' | 'end' {
+  if (count <= 3 || Math.abs(x) < 1) return 'middle';
+  return x > 0 ? 'start' : 'end';
 }
 
 /** Returns the visible part of the drawing, with room for names: left, top, width and height. */
-export function frameOf(places: readonly Point[], radius: number): readonly [number, number, number, number] {
+export function frameOf(
+  places: readonly Point[],
+  radius: number,
+  longestName = 0,
+): readonly [number, number, number, number] {
   const room = radius + ROOM_FOR_NAMES;
   const [top, bottom] = [Math.min(-RING_RADIUS, ...places.map(({ y }) => y)), Math.max(0, ...places.map(({ y }) => y))];
-  const half = RING_RADIUS + radius + ROOM_FOR_NAMES / 2;
-  return [-half, top - room, 2 * half, bottom - top + 2 * room];
+  const label = hasNames(places.length) ? Math.max(ROLE_WIDTH, CHARACTER_WIDTH * Math.min(MAX_NAME, longestName)) : 0;
+  const edges = places.map((at) => Math.abs(at.x) + (anchorOf(at, places.length) === 'middle' ? label / 2 : label));
+  const half = Math.max(RING_RADIUS + radius + ROOM_FOR_NAMES / 2, ...edges);
+  return [-half, top - room, 2 * half, bottom - top + 2 * room + ROOM_FOR_CAPTION];
 }
 
 /** Returns the radius of a node, so that there is room between neighbours. */

@@ -1,5 +1,5 @@
 import { clockTime, elapsed } from '../../text/time-text.js';
-import type { PastChange, Snapshot, StateView } from '../page-protocol.js';
+import type { PastChange, Snapshot } from '../page-protocol.js';
 import { byId, html, KeyedRows, scrollingList, setText } from './elements.js';
 import { isVoter } from './members.js';
 
@@ -11,9 +11,9 @@ export class Summary {
   #shownTroubles = '';
 
   show(snapshot: Snapshot): void {
-    const { term, nodes, unshownNodes, troubles, obstacle } = snapshot;
-    setText(this.#headline, headlineOf(snapshot));
-    this.#headline.dataset['tone'] = toneOf(snapshot);
+    const { headline, term, nodes, unshownNodes, troubles, obstacle } = snapshot;
+    setText(this.#headline, headline.text);
+    this.#headline.dataset['tone'] = headline.tone;
     const observers = new Set(nodes.filter(({ observer }) => observer).map(({ id }) => id)).size;
     const learners = nodes.filter((node) => !node.observer && !isVoter(node)).length;
     const { answering, all } = voterCountsOf(snapshot);
@@ -39,24 +39,6 @@ export class Summary {
     this.#shownTroubles = shown;
     this.#troubles.replaceChildren(...troubles.map((text) => html('li', { class: 'trouble' }, text)));
   }
-}
-
-/**
- * Returns the headline. Screen readers read it aloud at every change, so it contains no duration that keeps growing.
- */
-export function headlineOf({ leader, nodes, obstacle }: Snapshot): string {
-  if (obstacle !== null) return 'Unreachable';
-  if (leader !== null) return `${leader} leads`;
-  return nodes.length === 0 ? 'Nobody answers' : 'Nobody leads';
-}
-
-/** Returns the colour of the headline. It is `good` only if `graft status` would exit with 0, and there is a spare voter. */
-export function toneOf(snapshot: Snapshot): StateView['tone'] {
-  const { leader, obstacle, troubles } = snapshot;
-  if (obstacle !== null) return 'unseen';
-  if (leader === null) return 'bad';
-  const { answering, all } = voterCountsOf(snapshot);
-  return answering < all || all === 1 || troubles.length > 0 ? 'warn' : 'good';
 }
 
 /** Whether the last poll got any response. If not, the page must not call itself live. */

@@ -2,6 +2,7 @@
 import type { PoolSnapshot } from '../../page-protocol.js';
 import { Connection } from '../connection.js';
 import { byId, html, KeyedRows, setText } from '../elements.js';
+import { SchedulesCard } from '../schedules-card.js';
 import { ChangeList } from '../summary.js';
 import { SpreadCard, StateList, showState } from './cards.js';
 
@@ -15,6 +16,7 @@ class PoolPage {
   readonly #problems = new StateList('problems');
   readonly #keepers = new StateList('keepers');
   readonly #elections = new StateList('elections');
+  readonly #schedules = new SchedulesCard();
   readonly #changes = new ChangeList();
   #checkedMs = 0;
 
@@ -38,6 +40,7 @@ class PoolPage {
     this.#problems.show(snapshot.problems);
     this.#keepers.show(keepers);
     this.#elections.show(elections);
+    this.#schedules.show(snapshot);
     this.#changes.show(snapshot);
     return headline.tone !== 'unseen';
   }

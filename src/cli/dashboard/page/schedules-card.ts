@@ -1,0 +1,44 @@
+import type { ScheduleView, Snapshot } from '../page-protocol.js';
+import { byId, html, KeyedRows, setText } from './elements.js';
+
+const FIELDS = [
+  ['lastRun', 'Last run'],
+  ['lastSuccess', 'Last success'],
+  ['nextRun', 'Next run'],
+] as const;
+
+/** The schedules of a cluster or pool. It is hidden if there are none. */
+export class SchedulesCard {
+  readonly #rows = new KeyedRows<ScheduleRow>(byId('schedules'));
+
+  show({ schedules, omittedSchedules }: Pick<Snapshot, 'schedules' | 'omittedSchedules'>): void {
+    byId('schedules-card').hidden = schedules.length + omittedSchedules === 0;
+    setText(byId('schedules-title'), omittedSchedules > 0 ? `Schedules (${omittedSchedules} not shown)` : 'Schedules');
+    const names = schedules.map(({ name }) => name);
+    const rows = this.#rows.show(names, (name) => new ScheduleRow(name));
+    for (const [index, schedule] of schedules.entries()) rows[index]?.show(schedule);
+  }
+}
+
+class ScheduleRow {
+  readonly element: Element;
+  readonly #pattern = html('code');
+  readonly #state = html('span');
+  readonly #error = html('p', { 'data-tone': 'bad' });
+  readonly #fields = FIELDS.map(([field, label]) => ({ field, label, value: html('dd') }));
+
+  constructor(name: string) {
+    const title = html('p', { class: 'schedule-title' }, html('b', {}, name), ' ', this.#pattern, ' ', this.#state);
+    const fields = this.#fields.map(({ label, value }) => html('div', {}, html('dt', {}, label), value));
+    this.element = html('li', {}, title, html('dl', {}, ...fields), this.#error);
+  }
+
+  show(schedule: ScheduleView): void {
+    const { pattern, state, error } = schedule;
+    setText(this.#pattern, pattern);
+    this.#state.dataset['tone'] = state.tone;
+    setText(this.#state, state.text);
+    for (const { field, value } of this.#fields) setText(value, schedule[field]);
+    setText(this.#error, error === '' ? '' : `Last error: ${error}`);
+  }
+}

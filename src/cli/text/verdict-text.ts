@@ -1,0 +1,24 @@
+import type { Severity } from '../../base/verdict.js';
+import type { StateView } from '../dashboard/page-protocol.js';
+import { EXIT } from '../exit.js';
+import type { Style, Terminal } from '../output/terminal.js';
+
+interface Presentation {
+  readonly exitCode: number;
+  /** The colour of the dashboard's headline. */
+  readonly tone: StateView['tone'];
+  /** The colour on a terminal. */
+  readonly style: Style;
+}
+
+/** How each tool shows a severity (docs/operations/health.md). */
+export const SHOWN_AS: Readonly<Record<Severity, Presentation>> = {
+  healthy: { exitCode: EXIT.done, tone: 'good', style: 'green' },
+  notice: { exitCode: EXIT.done, tone: 'warn', style: 'yellow' },
+  degraded: { exitCode: EXIT.degraded, tone: 'warn', style: 'yellow' },
+  outage: { exitCode: EXIT.noLeader, tone: 'bad', style: 'red' },
+};
+
+export function warningLines(messages: readonly string[], terminal: Terminal): readonly string[] {
+  return messages.length > 0 ? ['', ...messages.map((text) => terminal.paint('yellow', `! ${text}`))] : [];
+}

@@ -1,0 +1,43 @@
+import { degraded, type Finding, type HealthVerdict, outage, verdictFrom } from '../base/verdict.js';
+import type { NodeReport } from '../transport/control/node-report.js';
+import type { ClusterStatus } from './cluster-status.js';
+import { findingsAmong, stallsIn } from './problems.js';
+
+/** Judges a cluster of nodes, replicas or hosts (docs/operations/health.md). */
+export function clusterVerdict(status: ClusterStatus): HealthVerdict & { readonly headline: string } {
+  const { cluster, leader, nodes, voters, missing, missingCount } = status;
+  if (nodes.length === 0) {
+    const text = `no node of cluster ${cluster} answers: start the nodes, or check the cluster's name`;
+    return { ...verdictFrom([outage('noAnswer', '', text)]), headline: 'Nobody answers' };
+  }
+  const findings: Finding[] = [...findingsAmong(nodes, voters)];
+  const cutOff = findings.filter(({ code }) => code === 'hostCutOff').map(({ subject }) => subject);
+  findings.push(...stallsIn(status).filter(({ subject }) => !cutOff.includes(subject)));
+  const unnamed = missingCount - missing.length;
+  if (unnamed > 0) {
+    findings.push(degraded('voterDown', '', `${unnamed} of the voters did not answer; their ids are not known`));
+  }
+  if (leader === undefined) {
+    if (!findings.some(({ severity }) => severity === 'outage')) {
+      findings.push(outage('noLeader', '', 'there is no leader: if that lasts, see the logs of the voters'));
+    }
+    return { ...verdictFrom(findings), headline: 'Nobody leads' };
+  }
+  const { listed = 0, led = 0 } = countGroups(nodes) ?? {};
+  // Healthy hosts briefly lead fewer groups too, while they balance them.
+  if (findings.length > 0 && led < listed) {
+    findings.push(outage('groupsLeaderless', '', 'some groups have no leader on the hosts that answer'));
+    return { ...verdictFrom(findings), headline: 'Groups have no leader' };
+  }
+  if ((voters?.length ?? Math.max(...nodes.map(({ size }) => size))) === 1) {
+    findings.push({ code: 'singleVoter', severity: 'notice', subject: leader, text: `${leader} is the only voter` });
+  }
+  return { ...verdictFrom(findings), headline: `${leader} leads` };
+}
+
+/** Counts the groups in the catalogue, and those that these nodes lead. Returns undefined unless the nodes are hosts. */
+export function countGroups(nodes: readonly NodeReport[]): Record<'listed' | 'maxGroups' | 'led', number> | undefined {
+  const groups = nodes.find(({ isLeader }) => isLeader)?.groups ?? nodes.find((node) => node.groups)?.groups;
+  const led = nodes.reduce((sum, node) => sum + (node.groups?.leading ?? 0), 0);
+  return groups && { listed: groups.listed, maxGroups: groups.maxGroups, led };
+}

@@ -1,0 +1,76 @@
+// The layout of the dashboard in a real browser, for states that would take many processes to stage.
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { readAssets } from '../../../src/cli/dashboard/assets.js';
+import { DashboardServer } from '../../../src/cli/dashboard/dashboard-server.js';
+import { Observation } from '../../../src/cli/dashboard/observation.js';
+import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';
+import { nightly, poolOf, replicasOf } from '../health/deployments.js';
+import { TestBrowser } from './browser.js';
+
+let browser: TestBrowser;
+beforeAll(async () => {
+  browser = await TestBrowser.start();
+}, 600_000);
+afterAll(() => browser?.[Symbol.asyncDispose]());
+
+async function serve(page: 'cluster' | 'pool'): Promise<DashboardServer> {
+  const listen = { host: '127.0.0.1', port: 0 };
+  return DashboardServer.start({
+    listen,
+    assets: await readAssets(page),
+    names: [],
+    cluster: 'jobs',
+    patienceMs: 600_000,
+  });
+}
+
+function snapshotOf(status) {
+  const observation = new Observation(0);
+  observation.take(status);
+  return observation.snapshot(0, 0);
+}
+
+/** Runs in the browser, and returns the texts of the ring that a link crosses or the frame cuts off. */
+function obscuredTexts(): string[] {
+  const points = [...document.querySelectorAll('.link')].flatMap((link) =>
+    Array.from({ length: link.getTotalLength() }, (_, at) =>
+      link.getPointAtLength(at).matrixTransform(link.getScreenCTM()),
+    ),
+  );
+  const frame = document.querySelector('#ring').getBoundingClientRect();
+  return [...document.querySelectorAll('#ring text')].flatMap((text) => {
+    const { left, right, top, bottom } = text.getBoundingClientRect();
+    const isCrossed = points.some(({ x, y }) => x > left && x < right && y > top && y < bottom);
+    return isCrossed || left < frame.left || right > frame.right ? text.textContent : [];
+  });
+}
+
+test.each([1_280, 320])('at %i px, no link crosses a label of the ring, whoever leads', async (width) => {
+  await using server = await serve('cluster');
+  await using visit = await browser.visit(server.url, { viewport: { width, height: 900 } });
+  for (const length of [2, 3, 4, 5, 7, 9]) {
+    const ids = Array.from({ length }, (_, index) => `replica-${length}-${index}`);
+    for (const [index, leader] of ids.entries()) {
+      server.publish(snapshotOf(replicasOf([...ids.slice(index), ...ids.slice(0, index)])));
+      await visit.page.locator('#headline', { hasText: leader }).waitFor();
+      expect(await visit.page.locator('.link').count()).toBe(length - 1);
+      expect(await visit.page.evaluate(obscuredTexts), leader).toEqual([]);
+    }
+  }
+});
+
+test.each(['cluster', 'pool'])('the page of a %s shows a schedule and its error, also on a phone', async (page) => {
+  const schedules = [nightly({ state: 'failed', isManual: true }, { error: `<i>${'smtp'.repeat(40)}</i>` })];
+  await using server = await serve(page);
+  await using visit = await browser.visit(server.url, { viewport: { width: 320, height: 640 } });
+  server.publish(
+    page === 'pool'
+      ? new PoolObservation(poolOf(schedules), 0).snapshot
+      : snapshotOf(replicasOf([...'abc'], { more: () => ({ schedules }) })),
+  );
+  await visit.page.locator('#schedules li').waitFor();
+  expect(await visit.page.locator('#schedules').innerText()).toMatch(
+    /failed, manual\s+Last success\s+2026-03-01T03:00:04Z\s+Next run\s+2026-03-03T03:00:00Z\s+Last error: <i>smtp/,
+  );
+  expect([await visit.overflowPx(), await visit.faintTexts(), visit.complaints]).toEqual([0, [], []]);
+});
