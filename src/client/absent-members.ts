@@ -18,7 +18,7 @@ export function absentVoters(nodes: readonly NodeReport[], voters: readonly Node
   const down = absent.filter((voter) => !hidden.includes(voter));
   const findings: Finding[] = [];
   if (hidden.length > 0) {
-    const text = `${noAnswerText(noun, hidden)} this query, but the leader is in contact: check the connection from here`;
+    const text = `${noAnswerText(noun, hidden)} this query, but the leader had contact moments ago: if that lasts, check the connection from here`;
     findings.push(degraded('voterDown', hidden.join(', '), text));
   }
   if (down.length === 0) return findings;

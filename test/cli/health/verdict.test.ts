@@ -60,7 +60,7 @@ describe('the advice to remove dead voters', () => {
 
   test('is not given for a voter that only the client cannot reach', () => {
     expect(messages(replicasOf([...'abc'], { down: ['c'], inactive: [] }))).toEqual([
-      'voter c does not answer this query, but the leader is in contact: check the connection from here',
+      'voter c does not answer this query, but the leader had contact moments ago: if that lasts, check the connection from here',
     ]);
   });
 
