@@ -8,7 +8,7 @@ const MIN_COLUMN = 8;
 const INDENT = '  ';
 const ESCAPE = '\u001b';
 const RESET = `${ESCAPE}[0m`;
-const COLOUR_CODE = new RegExp(`(${ESCAPE}\\[\\d+m)`);
+const COLOUR_CODE = `(${ESCAPE}\\[\\d+m)`;
 
 type Rows = readonly (readonly string[])[];
 
@@ -56,7 +56,7 @@ function totalOf(widths: readonly number[]): number {
 /** Breaks at spaces, and inside a word only if that is longer than a line. */
 function wrap(text: string, width: number): readonly string[] {
   if (shownWidth(text) <= width) return [text];
-  const runs = text.split(COLOUR_CODE);
+  const runs = text.split(new RegExp(COLOUR_CODE));
   const plain = runs.filter((_run, index) => index % 2 === 0).join('');
   const rest = `.{0,${width - 1}}`;
   const lines = plain.matchAll(new RegExp(`(?:^.|\\S)(?:${rest}(?= |$)|${rest})`, 'gsu'));
