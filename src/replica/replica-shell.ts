@@ -67,6 +67,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   /** Set while the environment withholds this replica. */
   #withheld: { isLeaderAwaited: boolean; readonly onRelease: (() => void)[] } | undefined;
   readonly control: ReplicaControl;
+  /** Set if the state machine is a map, whose size the status includes. */
+  map: { readonly size: number; readonly bytes: number } | undefined;
   readonly #peers: ReplicaPeers;
   readonly #drainTimeoutMs: number;
   readonly #log: ReplicaLog;
@@ -307,6 +309,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       ...this.group.membership(this.now()),
       ...this.#comparison.status,
       ...this.space.status,
+      ...(this.map && { map: { keys: this.map.size, bytes: this.map.bytes } }),
     };
     const { voters, size } = this.elector.electorate;
     return { ...super.status(), voters, size, replica, ...this.environment.status() };

@@ -82,6 +82,17 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
     return replica.#shell.space;
   }
 
+  /**
+   * Adds the size of a map to the status of its replica.
+   * @internal
+   */
+  static reportMapSize<Command, Result, Machine extends BasicMachine<Command, Result>>(
+    replica: Replica<Command, Result, Machine>,
+    map: { readonly size: number; readonly bytes: number },
+  ): void {
+    replica.#shell.map = map;
+  }
+
   /** @internal */
   static limitsOf<Command, Result, Machine extends BasicMachine<Command, Result>>(
     replica: Replica<Command, Result, Machine>,

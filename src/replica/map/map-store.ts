@@ -85,6 +85,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     const replica: MapReplica<Value> = await Replica.start({ codec, ...replication, machine });
     const space = Replica.spaceOf(replica);
     space.guard.sizedState = machine;
+    Replica.reportMapSize(replica, machine);
     const { heaps } = Replica.limitsOf(replica);
     const isMember = (host: string): boolean => replica.members.peek().some(({ id }) => id === host);
     machine.history.isHeapShort = () => heaps.ownLevel > SHORTAGE.none;

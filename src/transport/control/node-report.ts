@@ -161,6 +161,7 @@ const readReplica = objectWith<ReplicaStatus>({
   divergedAtIndex: lenient(count),
   diskUsage: lenient(numberWhere((share) => share >= 0)),
   isHeld: lenient(flag),
+  map: lenient(objectWith({ keys: count, bytes: count })),
 });
 
 const errorCode = matching((value): value is string => typeof value === 'string' && /^[A-Z_]{1,64}$/.test(value));

@@ -25,7 +25,9 @@ test('a schedule needs no set-up: its record is in the bucket, a successor conti
       await graftHere(['status', '--pool', 'orders', '--jetstream', '--server', server.urls.join()]),
     ).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(/last run +next run\nreport +\* \* \* \* \* \* \(UTC\) +\S+Z finished +\S+Z\n/),
+      stdout: expect.stringMatching(
+        /last run +next run +last success +state\nreport +\* \* \* \* \* \* \(UTC\) +\S+Z finished +\S+Z +\S+Z +ok\n/,
+      ),
     });
   }, 30_000);
 });
