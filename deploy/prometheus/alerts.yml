@@ -1,12 +1,16 @@
 # Alerts on the metrics of nodes; pool-alerts.yml has those of pools. The thresholds suit the default timings (election timeout 500 to
 # 1000 ms, heartbeat every 100 ms) and a scrape interval of 15 s; raise them along with yours.
+# Each value of the target label `namespace` is judged alone: see docs/operations/monitoring.md, "Several deployments".
 groups:
   - name: graft-election
     rules:
       # Nodes are not scraped at the same instant, so for up to one scrape interval after a handover the sum may be 0 or 2
       # though there was one leader at any instant. `for` has to be longer than that.
+      # `unless` exempts a namespace that has only observers or learners, as long as they know a leader.
       - alert: GraftNotOneLeader
-        expr: sum by (cluster) (graft_is_leader) != 1
+        expr: >-
+          sum by (namespace, cluster) (graft_is_leader) != 1
+          unless (max by (namespace, cluster) (graft_is_voter) == 0 and max by (namespace, cluster) (graft_knows_leader) == 1)
         for: 1m
         labels:
           severity: critical
@@ -15,10 +19,10 @@ groups:
           description: >-
             0: no majority of the voters reach each other, or none may lead; see GraftVoterMissing, GraftWorkFailed and
             GraftMisconfigured. 2: two clusters use one name without seeing each other, or a vote was forgotten with a
-            log.
+            log. If they are separate deployments, give their targets different `namespace` labels.
 
       - alert: GraftLeaderWithoutWork
-        expr: graft_is_leader == 1 and on (cluster, id) max by (cluster, id) (graft_work{state=~"failed|failing|stopping"}) == 1
+        expr: graft_is_leader == 1 and on (namespace, cluster, id) max by (namespace, cluster, id) (graft_work{state=~"failed|failing|stopping"}) == 1
         for: 1m
         labels:
           severity: critical
@@ -27,7 +31,7 @@ groups:
           description: 'Its work has failed on every node, fails again and again, or was told to end and has not returned. Its log says why.'
 
       - alert: GraftWorkFailed
-        expr: max by (cluster, id) (graft_work{state=~"failed|stopping"}) == 1 unless on (cluster, id) graft_is_leader == 1
+        expr: max by (namespace, cluster, id) (graft_work{state=~"failed|stopping"}) == 1 unless on (namespace, cluster, id) graft_is_leader == 1
         for: 5m
         labels:
           severity: warning
@@ -36,16 +40,18 @@ groups:
           description: 'It leads only as a last resort until lead() is called again, or until the work that was told to end has returned.'
 
       - alert: GraftNoNodes
-        expr: absent(graft_is_leader)
+        expr: >-
+          (group by (namespace) (last_over_time(graft_is_leader[1d])) unless group by (namespace) (graft_is_leader))
+          or on () absent(graft_is_leader)
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: 'No node of any cluster is scraped'
+          summary: 'No node of any cluster is scraped{{ with $labels.namespace }} in {{ . }}{{ end }}'
 
       # Without this, a cluster whose nodes are all gone raises nothing as long as another cluster is scraped.
       - alert: GraftClusterGone
-        expr: max by (cluster) (max_over_time(graft_voters[1h])) unless max by (cluster) (graft_voters)
+        expr: max by (namespace, cluster) (max_over_time(graft_voters[1h])) unless max by (namespace, cluster) (graft_voters)
         for: 1m
         labels:
           severity: critical
@@ -54,7 +60,9 @@ groups:
           description: 'All nodes have ended or closed; their logs say why. This alert ends an hour after the last scrape.'
 
       - alert: GraftVoterMissing
-        expr: sum by (cluster) (graft_is_voter) < max by (cluster) (graft_voters)
+        expr: >-
+          sum by (namespace, cluster) (graft_is_voter) < max by (namespace, cluster) (graft_voters)
+          unless (max by (namespace, cluster) (graft_is_voter) == 0 and max by (namespace, cluster) (graft_knows_leader) == 1)
         for: 5m
         labels:
           severity: warning
@@ -63,7 +71,7 @@ groups:
           description: 'Nobody leads once fewer than a majority of the voters are left.'
 
       - alert: GraftVotersDisagree
-        expr: max by (cluster) (graft_voters) != min by (cluster) (graft_voters unless graft_replica_held == 1)
+        expr: max by (namespace, cluster) (graft_voters) != min by (namespace, cluster) (graft_voters unless graft_replica_held == 1)
         for: 15m
         labels:
           severity: warning
@@ -73,8 +81,8 @@ groups:
 
       - alert: GraftTimingsDiffer
         expr: >-
-          max by (cluster) (graft_election_timeout_min_seconds and graft_is_voter == 1)
-          != min by (cluster) (graft_election_timeout_min_seconds and graft_is_voter == 1)
+          max by (namespace, cluster) (graft_election_timeout_min_seconds and graft_is_voter == 1)
+          != min by (namespace, cluster) (graft_election_timeout_min_seconds and graft_is_voter == 1)
         for: 5m
         labels:
           severity: critical
@@ -92,7 +100,7 @@ groups:
           description: 'If another node leads, this one is cut off from it.'
 
       - alert: GraftLeaderFlapping
-        expr: max by (cluster) (increase(graft_leader_changes_total[15m])) > 5
+        expr: max by (namespace, cluster) (increase(graft_leader_changes_total[15m])) > 5
         labels:
           severity: warning
         annotations:
@@ -100,7 +108,7 @@ groups:
           description: 'Look at the round trips, the event-loop delay and the time that writes take, then at the timings.'
 
       - alert: GraftElectionsFail
-        expr: sum by (cluster) (increase(graft_elections_lost_total[10m])) > 10
+        expr: sum by (namespace, cluster) (increase(graft_elections_lost_total[10m])) > 10
         labels:
           severity: warning
         annotations:
@@ -108,7 +116,7 @@ groups:
 
       - alert: GraftHeartbeatSlow
         expr: >-
-          histogram_quantile(0.99, sum by (cluster, id, le) (rate(graft_heartbeat_round_trip_seconds_bucket[5m]))) > 0.1
+          histogram_quantile(0.99, sum by (namespace, cluster, id, le) (rate(graft_heartbeat_round_trip_seconds_bucket[5m]))) > 0.1
         for: 5m
         labels:
           severity: warning
@@ -126,7 +134,7 @@ groups:
 
       # Unlike the thresholds above, this one reckons with the timings that are set.
       - alert: GraftTimingsTooTight
-        expr: max by (cluster) (graft_timings_verdict{verdict="tooTight"}) == 1
+        expr: max by (namespace, cluster) (graft_timings_verdict{verdict="tooTight"}) == 1
         for: 10m
         labels:
           severity: warning
@@ -135,7 +143,7 @@ groups:
           description: 'Leaders will be lost though nothing is broken. `graft tune` says which timings would do, and why.'
 
       - alert: GraftPersistSlow
-        expr: histogram_quantile(0.9, sum by (cluster, id, le) (increase(graft_persist_seconds_bucket[1h]))) > 0.25
+        expr: histogram_quantile(0.9, sum by (namespace, cluster, id, le) (increase(graft_persist_seconds_bucket[1h]))) > 0.25
         labels:
           severity: warning
         annotations:
@@ -153,7 +161,7 @@ groups:
       # The second half finds errors that came before the first scrape, which increase() does not see.
       - alert: GraftMisconfigured
         expr: >-
-          sum by (cluster, id, code) (
+          sum by (namespace, cluster, id, code) (
           increase(graft_errors_total{code=~"DUPLICATE_ID|TOO_MANY_VOTERS|UNLISTED_VOTER|SECOND_LEADER|PLAIN_GRAFT_PEER|TERM_EXHAUSTED|INTERNAL"}[10m]) > 0
           or (graft_errors_total{code=~"DUPLICATE_ID|TOO_MANY_VOTERS|UNLISTED_VOTER|SECOND_LEADER|PLAIN_GRAFT_PEER|TERM_EXHAUSTED|INTERNAL"} > 0
           unless graft_errors_total offset 10m))

@@ -1,9 +1,12 @@
 # Alerts on the metrics of pools: of their voters, which `graft voters --http` serves, and of their members.
+# Each value of the target label `namespace` is judged alone: see docs/operations/monitoring.md, "Several deployments".
 groups:
   - name: graft-election-pools
     rules:
       - alert: GraftVotersOneLossFromOutage
-        expr: sum(graft_voter_votes) <= floor(max(graft_voter_list_size) / 2) + 1 and max(graft_voter_list_size) > 1
+        expr: >-
+          sum by (namespace) (graft_voter_votes) <= floor(max by (namespace) (graft_voter_list_size) / 2) + 1
+          and max by (namespace) (graft_voter_list_size) > 1
         for: 1m
         labels:
           severity: critical
@@ -12,7 +15,7 @@ groups:
           description: 'Start the others again; `graft voters status` names them. If fewer than a majority vote, nobody leads now.'
 
       - alert: GraftPoolVoterMissing
-        expr: sum(graft_voter_votes) < max(graft_voter_list_size)
+        expr: sum by (namespace) (graft_voter_votes) < max by (namespace) (graft_voter_list_size)
         for: 5m
         labels:
           severity: warning
@@ -22,8 +25,8 @@ groups:
 
       - alert: GraftVoterNotInStep
         expr: >-
-          (sum by (voter) (graft_voter_led_elections) or 0 * max by (voter) (graft_voter_votes == 1))
-          < scalar(quantile(0.5, sum by (voter) (graft_voter_led_elections)))
+          (sum by (namespace, voter) (graft_voter_led_elections) or 0 * max by (namespace, voter) (graft_voter_votes == 1))
+          < on (namespace) group_left () quantile by (namespace) (0.5, sum by (namespace, voter) (graft_voter_led_elections))
         for: 5m
         labels:
           severity: warning
@@ -32,7 +35,7 @@ groups:
           description: 'Check its connection to NATS. Restart no other voter until it is in step.'
 
       - alert: GraftVoterWithoutSeat
-        expr: max by (voter, membership) (graft_voter_membership{membership=~"joining|replaced"}) == 1
+        expr: max by (namespace, voter, membership) (graft_voter_membership{membership=~"joining|replaced"}) == 1
         for: 2m
         labels:
           severity: warning
@@ -42,16 +45,18 @@ groups:
 
       # A voter that is gone shows nothing, so the sum above has no value once all are. Pools on JetStream need no voters.
       - alert: GraftNoVoters
-        expr: absent(graft_voter_votes) unless on () max(max_over_time(graft_pool_voters[1h])) == 0
+        expr: >-
+          (group by (namespace) (last_over_time(graft_voter_votes[1d])) unless group by (namespace) (graft_voter_votes))
+          or on () (absent(graft_voter_votes) unless on () max(max_over_time(graft_pool_voters[1h])) == 0)
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: 'No voter of the pools is scraped'
+          summary: 'No voter of the pools is scraped{{ with $labels.namespace }} in {{ . }}{{ end }}'
           description: 'If none runs, no service that leads through a pool has a leader.'
 
       - alert: GraftPoolWithoutLeader
-        expr: max by (pool) (graft_voter_elections) > max by (pool) (graft_voter_led_elections)
+        expr: max by (namespace, pool) (graft_voter_elections) > max by (namespace, pool) (graft_voter_led_elections)
         for: 1m
         labels:
           severity: critical
@@ -61,19 +66,19 @@ groups:
 
       # The members' own view, which is the only one on JetStream. It needs every member to be scraped.
       - alert: GraftPoolNotOneLeader
-        expr: sum by (pool, election) (graft_pool_is_leader) != 1
+        expr: sum by (namespace, pool, election) (graft_pool_is_leader) != 1
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: 'Election {{ $labels.election }} of pool {{ $labels.pool }} has {{ $value }} leaders'
-          description: '0: `graft status --pool` says why. 2: the members use different buckets or different voters.'
+          description: '0: `graft status --pool` says why. 2: the members use different buckets or voters, or two deployments share a `namespace` label.'
 
       # A pool without members has no elections, so the two alerts above have no value for it.
       - alert: GraftPoolGone
         expr: >-
-          max by (pool) (max_over_time(graft_voter_members[1h]) > 0 or max_over_time(graft_pool_voters[1h]))
-          unless max by (pool) (graft_voter_members > 0 or graft_pool_voters)
+          max by (namespace, pool) (max_over_time(graft_voter_members[1h]) > 0 or max_over_time(graft_pool_voters[1h]))
+          unless max by (namespace, pool) (graft_voter_members > 0 or graft_pool_voters)
         for: 1m
         labels:
           severity: critical
@@ -82,7 +87,7 @@ groups:
           description: 'Nobody does its work. This alert ends an hour after the last member was seen.'
 
       - alert: GraftPoolWorkFails
-        expr: max by (pool, member, election) (graft_pool_work_fails) == 1
+        expr: max by (namespace, pool, member, election) (graft_pool_work_fails) == 1
         for: 5m
         labels:
           severity: warning
@@ -93,7 +98,7 @@ groups:
       # In the alerts below, the second half finds errors that came before the first scrape, which increase() does not see.
       - alert: GraftVoterError
         expr: >-
-          sum by (voter, code) (
+          sum by (namespace, voter, code) (
           increase(graft_voter_errors_total{code=~"DUPLICATE_ID|FOREIGN_VOTER|LOG_WRITE_FAILED|INTERNAL"}[10m]) > 0
           or (graft_voter_errors_total{code=~"DUPLICATE_ID|FOREIGN_VOTER|LOG_WRITE_FAILED|INTERNAL"} > 0
           unless graft_voter_errors_total offset 10m))
@@ -105,7 +110,7 @@ groups:
 
       - alert: GraftPoolMisconfigured
         expr: >-
-          sum by (pool, code) (
+          sum by (namespace, pool, code) (
           increase(graft_pool_errors_total{code=~"BUCKET_DIFFERS|BUCKET_UNFIT|FOREIGN_VOTER|INTERNAL"}[10m]) > 0
           or (graft_pool_errors_total{code=~"BUCKET_DIFFERS|BUCKET_UNFIT|FOREIGN_VOTER|INTERNAL"} > 0
           unless graft_pool_errors_total offset 10m))
@@ -117,7 +122,7 @@ groups:
 
       - alert: GraftPoolStoreUnreliable
         expr: >-
-          sum by (pool, code) (
+          sum by (namespace, pool, code) (
           increase(graft_pool_errors_total{code=~"BUCKET_RECREATED|BUCKET_ONE_REPLICA|BUCKET_SILENT|VOTERS_SILENT"}[10m]) > 0
           or (graft_pool_errors_total{code=~"BUCKET_RECREATED|BUCKET_ONE_REPLICA|BUCKET_SILENT|VOTERS_SILENT"} > 0
           unless graft_pool_errors_total offset 10m))

@@ -1,4 +1,5 @@
 # Alerts on the logs of replicas and hosts, and of `graft kv`. Those in alerts.yml watch their election.
+# Each value of the target label `namespace` is judged alone: see docs/operations/monitoring.md, "Several deployments".
 groups:
   - name: graft-election-replicas
     rules:
@@ -23,7 +24,7 @@ groups:
 
       # GraftVoterMissing covers the voters.
       - alert: GraftLearnerSilent
-        expr: max by (cluster, member) (graft_member_active{role!="voter"}) == 0
+        expr: max by (namespace, cluster, member) (graft_member_active{role!="voter"}) == 0
         for: 5m
         labels:
           severity: warning
@@ -33,8 +34,9 @@ groups:
 
       - alert: GraftReplicasOneLossFromOutage
         expr: >-
-          sum by (cluster) (graft_replica_counts) <= floor(max by (cluster) (graft_voters) / 2) + 1
-          and sum by (cluster) (graft_replica_counts) < max by (cluster) (graft_voters)
+          sum by (namespace, cluster) (graft_replica_counts) <= floor(max by (namespace, cluster) (graft_voters) / 2) + 1
+          and sum by (namespace, cluster) (graft_replica_counts) < max by (namespace, cluster) (graft_voters)
+          unless (max by (namespace, cluster) (graft_is_voter) == 0 and max by (namespace, cluster) (graft_knows_leader) == 1)
         for: 5m
         labels:
           severity: critical
@@ -46,7 +48,7 @@ groups:
       - alert: GraftReplicaBehind
         expr: >-
           (graft_replica_applied_index unless graft_replica_held == 1)
-          < on (cluster) group_left () max by (cluster) (graft_replica_commit_index offset 1m unless graft_replica_held == 1)
+          < on (namespace, cluster) group_left () max by (namespace, cluster) (graft_replica_commit_index offset 1m unless graft_replica_held == 1)
         for: 2m
         labels:
           severity: warning
@@ -65,7 +67,7 @@ groups:
       - alert: GraftReplicasCommitNothing
         expr: >-
           graft_replica_commit_index < (graft_replica_last_index offset 1m)
-          and on (cluster, id) graft_is_leader == 1
+          and on (namespace, cluster, id) graft_is_leader == 1
         for: 1m
         labels:
           severity: critical
@@ -75,7 +77,7 @@ groups:
 
       # Each replica has its own limit, so the one with the least room counts.
       - alert: GraftMapNearlyFull
-        expr: max by (cluster) (graft_map_bytes / graft_map_max_bytes) > 0.8
+        expr: max by (namespace, cluster) (graft_map_bytes / graft_map_max_bytes) > 0.8
         for: 5m
         labels:
           severity: warning
@@ -85,7 +87,7 @@ groups:
 
       # A write is refused if it would exceed the limit, so a full map stays just below it.
       - alert: GraftMapFull
-        expr: max by (cluster) (graft_map_bytes / graft_map_max_bytes) > 0.98
+        expr: max by (namespace, cluster) (graft_map_bytes / graft_map_max_bytes) > 0.98
         labels:
           severity: critical
         annotations:
@@ -104,7 +106,7 @@ groups:
       # A replica that closes takes its metrics along. GraftVoterMissing or GraftClusterGone fires then.
       - alert: GraftStateMachineFailed
         expr: >-
-          sum by (cluster, id) (
+          sum by (namespace, cluster, id) (
           increase(graft_errors_total{code=~"STATE_MACHINE_FAILED"}[10m]) > 0
           or (graft_errors_total{code=~"STATE_MACHINE_FAILED"} > 0
           unless graft_errors_total offset 10m))
@@ -133,7 +135,7 @@ groups:
           description: '`graft status` names them. Restart no other host until they are healthy.'
 
       - alert: GraftGroupsNearLimit
-        expr: max by (cluster) (graft_host_listed_groups / graft_host_max_groups) > 0.9
+        expr: max by (namespace, cluster) (graft_host_listed_groups / graft_host_max_groups) > 0.9
         for: 5m
         labels:
           severity: warning

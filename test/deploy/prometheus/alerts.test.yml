@@ -22,7 +22,7 @@ tests:
               description: >-
                 0: no majority of the voters reach each other, or none may lead; see GraftVoterMissing, GraftWorkFailed and
                 GraftMisconfigured. 2: two clusters use one name without seeing each other, or a vote was forgotten with a
-                log.
+                log. If they are separate deployments, give their targets different `namespace` labels.
 
   - name: a handover that scrapes see at different times is no fault, and one cluster does not speak for the other
     interval: 15s
@@ -524,3 +524,63 @@ tests:
       - expr: count by (cluster) (ALERTS{alertname="GraftGroupsNearLimit",alertstate="firing"})
         eval_time: 6m
         exp_samples: [{ labels: '{cluster="shop"}', value: 1 }]
+
+  - name: two healthy deployments raise nothing, and staging does not hide that production is gone
+    interval: 1m
+    input_series:
+      - { series: 'graft_is_leader{namespace="production",cluster="jobs",id="a"}', values: '1x10 stale' }
+      - { series: 'graft_is_voter{namespace="production",cluster="jobs",id="a"}', values: '1x10 stale' }
+      - { series: 'graft_voters{namespace="production",cluster="jobs",id="a"}', values: '1x10 stale' }
+      - { series: 'graft_voter_votes{namespace="production",voter="v1"}', values: '1x10 stale' }
+      - { series: 'graft_voter_led_elections{namespace="production",voter="v1",pool="orders"}', values: '9x10 stale' }
+      - { series: 'graft_pool_voters{namespace="production",pool="orders",member="m"}', values: '1x10 stale' }
+      - { series: 'graft_pool_is_leader{namespace="production",pool="orders",member="m",election="e"}', values: '1x10 stale' }
+      - { series: 'graft_is_leader{namespace="staging",cluster="jobs",id="a"}', values: '1x80' }
+      - { series: 'graft_is_voter{namespace="staging",cluster="jobs",id="a"}', values: '1x80' }
+      - { series: 'graft_voters{namespace="staging",cluster="jobs",id="a"}', values: '1x80' }
+      - { series: 'graft_voter_votes{namespace="staging",voter="v1"}', values: '1x80' }
+      - { series: 'graft_voter_led_elections{namespace="staging",voter="v1",pool="orders"}', values: '2x80' }
+      - { series: 'graft_pool_voters{namespace="staging",pool="orders",member="m"}', values: '1x80' }
+      - { series: 'graft_pool_is_leader{namespace="staging",pool="orders",member="m",election="e"}', values: '1x80' }
+    promql_expr_test:
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="GraftClusterGone",namespace="production"}', value: 1 }
+          - { labels: '{alertname="GraftNoNodes",namespace="production"}', value: 1 }
+          - { labels: '{alertname="GraftPoolGone",namespace="production"}', value: 1 }
+          - { labels: '{alertname="GraftNoVoters",namespace="production"}', value: 1 }
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="GraftNoNodes",namespace="production"}', value: 1 }
+          - { labels: '{alertname="GraftNoVoters",namespace="production"}', value: 1 }
+
+  - name: an observer and a pool member in another namespace than their voters raise nothing while there is a leader
+    interval: 1m
+    input_series:
+      - { series: 'graft_is_leader{namespace="production",cluster="jobs",id="a"}', values: '1x20' }
+      - { series: 'graft_is_voter{namespace="production",cluster="jobs",id="a"}', values: '1x20' }
+      - { series: 'graft_voters{namespace="production",cluster="jobs",id="a"}', values: '1x20' }
+      - { series: 'graft_voter_votes{namespace="production",voter="v1"}', values: '1x20' }
+      - { series: 'graft_voter_led_elections{namespace="production",voter="v1",pool="orders"}', values: '9x20' }
+      - { series: 'graft_pool_voters{namespace="production",pool="orders",member="m"}', values: '1x20' }
+      - { series: 'graft_pool_is_leader{namespace="production",pool="orders",member="m",election="e"}', values: '1x20' }
+      - { series: 'graft_is_leader{namespace="web",cluster="jobs",id="o"}', values: '0x20' }
+      - { series: 'graft_is_voter{namespace="web",cluster="jobs",id="o"}', values: '0x20' }
+      - { series: 'graft_voters{namespace="web",cluster="jobs",id="o"}', values: '1x20' }
+      - { series: 'graft_knows_leader{namespace="web",cluster="jobs",id="o"}', values: '1x10 0x9' }
+      - { series: 'graft_pool_voters{namespace="web",pool="mail",member="m"}', values: '1x20' }
+    promql_expr_test:
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="GraftNotOneLeader",namespace="web"}', value: 1 }
+          - { labels: '{alertname="GraftVoterMissing",namespace="web"}', value: 1 }
+          - { labels: '{alertname="GraftNoLeaderKnown",namespace="web"}', value: 1 }

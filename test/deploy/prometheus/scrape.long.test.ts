@@ -26,7 +26,9 @@ describe('a real scrape of three nodes, one of which leads', () => {
     // A machine that stalls may cost the leader its lease: then another one is shown.
     const all = await vi.waitFor(async () => {
       const scrapes = await cluster.samples();
-      const samples = new Samples(scrapes.flatMap(({ all: each }): readonly Sample[] => each));
+      // Prometheus adds the labels of the target.
+      const labelled = (sample: Sample): Sample => ({ ...sample, labels: { ...sample.labels, namespace: 'shop' } });
+      const samples = new Samples(scrapes.flatMap(({ all: each }) => each.map(labelled)));
       expect(samples.sum('graft_is_leader')).toBe(1);
       // The pools elect separately from the nodes.
       for (const expression of expressions) expect(missingFrom(samples, expression), expression).toEqual([]);
@@ -95,6 +97,15 @@ describe('the alerts', () => {
   });
 });
 
+test('no alert or panel aggregates or matches across namespaces', () => {
+  for (const expression of expressions) {
+    // The fallback for a Prometheus that scrapes nothing at all has no namespace to go by.
+    const [scoped] = expression.split(/or on \(\) \(?absent/);
+    expect(scoped).not.toMatch(/\b(by|on) \((?!namespace)|\b(sum|min|max|avg|count|group|quantile|scalar|absent) ?\(/);
+  }
+  for (const { expr } of targets) expect(expr).toContain('{namespace=~"$namespace",');
+});
+
 describe('the dashboard', () => {
   test('has panels that do not overlap, each with a description and the data source that was chosen', () => {
     const taken = new Set<string>();
@@ -110,13 +121,13 @@ describe('the dashboard', () => {
       }
     }
     expect(new Set(dashboard.panels.map(({ id }) => id)).size).toBe(dashboard.panels.length);
-    expect(dashboard.templating.list.map(({ name }) => name)).toEqual(['datasource', 'cluster']);
+    expect(dashboard.templating.list.map(({ name }) => name)).toEqual(['datasource', 'namespace', 'cluster']);
   });
 
   test('names its lines by labels that they have', () => {
     for (const { title, expr, legendFormat } of targets) {
       const { grouping } = relianceOf(expr);
-      const known = grouping.length > 0 ? grouping : ['cluster', 'id'];
+      const known = grouping.length > 0 ? grouping : ['namespace', 'cluster', 'id'];
       for (const [, label = ''] of legendFormat.matchAll(/\{\{(\w+)\}\}/g)) expect(known, title).toContain(label);
     }
   });
@@ -136,7 +147,10 @@ test('a real Prometheus, where there is one, scrapes them, fills every panel and
   const [one] = await prometheus.untilSeries('sum by (cluster) (graft_is_leader) == 1', 1);
   expect(one?.metric).toEqual({ cluster: 'real' });
   for (const { title, expr } of targets) {
-    const asked = expr.replaceAll('$cluster', 'real').replaceAll('$__rate_interval', '1m');
+    const asked = expr
+      .replaceAll('$namespace', '.*')
+      .replaceAll('$cluster', 'real')
+      .replaceAll('$__rate_interval', '1m');
     // Nothing went wrong, and so there is no line in the panel of errors.
     if (title === 'Errors') expect(await prometheus.query(asked)).toEqual([]);
     else await prometheus.untilSeries(asked);
