@@ -29,6 +29,11 @@ const INTERVALS_UNTIL_STALE = 2;
 
 export type GrpcNode = LocalNode<PeerSettings, GrpcLinks>;
 
+/** The health service, whose last responses are flushed together with the messages to the peers. */
+interface ShutdownAnnouncer {
+  announceShutdown(): Promise<void>;
+}
+
 /**
  * Owns one node's streams to and from all peers, from `init` to `close`.
  *
@@ -38,6 +43,7 @@ export type GrpcNode = LocalNode<PeerSettings, GrpcLinks>;
 export class GrpcLinks implements Subscriber, PeerLinks {
   readonly instance = randomUUID();
   readonly #node: GrpcNode;
+  readonly #health: ShutdownAnnouncer;
   readonly #context: DriverContext;
   readonly #peers = new Map<NodeId, PeerStreams>();
   readonly #targets: JoinTargets;
@@ -48,7 +54,8 @@ export class GrpcLinks implements Subscriber, PeerLinks {
   #timer: TimeLimit | undefined;
   #isClosed = false;
 
-  constructor(node: GrpcNode, context: DriverContext) {
+  constructor(node: GrpcNode, context: DriverContext, health: ShutdownAnnouncer) {
+    this.#health = health;
     this.#node = node;
     this.#context = context;
     const { settings, table } = node;
@@ -218,7 +225,7 @@ export class GrpcLinks implements Subscriber, PeerLinks {
       const posts = streams.takeStranded().map((packet) => this.#post(id, address, packet, over.signal));
       return [...posts, ...streams.lanes.map(({ writer }) => writer.drained())];
     });
-    await within(systemClock, CLOSE_TIMEOUT_MS, Promise.allSettled(flushing));
+    await within(systemClock, CLOSE_TIMEOUT_MS, Promise.allSettled([...flushing, this.#health.announceShutdown()]));
     over.abort();
     for (const streams of this.#peers.values()) streams.close('the node has closed');
     await Promise.all([this.#targets.close(), ...this.#closing]);

@@ -16,6 +16,7 @@ import { type HttpListenOptions, PEER_OPTIONS, parsePeerOptions } from '../peers
 import type { ChannelCounts, PeerCounts } from '../peers/queues.js';
 import type { DriverContext, DriverPeer, RpcDriver } from '../rpc-driver.js';
 import { GrpcLinks, type GrpcNode } from './grpc-links.js';
+import { HealthService } from './health-service.js';
 import { type GrpcLike, type GrpcServerLike, importGrpc, isGrpc } from './import-grpc.js';
 import { createGrpcServer } from './own-server.js';
 import { PeerService } from './peer-service.js';
@@ -131,11 +132,12 @@ export class GrpcRpcDriver implements RpcDriver, PeerChannelDriver {
   async init(context: DriverContext, signal?: AbortSignal): Promise<void> {
     const node = this.#node;
     await node.init(context, signal, async () => {
-      const connect = () => new GrpcLinks(node, context);
+      const health = new HealthService(node);
+      const connect = () => new GrpcLinks(node, context, health);
       if (node.settings.listen === 'mounted') return { connect };
       const deps = {
         grpc: this.#grpc ?? (await importGrpc()),
-        node,
+        health,
         service: this.#service,
         rejections: this.#rejections,
       };

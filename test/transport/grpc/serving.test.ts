@@ -1,6 +1,8 @@
 // The driver in a user's server, and the health service of its own.
+import { once } from 'node:events';
+import { connect } from 'node:http2';
 import * as grpc from '@grpc/grpc-js';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
 import { serviceDefinition } from '../../../src/transport/grpc/peer-service.js';
 import { b as B, recorder } from '../nats/recorder.js';
@@ -65,4 +67,42 @@ test('the own server has the standard health service, which needs no secret', as
   expect(await new Promise((resolve) => stream.on('data', resolve))).toEqual(SERVING);
   await driver.close();
   expect(await ended).not.toBe('OK');
+});
+
+test('every health watcher receives NOT_SERVING before the driver closes its connection', async () => {
+  await using cluster = await grpcCluster(['a']);
+  const { port, driver } = await cluster.join('a');
+  using client = new RawClient(port);
+  const watchers = ['', 'graft.peer.Peer', 'shop.Shop', ''].map((service) => {
+    const request = Buffer.from([0x0a, service.length, ...Buffer.from(service)]);
+    const { stream, ended } = client.stream('/grpc.health.v1.Health/Watch', { request });
+    const seen: string[] = [];
+    stream.on('data', ([, status]) => seen.push(['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'][status]));
+    return { stream, ended, seen };
+  });
+  await vi.waitUntil(() => watchers.every(({ seen }) => seen.length > 0), 30_000);
+  watchers[3].stream.cancel();
+  await driver.close();
+  expect(await Promise.all(watchers.map(async ({ ended, seen }) => [seen, await ended]))).toEqual([
+    [['SERVING', 'NOT_SERVING'], 'UNAVAILABLE'],
+    [['SERVING', 'NOT_SERVING'], 'UNAVAILABLE'],
+    [['SERVICE_UNKNOWN'], 'UNAVAILABLE'],
+    [['SERVING'], 'CANCELLED'],
+  ]);
+});
+
+test('a health watcher that accepts no data does not keep the driver from closing', async () => {
+  await using cluster = await grpcCluster(['a']);
+  const { port, driver } = await cluster.join('a');
+  const session = connect(`http://127.0.0.1:${port}`, { settings: { initialWindowSize: 0 } }).on('error', () => {});
+  const headers = { ':method': 'POST', ':path': '/grpc.health.v1.Health/Watch', 'content-type': 'application/grpc' };
+  await once(
+    session
+      .request(headers)
+      .on('error', () => {})
+      .end(Buffer.alloc(5)),
+    'response',
+  );
+  await driver.close();
+  await vi.waitFor(() => expect(session.destroyed).toBe(true), 30_000);
 });
