@@ -105,7 +105,8 @@ spec:
             - --serve=0.0.0.0:7500
             - --token-file=/etc/graft/tokens
             - --http=0.0.0.0:8080
-            # Raise this together with the heap, the memory and the volume: docs/operations/recovery.md, "The map is full".
+            # Before you raise this, raise the heap and the memory, and enlarge each pod's claim with `kubectl patch pvc`.
+            # Editing volumeClaimTemplates does not do that: docs/operations/recovery.md, "The map is full" and "The disk is full".
             - --max-size=224MiB
           env:
             - name: NODE_OPTIONS

@@ -3,7 +3,7 @@
 #
 #   sh rollout.sh NAME [NAMESPACE]
 #
-# It evicts pods instead of deleting them, so the API server checks the PodDisruptionBudget and a concurrent node drain
+# It evicts ready pods instead of deleting them, so the API server checks the PodDisruptionBudget and a concurrent node drain
 # cannot take a second voter. It exits with 0 when every pod is up to date and available, and with 1 after TIMEOUT seconds
 # (600) without progress. It is safe to interrupt and to run again. See docs/operations/deploying.md.
 set -eu
@@ -18,6 +18,41 @@ get() { kubectl get --namespace "$namespace" "$@"; }
 evict() {
   printf '{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"%s"}}' "$1" |
     kubectl create --raw "/api/v1/namespaces/$namespace/pods/$1/eviction" --filename - >/dev/null
+}
+
+# The budget refuses every eviction while two pods are unready, as after a bad update that also scaled from 3 to 5. The quorum
+# does not depend on an unready pod if none of its containers runs, or if a majority is available without it.
+delete_if_unneeded() {
+  pod=$(get pod "$1" --output \
+    'jsonpath={.metadata.resourceVersion},{.status.conditions[?(@.type=="Ready")].status},{.status.containerStatuses[*].state.running.startedAt}') ||
+    return 1
+  case $pod in
+    *,True,*) return 1 ;;
+    *,) ;;
+    *) [ $((2 * ready)) -gt "$replicas" ] && [ $((2 * ${available:-0})) -gt "$replicas" ] || return 1 ;;
+  esac
+  # The precondition fails if the pod has become ready since it was read.
+  printf '{"apiVersion":"v1","kind":"DeleteOptions","preconditions":{"resourceVersion":"%s"}}' "${pod%%,*}" |
+    kubectl delete --raw "/api/v1/namespaces/$namespace/pods/$1" --filename - >/dev/null
+}
+
+replace() {
+  if refusal=$(evict "$1" 2>&1); then
+    echo "evicted $1"
+  elif echo "$refusal" | grep -q 'disruption budget' && delete_if_unneeded "$1"; then
+    echo "deleted $1, which was not ready"
+  else
+    echo "$1: $refusal" >&2
+    return 1
+  fi
+}
+
+# Replaces the first of the given pods that can go.
+replace_one() {
+  for candidate; do
+    if replace "$candidate"; then return 0; fi
+  done
+  return 1
 }
 
 # Without the budget, an eviction is a plain deletion.
@@ -46,11 +81,10 @@ END
     next=$(echo "$outdated" | tail -n 1 | cut -d , -f 1)
   else
     # An outdated pod that is not ready may go at once. That is how a bad update is rolled back.
-    next=$(echo "$outdated" | grep -v ',True,$' | tail -n 1 | cut -d , -f 1)
+    next=$(echo "$outdated" | grep -v ',True,$' | cut -d , -f 1 | sort -r)
   fi
 
-  if [ -n "$next" ] && evict "$next"; then
-    echo "evicted $next"
+  if replace_one $next; then
     deadline=$(($(date +%s) + timeout))
   elif [ "$(date +%s)" -ge "$deadline" ]; then
     echo "no progress for $timeout s: $ready of $replicas pods of $name are ready. Fix the others, then run this again" >&2

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { ControlPlane, hasControlPlane } from './control-plane.js';
@@ -18,7 +19,7 @@ let plane: ControlPlane;
 beforeAll(async () => {
   if (!isInstalled) return;
   plane = await ControlPlane.start();
-  for (const host of ['h1', 'h2', 'h3']) await plane.addHost(host, host === 'h3' ? {} : { small: 'yes' });
+  for (const host of [1, 2, 3, 4, 5, 6, 7]) await plane.addHost(`h${host}`, host > 2 ? {} : { small: 'yes' });
 }, 180_000);
 afterAll(async () => await plane?.[Symbol.asyncDispose]());
 
@@ -98,7 +99,14 @@ class Installation implements AsyncDisposable {
         else if (pod.spec.nodeName && (pod.status.phase !== 'Running' || isReady(pod) === this.isBroken(pod))) {
           const ready = { type: 'Ready', status: this.isBroken(pod) ? 'False' : 'True' };
           const conditions = [{ ...ready, lastTransitionTime: new Date().toISOString() }];
-          await plane.call('PATCH', `${pods}/${name}/status`, { status: { phase: 'Running', conditions } });
+          const state =
+            imageOf(pod) === 'crashing'
+              ? { waiting: { reason: 'CrashLoopBackOff' } }
+              : { running: { startedAt: new Date().toISOString() } };
+          const containerStatuses = [{ name: pod.spec.containers[0].name, state }];
+          await plane.call('PATCH', `${pods}/${name}/status`, {
+            status: { phase: 'Running', conditions, containerStatuses },
+          });
         }
       }
       await setTimeout(200);
@@ -161,6 +169,63 @@ onControlPlane('an image that never becomes ready stops at one pod, and can be r
   expect(await voters.rollOut()).toMatchObject({ code: 0 });
   expect([voters.images, voters.fewestReady]).toEqual([[good, good, good], 2]);
 });
+
+for (const [replicas, image] of [
+  [5, 'bad'],
+  [7, 'crashing'],
+] as const) {
+  onControlPlane(`an update to a ${image} image that also scaled from 3 to ${replicas} is rolled back`, async () => {
+    await using voters = await Installation.of('kv.yaml', `scaled-${replicas}`);
+    await voters.untilReady(3);
+    const [good] = voters.images;
+    voters.isBroken = (pod) => imageOf(pod) === image;
+    voters.set.spec.replicas = replicas;
+    await voters.applyImage(image);
+    // The budget does not apply to pods that are still Pending.
+    await vi.waitUntil(() => voters.pods.filter(({ status }) => status.phase === 'Running').length === replicas, LIMIT);
+    await voters.applyImage(good);
+    expect(await voters.rollOut(30)).toEqual({ code: 0, output: expect.stringContaining('deleted graft-kv-') });
+    expect([voters.images, voters.fewestReady]).toEqual([Array(replicas).fill(good), 3]);
+  });
+}
+
+onControlPlane('without a ready majority, a running pod stays even if it is unready, since it may vote', async () => {
+  await using voters = await Installation.of('kv.yaml', 'minority');
+  await voters.untilReady(3);
+  const { images } = voters;
+  voters.isBroken = (pod) => !isFirst(pod);
+  await voters.untilReady(1);
+  await voters.applyImage('new');
+  await vi.waitFor(async () => {
+    expect(await voters.rollOut(3)).toEqual({ code: 1, output: expect.stringContaining('disruption budget') });
+  }, LIMIT);
+  expect(voters.images).toEqual(images);
+});
+
+onControlPlane(
+  'a larger claim template is refused; recreating the StatefulSet as documented keeps the pods',
+  async () => {
+    const { volumeClaimTemplates } = parseAllDocuments(await readFile(path('kv.yaml'), 'utf8'))[2].toJS().spec;
+    await using voters = await Installation.of('kv.yaml', 'enlarged', (spec) => {
+      spec.volumeClaimTemplates = volumeClaimTemplates;
+      spec.template.spec.volumes = [];
+    });
+    await vi.waitUntil(() => voters.pods.length === 3, LIMIT);
+    const uids = voters.pods.map(({ metadata }) => metadata.uid);
+    volumeClaimTemplates[0].spec.resources.requests.storage = '4Gi';
+    await expect(plane.apply('enlarged', voters.items)).rejects.toThrow(/Forbidden/);
+
+    const command = 'delete statefulset graft-kv --cascade=orphan';
+    expect(await readFile(path('../../docs/operations/recovery.md'), 'utf8')).toContain(`kubectl ${command}`);
+    await promisify(execFile)('kubectl', [...command.split(' '), '--namespace=enlarged'], { env: plane.env });
+    await plane.apply('enlarged', voters.items);
+    await vi.waitFor(async () => {
+      const { status } = await plane.call('GET', '/apis/apps/v1/namespaces/enlarged/statefulsets/graft-kv');
+      expect(status.updatedReplicas).toBe(3);
+    }, LIMIT);
+    expect(voters.pods.map(({ metadata }) => metadata.uid)).toEqual(uids);
+  },
+);
 
 /** Makes the manifest what it was before it had anti-affinity and OnDelete. */
 function useSpreadConstraint(spec): void {

@@ -105,7 +105,7 @@ export class ControlPlane implements AsyncDisposable {
       { timeout: 120_000, interval: 500 },
     );
     const client = { kubeconfig: file('kubeconfig'), 'leader-elect': false, 'secure-port': 0 };
-    this.#run('kube-controller-manager', { ...client, controllers: 'statefulset,disruption' });
+    this.#run('kube-controller-manager', { ...client, controllers: 'statefulset,disruption,garbagecollector' });
     this.#run('kube-scheduler', client);
   }
 
