@@ -170,3 +170,40 @@ groups:
         annotations:
           summary: '{{ $labels.id }} of cluster {{ $labels.cluster }} reports {{ $labels.code }}'
           description: 'docs/reference/errors.md says for each code what to do.'
+
+      # Only the leader of a schedule exports its metrics. The ranges keep these alerts firing through a change of leader.
+      - alert: GraftScheduleFailed
+        expr: max by (namespace, cluster, schedule) (max_over_time(graft_schedule_failed[5m])) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A run of schedule {{ $labels.schedule }} in cluster {{ $labels.cluster }} has failed'
+          # As a label, the error would start a new alert whenever its text changes.
+          description: >-
+            {{ with printf "graft_schedule_error_info{namespace=%q,cluster=%q,schedule=%q}" $labels.namespace $labels.cluster $labels.schedule | query }}
+            {{- . | first | label "error" }}{{ else }}The log of its leader has the error.{{ end }}
+
+      - alert: GraftScheduleOverdue
+        expr: max by (namespace, cluster, schedule) (max_over_time(graft_schedule_overdue_seconds[5m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A run of schedule {{ $labels.schedule }} in cluster {{ $labels.cluster }} is {{ $value | humanizeDuration }} overdue'
+          description: 'Usually the previous run hangs. See docs/operations/monitoring.md, "Schedule alerts".'
+
+      - alert: GraftScheduleSkipped
+        expr: abs(time() - max by (namespace, cluster, schedule) (last_over_time(graft_schedule_last_skip_timestamp_seconds[5m]))) < 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A run of schedule {{ $labels.schedule }} in cluster {{ $labels.cluster }} was skipped in the past hour'
+          description: 'RUN_SKIPPED in the log names the runs. They are not made up.'
+
+      - alert: GraftScheduleBlocked
+        expr: max by (namespace, cluster, schedule) (max_over_time(graft_schedule_blocked[2m])) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'No run of schedule {{ $labels.schedule }} in cluster {{ $labels.cluster }} can start'
+          description: 'SCHEDULE_BLOCKED in the log of its leader says what to do.'

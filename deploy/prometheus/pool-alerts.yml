@@ -131,3 +131,40 @@ groups:
         annotations:
           summary: 'Members of pool {{ $labels.pool }} report {{ $labels.code }}'
           description: 'The bucket or the voters were lost or unreachable, or are not replicated. See docs/reference/errors.md.'
+
+      # Only the leader of a schedule exports its metrics. The ranges keep these alerts firing through a change of leader.
+      - alert: GraftPoolScheduleFailed
+        expr: max by (namespace, pool, schedule) (max_over_time(graft_pool_schedule_failed[5m])) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A run of schedule {{ $labels.schedule }} in pool {{ $labels.pool }} has failed'
+          # As a label, the error would start a new alert whenever its text changes.
+          description: >-
+            {{ with printf "graft_pool_schedule_error_info{namespace=%q,pool=%q,schedule=%q}" $labels.namespace $labels.pool $labels.schedule | query }}
+            {{- . | first | label "error" }}{{ else }}The log of its leader has the error.{{ end }}
+
+      - alert: GraftPoolScheduleOverdue
+        expr: max by (namespace, pool, schedule) (max_over_time(graft_pool_schedule_overdue_seconds[5m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A run of schedule {{ $labels.schedule }} in pool {{ $labels.pool }} is {{ $value | humanizeDuration }} overdue'
+          description: 'Usually the previous run hangs. See docs/operations/monitoring.md, "Schedule alerts".'
+
+      - alert: GraftPoolScheduleSkipped
+        expr: abs(time() - max by (namespace, pool, schedule) (last_over_time(graft_pool_schedule_last_skip_timestamp_seconds[5m]))) < 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A run of schedule {{ $labels.schedule }} in pool {{ $labels.pool }} was skipped in the past hour'
+          description: 'RUN_SKIPPED in the log names the runs. They are not made up.'
+
+      - alert: GraftPoolScheduleBlocked
+        expr: max by (namespace, pool, schedule) (max_over_time(graft_pool_schedule_blocked[2m])) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'No run of schedule {{ $labels.schedule }} in pool {{ $labels.pool }} can start'
+          description: 'SCHEDULE_BLOCKED in the log of its leader says what to do.'

@@ -12,6 +12,7 @@ import {
   RegistryMetrics,
   type RegistryOptions,
 } from './registry-metrics.js';
+import { registerScheduleMetrics, type WatchedSchedule } from './schedule-readings.js';
 
 /** The options of {@link NodeMetrics}. */
 export type NodeMetricsOptions<Registry extends RegistryLike> = RegistryOptions<Registry>;
@@ -48,6 +49,9 @@ export class NodeMetrics<Registry extends RegistryLike> {
       this.#registered.readAtScrape([...NODE_READINGS, ...HOST_READINGS], () => this.#readStatuses());
       this.#registered.readAtScrape(MAP_READINGS, () =>
         [...this.#maps].map(([node, map]) => [labelsOf(node.status()), map.usage()] as const),
+      );
+      registerScheduleMetrics(this.#registered, { prefix: 'graft_schedule', labels: [] }, () =>
+        this.#readStatuses().flatMap(watchedSchedules),
       );
       this.#instruments = new Instruments(this.#registered);
     } catch (error) {
@@ -93,6 +97,10 @@ export class NodeMetrics<Registry extends RegistryLike> {
     this.#tallies.delete(node);
     this.#maps.delete(node);
   }
+}
+
+function watchedSchedules(node: NodeStatus): readonly WatchedSchedule[] {
+  return (node.schedules ?? []).map((status) => ({ owner: labelsOf(node), isLeader: node.isLeader, status }));
 }
 
 /** Buckets in seconds: from half a millisecond, a round trip in one data centre, to several leases. */

@@ -8,6 +8,7 @@ import {
   RegistryMetrics,
   type RegistryOptions,
 } from './registry-metrics.js';
+import { registerScheduleMetrics, type WatchedSchedule } from './schedule-readings.js';
 
 type ErrorCounts = MembershipStatus['errors'];
 
@@ -134,15 +135,19 @@ export class PoolMetrics<Registry extends RegistryLike> {
   readonly #registered: RegistryMetrics<Registry>;
   readonly #voters = new Set<WatchedVoter>();
   readonly #members = new Set<WatchedMember>();
+  #statuses: readonly MembershipStatus[] | undefined;
 
   /** Takes the same options as `NodeMetrics`, and throws the same errors. */
   constructor(options: RegistryOptions<Registry>) {
     this.#registered = new RegistryMetrics(options);
     try {
       const voters = () => [...this.#voters].map((voter) => voter.status());
-      const members = () => [...this.#members].map((member) => member.status());
+      const members = () => this.#readMembers();
       this.#registered.readAtScrape([...VOTER_READINGS, VOTER_ERRORS], voters);
       this.#registered.readAtScrape([...MEMBER_READINGS, MEMBER_ERRORS], members);
+      registerScheduleMetrics(this.#registered, { prefix: 'graft_pool_schedule', labels: ['pool', 'member'] }, () =>
+        members().flatMap(watchedSchedules),
+      );
     } catch (error) {
       this.#registered.clear();
       throw error;
@@ -173,4 +178,17 @@ export class PoolMetrics<Registry extends RegistryLike> {
     this.#members.clear();
     this.#registered.clear();
   }
+
+  /** All metrics of a scrape share one reading, since the status of a member visits each of its shards. */
+  #readMembers(): readonly MembershipStatus[] {
+    if (this.#statuses === undefined) queueMicrotask(() => (this.#statuses = undefined));
+    this.#statuses ??= [...this.#members].map((member) => member.status());
+    return this.#statuses;
+  }
+}
+
+function watchedSchedules({ pool, name, elections, schedules }: MembershipStatus): readonly WatchedSchedule[] {
+  if (schedules === undefined) return [];
+  const led = new Set<string>(elections.filter(({ role }) => role === 'leading').map(({ election }) => election));
+  return schedules.map((status) => ({ owner: { pool, member: name }, isLeader: led.has(status.name), status }));
 }

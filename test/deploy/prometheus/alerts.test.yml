@@ -584,3 +584,79 @@ tests:
           - { labels: '{alertname="GraftNotOneLeader",namespace="web"}', value: 1 }
           - { labels: '{alertname="GraftVoterMissing",namespace="web"}', value: 1 }
           - { labels: '{alertname="GraftNoLeaderKnown",namespace="web"}', value: 1 }
+
+  - name: the alerts of a schedule in a cluster outlast a change of leader and then resolve; a brief store outage is no fault
+    interval: 1m
+    input_series:
+      - { series: 'graft_schedule_failed{cluster="shop",id="a",schedule="report"}', values: '1x6 stale' }
+      - { series: 'graft_schedule_failed{cluster="shop",id="b",schedule="report"}', values: '_x8 1x4 0x50' }
+      - { series: 'graft_schedule_overdue_seconds{cluster="shop",id="a",schedule="report"}', values: '90x6 stale' }
+      - { series: 'graft_schedule_overdue_seconds{cluster="shop",id="b",schedule="report"}', values: '_x8 90x4 0x50' }
+      - { series: 'graft_schedule_blocked{cluster="shop",id="a",schedule="report"}', values: '1x6 stale' }
+      - { series: 'graft_schedule_blocked{cluster="shop",id="b",schedule="report"}', values: '_x8 1x4 0x50' }
+      - { series: 'graft_schedule_last_skip_timestamp_seconds{cluster="shop",id="a",schedule="report"}', values: '1x6 stale' }
+      - { series: 'graft_schedule_last_skip_timestamp_seconds{cluster="shop",id="b",schedule="report"}', values: '_x8 1x4 1x50' }
+      - { series: 'graft_schedule_blocked{cluster="shop",id="a",schedule="mail"}', values: '0x5 1 0x20' }
+      - { series: 'graft_schedule_error_info{cluster="shop",id="b",schedule="report",error="SMTP 451"}', values: '_x8 1x4 stale' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",schedule!=""})
+        eval_time: 7m45s
+        exp_samples:
+          - { labels: '{alertname="GraftScheduleFailed"}', value: 1 }
+          - { labels: '{alertname="GraftScheduleOverdue"}', value: 1 }
+          - { labels: '{alertname="GraftScheduleSkipped"}', value: 1 }
+          - { labels: '{alertname="GraftScheduleBlocked"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",schedule!=""})
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="GraftScheduleFailed"}', value: 1 }
+          - { labels: '{alertname="GraftScheduleOverdue"}', value: 1 }
+          - { labels: '{alertname="GraftScheduleSkipped"}', value: 1 }
+          - { labels: '{alertname="GraftScheduleBlocked"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",schedule!=""})
+        eval_time: 62m
+        exp_samples: []
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: GraftScheduleFailed
+        exp_alerts:
+          - exp_labels: { cluster: shop, schedule: report, severity: critical }
+            exp_annotations: { summary: 'A run of schedule report in cluster shop has failed', description: 'SMTP 451' }
+
+  - name: the alerts of a schedule in a pool outlast a change of leader and then resolve; a brief store outage is no fault
+    interval: 1m
+    input_series:
+      - { series: 'graft_pool_schedule_failed{pool="shop",member="a",schedule="report"}', values: '1x6 stale' }
+      - { series: 'graft_pool_schedule_failed{pool="shop",member="b",schedule="report"}', values: '_x8 1x4 0x50' }
+      - { series: 'graft_pool_schedule_overdue_seconds{pool="shop",member="a",schedule="report"}', values: '90x6 stale' }
+      - { series: 'graft_pool_schedule_overdue_seconds{pool="shop",member="b",schedule="report"}', values: '_x8 90x4 0x50' }
+      - { series: 'graft_pool_schedule_blocked{pool="shop",member="a",schedule="report"}', values: '1x6 stale' }
+      - { series: 'graft_pool_schedule_blocked{pool="shop",member="b",schedule="report"}', values: '_x8 1x4 0x50' }
+      - { series: 'graft_pool_schedule_last_skip_timestamp_seconds{pool="shop",member="a",schedule="report"}', values: '1x6 stale' }
+      - { series: 'graft_pool_schedule_last_skip_timestamp_seconds{pool="shop",member="b",schedule="report"}', values: '_x8 1x4 1x50' }
+      - { series: 'graft_pool_schedule_blocked{pool="shop",member="a",schedule="mail"}', values: '0x5 1 0x20' }
+      - { series: 'graft_pool_schedule_error_info{pool="shop",member="b",schedule="report",error="SMTP 451"}', values: '_x8 1x4 stale' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",schedule!=""})
+        eval_time: 7m45s
+        exp_samples:
+          - { labels: '{alertname="GraftPoolScheduleFailed"}', value: 1 }
+          - { labels: '{alertname="GraftPoolScheduleOverdue"}', value: 1 }
+          - { labels: '{alertname="GraftPoolScheduleSkipped"}', value: 1 }
+          - { labels: '{alertname="GraftPoolScheduleBlocked"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",schedule!=""})
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="GraftPoolScheduleFailed"}', value: 1 }
+          - { labels: '{alertname="GraftPoolScheduleOverdue"}', value: 1 }
+          - { labels: '{alertname="GraftPoolScheduleSkipped"}', value: 1 }
+          - { labels: '{alertname="GraftPoolScheduleBlocked"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",schedule!=""})
+        eval_time: 62m
+        exp_samples: []
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: GraftPoolScheduleFailed
+        exp_alerts:
+          - exp_labels: { pool: shop, schedule: report, severity: critical }
+            exp_annotations: { summary: 'A run of schedule report in pool shop has failed', description: 'SMTP 451' }

@@ -121,7 +121,7 @@ describe('the dashboard', () => {
       }
     }
     expect(new Set(dashboard.panels.map(({ id }) => id)).size).toBe(dashboard.panels.length);
-    expect(dashboard.templating.list.map(({ name }) => name)).toEqual(['datasource', 'namespace', 'cluster']);
+    expect(dashboard.templating.list.map(({ name }) => name)).toEqual(['datasource', 'namespace', 'cluster', 'pool']);
   });
 
   test('names its lines by labels that they have', () => {
@@ -148,7 +148,7 @@ test('a real Prometheus, where there is one, scrapes them, fills every panel and
   expect(one?.metric).toEqual({ cluster: 'real' });
   for (const { title, expr } of targets) {
     const asked = expr
-      .replaceAll('$namespace', '.*')
+      .replaceAll(/\$namespace|\$pool/g, '.*')
       .replaceAll('$cluster', 'real')
       .replaceAll('$__rate_interval', '1m');
     // Nothing went wrong, and so there is no line in the panel of errors.

@@ -11,6 +11,8 @@ import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
 import { type Samples, samplesOf } from '../../metrics/exposition.js';
 
 const VOTERS = ['a', 'b', 'c'];
+/** Has a sample in every metric of schedules. schedules.long.test.ts scrapes real ones. */
+const schedules = [{ name: 'nightly', nextMs: 3, lastSuccessMs: 1, lastSkipMs: 2, error: 'a "b" \\ c\nd' }];
 
 interface Member {
   readonly node: Node;
@@ -38,7 +40,7 @@ class ScrapedPool implements AsyncDisposable {
     void member.lead('nightly', ({ signal }) => {
       return new Promise((resolve) => signal.addEventListener('abort', () => resolve()));
     });
-    metrics.watchVoter(voter).watchMember(member);
+    metrics.watchVoter(voter).watchMember({ status: () => ({ ...member.status(), schedules }) });
     return new ScrapedPool(voter, member);
   }
 
@@ -120,7 +122,7 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
     problems: { failed: 1, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0, underReplicated: 0 },
     unhealthy: [{ name: 'tenant', problem: 'failed', code: 'REPLICA_DIVERGED' }],
   };
-  node.status = () => ({ ...status(), replica, groups });
+  node.status = () => ({ ...status(), replica, groups, schedules });
   metrics.watchMap({ replica: { election: node }, usage: () => ({ keys: 1, bytes: 200, maxBytes: 1_000 }) });
   const pool = await ScrapedPool.start(`${name}-${id}`, new PoolMetrics({ prom, registry }));
   return { node, pool, server, address: `127.0.0.1:${address.port}` };
