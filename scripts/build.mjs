@@ -137,8 +137,9 @@ async function bundle(entries, output) {
     transform: { target: 'es2023' },
     preserveEntrySignatures: 'strict',
     resolve: { extensionAlias: { '.js': ['.ts'] } },
-    external: (name) => name.startsWith('node:') || PACKAGES.some((each) => `${name}/`.startsWith(`${each}/`)),
-    plugins: [relocateUrls(output.dir), dropCommandFacades()],
+    external: (name) =>
+      name.startsWith('node:') || (name !== 'croner' && PACKAGES.some((each) => `${name}/`.startsWith(`${each}/`))),
+    plugins: [inlineCroner(), relocateUrls(output.dir), dropCommandFacades(), compactChunkExports()],
   });
   await build.write({
     chunkFileNames: ({ name }) => (name in CHUNKS ? '[name].js' : 'chunks/[name].js'),
@@ -157,6 +158,40 @@ function sharedChunks(always) {
     test: (id) => paths.test(withSlashes(relative(source, id))),
   }));
   return { groups };
+}
+
+/** Inlines the static import of croner, with its licence. The dynamic import remains, and finds the user's own croner. */
+function inlineCroner() {
+  // A path in src/ selects the chunk, and keeps the location of node_modules out of the output.
+  const id = join(source, 'runtime/schedule/inlined-croner.js');
+  const read = (file) => readFileSync(join(project, 'node_modules/croner', file), 'utf8');
+  return {
+    name: 'inline-croner',
+    resolveId(name, _, { kind }) {
+      if (name !== 'croner') return null;
+      return kind === 'dynamic-import' ? { id: name, external: true } : id;
+    },
+    load(wanted) {
+      if (wanted !== id) return null;
+      return `/*! croner ${JSON.parse(read('package.json')).version}\n\n${read('LICENSE')}*/\n${read('dist/croner.js')}`;
+    },
+  };
+}
+
+/** A shared CommonJS chunk exports hundreds of names to the other files, and each would take six lines. */
+function compactChunkExports() {
+  const GETTER =
+    /^Object\.defineProperty\(exports, ("[\w$]+"), \{\s+enumerable: true,\s+get: function\(\) \{\s+return ([\w$]+);\s+\}\s+\}\);$/gm;
+  return {
+    name: 'compact-chunk-exports',
+    generateBundle(_, chunks) {
+      for (const chunk of Object.values(chunks).filter(({ isEntry }) => !isEntry)) {
+        const code = chunk.code.replace(GETTER, '__share($1, () => $2);');
+        if (code === chunk.code) continue;
+        chunk.code = `${code}function __share(name, get) {\n\tObject.defineProperty(exports, name, { enumerable: true, get });\n}\n`;
+      }
+    },
+  };
 }
 
 /** Each command that is imported on demand would get a file that only re-exports it from the CLI's chunk. */
