@@ -1,6 +1,10 @@
+// Turns a pattern into times. The build inlines the static import of croner, so all instances compute the same times
+// whichever croner is installed: releases up to 11.0.0 lose or add runs of ordinary patterns.
+import { Cron } from 'croner';
 import { causeText, GraftError } from '../../base/errors.js';
 import { invalidOption } from '../../base/options.js';
 import type { Timetable } from '../../base/schedule.js';
+import { explainEventBridge, explainQuartzWeekdays, explainStartTime, explainTimezone } from './cron-dialects.js';
 
 /** The part of croner's `Cron` that a schedule uses. It is declared here, so that croner's types are not needed. */
 export interface CronLike {
@@ -14,28 +18,87 @@ export interface CronLike {
 export const DEFAULT_TIMEZONE = 'UTC';
 
 /**
- * Loads croner, and parses a pattern with it.
- * @throws GraftError `MISSING_PACKAGE`; `INVALID_OPTION` for an invalid pattern or time zone.
+ * Parses a pattern. One that only an older croner accepts, or that means something else there, is left to the installed
+ * croner, so that a service which has such a pattern keeps working. Simulated time cannot wait for that import.
+ * @throws GraftError `INVALID_OPTION` for an invalid pattern or time zone.
  */
-export async function parseCron(pattern: string, timezone = DEFAULT_TIMEZONE): Promise<CronLike> {
+export async function parseCron(
+  pattern: string,
+  timezone = DEFAULT_TIMEZONE,
+  { isSimulated = false } = {},
+): Promise<CronLike> {
   try {
     new Intl.DateTimeFormat('en', { timeZone: timezone });
   } catch {
     throw invalidOption('timezone', timezone, "give an IANA time zone, such as 'Europe/Berlin'");
   }
-  let Cron: new (pattern: string, options: { readonly timezone: string }) => CronLike;
+  const installed = async () => (isSimulated ? undefined : await parseWithInstalled(pattern, timezone));
   try {
-    // Written as a literal so that bundlers can follow it.
-    ({ Cron } = await import('croner' as string));
+    // Steps such as 0/15 are usual in Quartz and EventBridge, and croner 9 accepts them.
+    const cron = new Cron(pattern, { timezone, sloppyRanges: true });
+    return explainStartTime(pattern) === undefined ? cron : ((await installed()) ?? cron);
   } catch (cause) {
-    const text = `schedules need the package croner, which does not load: npm install croner (${causeText(cause)})`;
-    throw new GraftError('MISSING_PACKAGE', text, { cause });
+    const cron = await installed();
+    if (cron !== undefined) return cron;
+    const advice = explainEventBridge(pattern) ?? `give a cron pattern, such as '0 3 * * *' (${causeText(cause)})`;
+    throw invalidOption('pattern', pattern, advice);
   }
+}
+
+/** Returns `undefined` if croner is not installed, or rejects the pattern. */
+async function parseWithInstalled(pattern: string, timezone: string): Promise<CronLike | undefined> {
   try {
-    return new Cron(pattern, { timezone });
-  } catch (cause) {
-    throw invalidOption('pattern', pattern, `give a cron pattern, such as '0 3 * * *' (${causeText(cause)})`);
+    const installed = await import('croner');
+    return new installed.Cron(pattern, { timezone });
+  } catch {
+    return undefined;
   }
+}
+
+/** Whether this is a `Cron` of an older croner. It has no version, but every release fills in the options it knows. */
+function isOutdated({ options }: CronLike): boolean {
+  return 'legacyMode' in Object(options) && !('fixedTimeRule' in Object(options));
+}
+
+/** The same pattern and options in the inlined croner, or `undefined` if that could change what the user meant. */
+function rebuilt(cron: CronLike, pattern: string): Pick<CronLike, 'nextRun'> | undefined {
+  // A subclass or a wrapper may have rules of its own, such as holidays.
+  const isPlain =
+    !Object.hasOwn(cron, 'nextRun') && Object.getPrototypeOf(Object.getPrototypeOf(cron)) === Object.prototype;
+  const { options, _states: states } = Object(cron);
+  // For a single date, croner 9 returns the pattern `* * * * *`.
+  if (!isPlain || !states || states.once || explainStartTime(pattern) !== undefined) return undefined;
+  try {
+    const limits = { startAt: options.startAt?.getDate(), stopAt: options.stopAt?.getDate() };
+    const current = new Cron(pattern, { ...options, ...limits, name: undefined, sloppyRanges: true });
+    // `stop()` on the user's object ends the runs.
+    return { nextRun: (after) => (states.kill ? null : current.nextRun(after)) };
+  } catch {
+    return undefined;
+  }
+}
+
+/** The reasons why schedule `name` may run at other times than its author meant. None of them stops it. */
+export function cronWarnings(name: string, cron: CronLike, dateMs: number): readonly GraftError[] {
+  const { pattern, timezone, next } = timetableOf(cron);
+  const hasQuartzWeekdays = Object(cron.options).alternativeWeekdays === true;
+  const ofPattern = [
+    explainEventBridge(pattern) ?? explainStartTime(pattern),
+    hasQuartzWeekdays ? undefined : explainQuartzWeekdays(pattern),
+    isOutdated(cron) && rebuilt(cron, pattern) === undefined
+      ? 'its times come from the installed croner, which is outdated and may lose or add runs. Install croner 11.2 or ' +
+        'newer, and check that it accepts the pattern'
+      : undefined,
+    next(dateMs) === undefined
+      ? 'all its times have passed, so the job will not be due again. Check the year'
+      : undefined,
+  ];
+  const warning = (option: string, value: string, text: string | undefined) =>
+    text === undefined ? [] : [invalidOption(`the ${option} of schedule ${name}`, value, text)];
+  return [
+    ...ofPattern.flatMap((text) => warning('pattern', pattern, text)),
+    ...warning('timezone', timezone, explainTimezone(timezone)),
+  ];
 }
 
 const PROBE_MS = 15 * 60_000;
@@ -47,15 +110,17 @@ export function timetableOf(cron: CronLike): Timetable {
   if (typeof pattern !== 'string') {
     throw new GraftError('INVALID_OPTION', "pattern is a single date: give a cron pattern, such as '0 3 * * *'");
   }
+  const source = isOutdated(cron) ? (rebuilt(cron, pattern) ?? cron) : cron;
   const next = (afterMs: number): number | undefined => {
     // In the hour that repeats when daylight saving time ends, croner before 11 can return a time that has passed. That
     // run would be started over and over.
     for (let probe = 0; probe <= MAX_PROBES; probe++) {
-      const nextMs = cron.nextRun(new Date(afterMs + probe * PROBE_MS))?.getTime();
+      const nextMs = source.nextRun(new Date(afterMs + probe * PROBE_MS))?.getTime();
       if (nextMs === undefined || nextMs > afterMs) return nextMs;
     }
     throw invalidOption('pattern', pattern, 'its nextRun() must return a time later than the one it is given');
   };
-  if (next(0) === undefined) throw invalidOption('pattern', pattern, 'it matches no date');
+  if (next(0) === undefined)
+    throw invalidOption('pattern', pattern, explainEventBridge(pattern) ?? 'it matches no date');
   return { pattern, timezone: cron.options?.timezone ?? 'local time', next };
 }

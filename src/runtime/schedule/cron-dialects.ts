@@ -1,0 +1,67 @@
+// Recognizes patterns and time zones that mean something else in other schedulers. They are explained, never translated:
+// `0 0 3 * ? *` is daily to croner and monthly to EventBridge, and a running service may rely on the former.
+
+const WEEKDAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'] as const;
+/** A number in the weekday field, other than a step or the n of "nth weekday". */
+const WEEKDAY_NUMBER = /(?<![#/\d])\d+/g;
+
+function fieldsOf(pattern: string): readonly string[] {
+  return pattern.trim().split(/\s+/);
+}
+
+function withWeekdayNames(field: string, sunday: 0 | 1): string {
+  return field.replace(WEEKDAY_NUMBER, (number) => WEEKDAYS[(Number(number) - sunday) % 7] ?? number);
+}
+
+/** EventBridge has no seconds, ends with the year, and requires `?` in exactly one of the two day fields. */
+export function explainEventBridge(pattern: string): string | undefined {
+  const fields = fieldsOf(pattern.replace(/^\s*cron\((.*)\)\s*$/, '$1'));
+  const [minute, hour, day, month, weekday = '', year] = fields;
+  const marks = fields.filter((field) => field === '?').length;
+  if (fields.length !== 6 || marks !== 1 || (day !== '?' && weekday !== '?')) return undefined;
+  const five = [minute, hour, day, month, withWeekdayNames(weekday, 1)].join(' ').replace('?', '*');
+  return (
+    'it looks like an EventBridge pattern, which starts with the minute, but the first of six fields is read as the ' +
+    `second. For the times of EventBridge, write '${year === '*' ? five : `0 ${five} ${year}`}'`
+  );
+}
+
+/** Quartz and Spring have the same syntax, but number the weekdays differently. */
+export function explainQuartzWeekdays(pattern: string): string | undefined {
+  const fields = fieldsOf(pattern);
+  const [, , , day, , weekday = ''] = fields;
+  const numbers = weekday.match(WEEKDAY_NUMBER)?.map(Number) ?? [];
+  // Quartz has no weekday 0, and 1-7 is every day in both.
+  if (day !== '?' || numbers.length === 0 || numbers.includes(0) || weekday === '1-7') return undefined;
+  const [here, quartz] = [withWeekdayNames(weekday, 0), withWeekdayNames(weekday, 1)];
+  return (
+    `the weekday ${weekday} is read as ${here}, but means ${quartz} in Quartz. Write ` +
+    `'${fields.with(5, quartz).join(' ')}' for the days of Quartz, or '${fields.with(5, here).join(' ')}' to keep these`
+  );
+}
+
+export function explainStartTime(pattern: string): string | undefined {
+  const fields = fieldsOf(pattern);
+  const timeFields = fields.slice(0, fields.length === 5 ? 2 : 3);
+  if (!timeFields.some((field) => field.includes('?'))) return undefined;
+  return 'in the time of day, ? means * since croner 10, and the start time of the process in croner 9. Write * or a number';
+}
+
+/** Names of three letters that the IANA database defines, and that have the rules which people expect. */
+const CLEAR_ZONES = /^(?:UTC|UCT|GMT|[CEMW]ET|PRC|ROC|ROK)$/i;
+
+/** `Intl` accepts the abbreviations of Java 1.1, in which BST is Bangladesh and AST is Alaska. */
+export function explainTimezone(timezone: string): string | undefined {
+  const advice = "Give the name of a place, such as 'Europe/London' or 'America/New_York'";
+  const [, sign, hours] = /^Etc\/GMT([+-])([1-9]\d?)$/i.exec(timezone) ?? [];
+  if (sign !== undefined) return `its sign is inverted, so it means UTC${sign === '+' ? '-' : '+'}${hours}. ${advice}`;
+  if (!/^[a-z]{3}$/i.test(timezone) || CLEAR_ZONES.test(timezone)) return undefined;
+  if (/^[EMH]ST$/i.test(timezone)) return `it is a fixed offset, without daylight saving time. ${advice}`;
+  try {
+    const { timeZone } = new Intl.DateTimeFormat('en', { timeZone: timezone }).resolvedOptions();
+    return `abbreviations are ambiguous, and this one is read as ${timeZone}. ${advice}`;
+  } catch {
+    // A user's own `CronLike` may have zones that `Intl` does not know.
+    return undefined;
+  }
+}
