@@ -19,6 +19,7 @@ import { DiskMachine, Machine, type MachineDeps, type SimulatedProcess } from '.
 import { derivedRng } from '../random.js';
 import type { PoolMemberView, PoolVoterView, PoolWorldEvent } from './events.js';
 import type { MemberPlan, PoolPlan, VoterPlan } from './plan.js';
+import type { SimulatedScheduleRecords } from './schedule-records.js';
 
 export type PoolDeps = MachineDeps<PoolPlan, PoolWorldEvent>;
 
@@ -53,11 +54,13 @@ export type PoolServiceFactory = (context: PoolServiceContext) => PoolService;
 /** A machine without a disk, which runs an instance of the application and its `Pool`. */
 export class MemberMachine extends Machine<Pool, PoolPlan, PoolWorldEvent> implements PoolMemberView {
   readonly #service: PoolServiceFactory;
+  readonly #records: SimulatedScheduleRecords;
   #session: Session | undefined;
 
-  constructor(plan: MemberPlan, service: PoolServiceFactory, deps: PoolDeps) {
+  constructor(plan: MemberPlan, service: PoolServiceFactory, records: SimulatedScheduleRecords, deps: PoolDeps) {
     super(plan, deps);
     this.#service = service;
+    this.#records = records;
   }
 
   get session(): Session | undefined {
@@ -89,6 +92,7 @@ export class MemberMachine extends Machine<Pool, PoolPlan, PoolWorldEvent> imple
     const { drainTimeoutMs } = service;
     const pool = await Pool.join({ name: plan.pool, member: by, rpc: driver, clock, rng, drainTimeoutMs });
     if (!isAlive()) return;
+    this.#records.attach(pool, clock);
     process.program = pool;
     this.#session = pool.status().session;
     pool.on('elected', (leadership) => {

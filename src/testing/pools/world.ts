@@ -29,6 +29,7 @@ import {
   type PoolPlan,
   type VoterChange,
 } from './plan.js';
+import { SimulatedScheduleRecords } from './schedule-records.js';
 import { VoterChanges } from './voter-changes.js';
 
 /** Options of a {@link PoolWorld}: a plan, or the options for a plan without faults. */
@@ -90,8 +91,9 @@ export class PoolWorld extends Simulation<PoolPlan, PoolFault, PoolWorldEvent, P
       this.addMachine(machine);
     };
     for (const voter of plan.voters) install(new VoterMachine(voter, deps));
+    const records = new SimulatedScheduleRecords();
     for (const member of plan.members) {
-      const machine = new MemberMachine(member, service, deps);
+      const machine = new MemberMachine(member, service, records, deps);
       this.#members.set(machine.id, machine);
       this.addMachine(machine);
     }
