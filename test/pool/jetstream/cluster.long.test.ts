@@ -37,7 +37,7 @@ test('the bucket has three replicas; one that has a single replica is reported, 
   };
   const options = { name: 'replicas', bucket: 'single', ...connection(), logger };
   await joinAndLead(options, 'nightly');
-  expect(texts.join()).toMatch(/bucket single has one replica.*nats stream edit KV_single --replicas=3/);
+  expect(texts.join()).toMatch(/bucket single has one replica.*UPDATE.KV_single' '\{"num_replicas":3,/);
 }, 120_000);
 
 test.each(['killed', 'frozen'] as const)(

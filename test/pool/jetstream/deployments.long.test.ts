@@ -139,7 +139,7 @@ test('an unsafe edit stops the leader and fails graft status, until it is undone
   await vi.waitFor(() => expect(only.codes).toContain('BUCKET_UNFIT'), LIMIT);
   await vi.waitFor(() => expect(only.pool.isLeader('nightly')).toBe(false), LIMIT);
   await vi.waitFor(async () => {
-    const stdout = expect.stringContaining('--max-age=0');
+    const stdout = expect.stringContaining('"max_age":0');
     expect(await status('--server', server.urls.join())).toMatchObject({ code: 3, stdout });
   }, LIMIT);
   await edit({});

@@ -88,10 +88,10 @@ test('a server without JetStream: the first words say so', async () => {
 
 describe('a bucket that somebody else has configured is refused, with the setting and what to do, if it', () => {
   test.each([
-    ['forgets keys after a time', { max_age: 60_000_000_000 }, /forgets every key after a time.* --max-age=0/],
-    ['drops its oldest keys', { discard: 'old', max_bytes: 1_000_000 }, /drops its oldest keys.* --discard=new/],
+    ['forgets keys after a time', { max_age: 60_000_000_000 }, /forgets every key after a time.*"max_age":0/],
+    ['drops its oldest keys', { discard: 'old', max_bytes: 1_000_000 }, /drops its oldest keys.*"discard":"new"/],
     ['is kept in memory', { storage: 'memory' }, /is kept in memory/],
-    ['keeps all old values', { max_msgs_per_subject: -1 }, /keeps all old values.* --max-msgs-per-subject=1/],
+    ['keeps all old values', { max_msgs_per_subject: -1 }, /keeps all old values.*"max_msgs_per_subject":1,/],
     ['confirms nothing', { no_ack: true }, /does not confirm writes/],
   ])('%s', async (what, setting, words) => {
     const bucket = what.replaceAll(' ', '-');
@@ -114,6 +114,8 @@ describe('a cluster', () => {
 
   test('of newer servers whose bucket was made by an older one needs a command', () => {
     const upgraded = { ...settings, metadata: { '_nats.level': '1' } };
-    expect(findMisfit(upgraded, { isClustered: true })).toMatch(/run nats stream edit KV_pools --allow-msg-ttl$/);
+    expect(findMisfit(upgraded, { isClustered: true })).toMatch(
+      /run nats request '\$JS.API.STREAM.UPDATE.KV_pools' '\{"allow_msg_ttl":true,/,
+    );
   });
 });

@@ -26,8 +26,8 @@ const create = async (bucket, setting) => {
 test.each([
   ['interest', { retention: 'interest' }, /has the retention "interest"/],
   ['workqueue', { retention: 'workqueue' }, /has the retention "workqueue"/],
-  ['write-once', { discard_new_per_subject: true }, /refuses to overwrite a key.* --no-discard-per-subject$/],
-  ['tiny', { max_msg_size: 100 }, /messages of 100 bytes at most.* --max-msg-size=1024$/],
+  ['write-once', { discard_new_per_subject: true }, /refuses to overwrite a key.*"discard_new_per_subject":false/],
+  ['tiny', { max_msg_size: 100 }, /messages of 100 bytes at most.*"max_msg_size":1024,/],
   ['narrow', { subjects: ['$KV.narrow.*'] }, /does not store the subjects \$KV\.narrow\.narrow\.>/],
   ['sourced', { sources: [{ name: 'KV_tiny' }] }, /has sources/],
 ])('the bucket "%s" is refused', async (bucket, setting, words) => {
@@ -36,6 +36,14 @@ test.each([
     code: 'BUCKET_UNFIT',
     message: expect.stringMatching(words),
   });
+});
+
+test('the advised request repairs a bucket, and keeps its other settings', async () => {
+  await create('advised', { max_age: 3.6e12, max_bytes: 100_000, description: "Ann's {{bucket}}" });
+  const { config } = await server.ask('$JS.API.STREAM.INFO.KV_advised');
+  const { message } = await Pool.join(optionsFor('advised')).catch((error) => error);
+  const [, subject, body] = /nats request '([^']+)' '([^']+)'$/.exec(message);
+  expect((await server.ask(subject, JSON.parse(body))).config).toEqual({ ...config, max_age: 0 });
 });
 
 test('a bucket with limits that lose nothing elects a leader', async () => {

@@ -12,6 +12,7 @@ import {
 } from './jetstream-api.js';
 import type { JetstreamBucket } from './jetstream-bucket.js';
 import {
+  adviseUpdate,
   allowsExpiry,
   bucketSettings,
   creationCommand,
@@ -138,8 +139,11 @@ export class BucketSetup implements ChannelSetup {
 
   #remedy(): string {
     const { replicas = 3, maxBytes } = this.#creation ?? {};
-    const command = creationCommand(this.#context.bucket, replicas, maxBytes) + apiPrefixFlag(this.#bucket.apiPrefix);
-    return `. To create the bucket by hand, run \`${command}\``;
+    const command = (count: number) =>
+      creationCommand(this.#context.bucket, count, maxBytes) + apiPrefixFlag(this.#bucket.apiPrefix);
+    // Three is only the first guess: a user who may not create streams never learns whether JetStream is clustered.
+    if (replicas < 3) return `. To create the bucket by hand, run \`${command(replicas)}\``;
+    return `. To create the bucket by hand, run \`${command(1)}\` on a single server, or \`${command(3)}\` in a cluster`;
   }
 
   #noteObstacle(what: string, response: JetstreamResponse | undefined, remedy = ''): void {
@@ -159,19 +163,25 @@ export class BucketSetup implements ChannelSetup {
     const settings = isRecord(config) ? config : {};
     const { bucket, scope, id: member, metadataBytes = 0 } = this.#context;
     const replicas = Number(settings['num_replicas'] ?? 1);
-    const flags = apiPrefixFlag(this.#bucket.apiPrefix);
-    const use = { isClustered: replicas > 1, keys: this.#bucket.subjects.keys + scope, member, metadataBytes, flags };
+    const { apiPrefix } = this.#bucket;
+    const use = {
+      isClustered: replicas > 1,
+      keys: this.#bucket.subjects.keys + scope,
+      member,
+      metadataBytes,
+      apiPrefix,
+    };
     const [misfit, growth] = [findMisfit(settings, use), findGrowth(settings, use)];
     this.#creation = undefined;
     if (this.#isOpen) this.#obstacle = '';
     this.#bucket.allowsExpiry = allowsExpiry(settings);
     this.#bucket.location = typeof domain === 'string' && domain !== '' ? `${bucket} in domain ${domain}` : bucket;
-    if (misfit === undefined && isInCluster(info)) this.#checkReplicas(replicas, flags);
+    if (misfit === undefined && isInCluster(info)) this.#checkReplicas(replicas, settings);
     return { misfit: misfit && `bucket ${bucket} ${misfit}`, growth: growth && `bucket ${bucket} ${growth}` };
   }
 
   /** Reports, once, that a bucket in a cluster cannot survive the loss of a server. */
-  #checkReplicas(replicas: number, flags: string): void {
+  #checkReplicas(replicas: number, settings: JsonObject): void {
     if (replicas === this.#knownReplicas) return;
     this.#knownReplicas = replicas;
     if (replicas > 2) return;
@@ -180,10 +190,9 @@ export class BucketSetup implements ChannelSetup {
       replicas === 1
         ? 'one replica, although there are other servers: while that one is away'
         : 'two replicas: while either is away';
-    const expiry = this.#bucket.allowsExpiry ? '' : ' --allow-msg-ttl';
-    const text =
-      `bucket ${bucket} has ${problem}, nobody leads. With three servers of nats-server 2.11 or newer, run nats stream ` +
-      `edit KV_${bucket} --replicas=3${expiry}${flags}`;
+    const use = { isClustered: true, apiPrefix: this.#bucket.apiPrefix };
+    const advice = adviseUpdate(settings, use, { num_replicas: 3, allow_msg_ttl: true });
+    const text = `bucket ${bucket} has ${problem}, nobody leads. With three servers of nats-server 2.11 or newer, ${advice}`;
     report(new GraftError('BUCKET_ONE_REPLICA', text));
   }
 

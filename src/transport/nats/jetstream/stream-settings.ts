@@ -65,8 +65,8 @@ interface BucketUse {
   readonly member?: string;
   /** What the member's metadata adds to a write. */
   readonly metadataBytes?: number;
-  /** The flags with which the `nats` command line reaches the bucket, each with a space before it. */
-  readonly flags?: string;
+  /** The prefix of the JetStream API that reaches the bucket. */
+  readonly apiPrefix?: string;
 }
 
 /**
@@ -85,24 +85,25 @@ export function findMisfit(settings: StreamSettings, use: BucketUse): string | u
 /** Finds a setting with which the bucket is safe, but grows without bound. The result is as for {@link findMisfit}. */
 export function findGrowth(settings: StreamSettings, use: BucketUse): string | undefined {
   if (isSet(settings['max_msgs_per_subject'])) return undefined;
-  return `keeps all old values: ${edit(settings, use, '--max-msgs-per-subject=1')}`;
+  return `keeps all old values: ${adviseUpdate(settings, use, { max_msgs_per_subject: 1 })}`;
 }
 
 function findLostVotes(settings: StreamSettings, use: BucketUse): string | undefined {
-  const run = (flag: string) => edit(settings, use, flag);
+  const run = (change: StreamSettings) => adviseUpdate(settings, use, change);
   const { retention = 'limits', sources, metadata } = settings;
   if (use.isClustered && !allowsExpiry(settings)) {
     // Clusters of older servers confirm two writes that expect the same revision, if both arrive within a millisecond.
     const isNewServer = isRecord(metadata) && '_nats.level' in metadata;
     if (!isNewServer) return 'is kept by a cluster that may elect two leaders: it takes nats-server 2.11 or newer';
-    return `cannot remove single keys after a time: ${run('--allow-msg-ttl')}`;
+    return `cannot remove single keys after a time: ${run({ allow_msg_ttl: true })}`;
   }
   if (retention !== 'limits') {
     return `has the retention "${retention}", which drops keys that no consumer needs: use one with "limits"`;
   }
-  if (isSet(settings['max_age'])) return `forgets every key after a time, also that of a leader: ${run('--max-age=0')}`;
+  if (isSet(settings['max_age']))
+    return `forgets every key after a time, also that of a leader: ${run({ max_age: 0 })}`;
   if (settings['discard'] !== 'new' && (isSet(settings['max_msgs']) || isSet(settings['max_bytes']))) {
-    return `drops its oldest keys when it is full, also that of a leader: ${run('--discard=new')}`;
+    return `drops its oldest keys when it is full, also that of a leader: ${run({ discard: 'new' })}`;
   }
   if (settings['storage'] !== 'file') return 'is kept in memory, and lost when its servers restart: name another one';
   if (settings['persist_mode'] === 'async') return 'confirms writes before they are stored: name another one';
@@ -117,18 +118,18 @@ function findLostVotes(settings: StreamSettings, use: BucketUse): string | undef
 }
 
 function findRejectedWrites(settings: StreamSettings, use: BucketUse): string | undefined {
-  const run = (flag: string) => edit(settings, use, flag);
+  const run = (change: StreamSettings) => adviseUpdate(settings, use, change);
   const { subjects, max_msg_size: maxSize } = settings;
   if (isRecord(settings['mirror'])) return 'is a mirror, and takes no writes: name the bucket that it copies';
   if (settings['sealed'] === true) return 'is sealed, and takes no writes: name another one';
   if (settings['no_ack'] === true) return 'does not confirm writes: name another one';
   if (settings['allow_msg_counter'] === true) return 'holds counters, and takes no other writes: name another one';
   if (settings['discard_new_per_subject'] === true) {
-    return `refuses to overwrite a key, so no lease can be renewed: ${run('--no-discard-per-subject')}`;
+    return `refuses to overwrite a key, so no lease can be renewed: ${run({ discard_new_per_subject: false })}`;
   }
   const writeBytes = MAX_WRITE_BYTES + (use.member?.length ?? 0) + (use.metadataBytes ?? 0);
   if (isSet(maxSize) && Number(maxSize) < writeBytes) {
-    return `takes messages of ${maxSize} bytes at most, which is too small: ${run(`--max-msg-size=${Math.max(1_024, writeBytes)}`)}`;
+    return `takes messages of ${maxSize} bytes at most, which is too small: ${run({ max_msg_size: Math.max(1_024, writeBytes) })}`;
   }
   if (Array.isArray(subjects) && !subjects.some((subject) => matchKeys(String(subject), use.keys) === 'all')) {
     return `does not store the subjects ${use.keys}.>: add them to the stream, or name another one`;
@@ -148,8 +149,17 @@ function matchKeys(pattern: string, keys: string | undefined): 'all' | 'some' | 
   return tokens[prefix.length] === '>' ? 'all' : 'some';
 }
 
-function edit(settings: StreamSettings, { flags = '' }: BucketUse, flag: string): string {
-  return `run nats stream edit ${settings['name']} ${flag}${flags}`;
+/**
+ * Advises the command that changes some settings and keeps the others. It calls the API, because `nats stream edit`
+ * needs a terminal for a bucket, and `nats kv edit` resets the settings that it has no flag for.
+ */
+export function adviseUpdate(settings: StreamSettings, use: BucketUse, change: StreamSettings): string {
+  // These values are the servers' defaults.
+  const kept = Object.entries(settings).filter(([, value]) => value !== false && value !== 0 && value !== -1);
+  const body = JSON.stringify({ ...change, ...Object.fromEntries(kept), ...change });
+  // In a description, a quote would end the shell's argument, and nats would expand two braces as a template.
+  const quoted = body.replaceAll("'", '\\u0027').replaceAll('{{', '\\u007b\\u007b');
+  return `run nats request '${use.apiPrefix ?? DEFAULT_API_PREFIX}.STREAM.UPDATE.${settings['name']}' '${quoted}'`;
 }
 
 function isSet(limit: unknown): boolean {
