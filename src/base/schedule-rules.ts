@@ -68,7 +68,10 @@ export function nextScheduleStep(
   if (record.token > token) return { kind: 'fenced', token: record.token };
   const { last, requestedMs } = record;
   const cursorMs = cursorOf(record, wallMs);
-  const isChanged = record.pattern !== pattern || record.timezone !== timezone;
+  // The predecessor may have computed other times from the same text, with an older croner or other time zone data.
+  const isReadDifferently =
+    record.token < token && cursorMs === record.afterMs && record.nextMs !== timetable.next(cursorMs);
+  const isChanged = isReadDifferently || record.pattern !== pattern || record.timezone !== timezone;
   // A new leader writes its token at once, which makes every delayed write of its predecessor fail.
   if (record.token < token || isChanged || last?.state === 'running') {
     // A new pattern applies from now, or from the first run that the old one has missed. Otherwise a change from daily

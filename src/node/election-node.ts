@@ -217,7 +217,7 @@ export class NodeApi implements ElectionNode {
    *
    * @param name the key of the record in the store.
    * @returns a promise that settles as that of {@link ElectionNode.lead} does. A job that throws does not reject it.
-   * @throws GraftError `INVALID_OPTION`; `MISSING_PACKAGE` without croner; `NODE_CLOSED`.
+   * @throws GraftError `INVALID_OPTION`; `NODE_CLOSED`.
    */
   async schedule(
     name: string,

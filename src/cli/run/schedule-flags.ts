@@ -15,7 +15,7 @@ import { UsageError } from '../exit.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
 
 export const SCHEDULE_FLAGS = {
-  schedule: { value: 'PATTERN', help: "run PROGRAM at the times of a cron pattern, such as '0 3 * * *'; needs croner" },
+  schedule: { value: 'PATTERN', help: "run PROGRAM at the times of a cron pattern, such as '0 3 * * *'" },
   timezone: { value: 'ZONE', help: 'time zone of the pattern', default: DEFAULT_TIMEZONE },
   missed: { value: 'POLICY', help: 'which missed runs are made up: all, latest or skip', default: 'all' },
   'catch-up': { value: 'TIME', help: 'skip a run that is this late', default: `${DEFAULT_CATCH_UP_MS / 3_600_000}h` },
@@ -49,7 +49,7 @@ export interface ProgramSchedule {
 
 /**
  * Returns `undefined` without `--schedule`. Checks everything before the node joins.
- * @throws UsageError; GraftError `INVALID_OPTION`, `MISSING_PACKAGE`.
+ * @throws UsageError; GraftError `INVALID_OPTION`.
  */
 export async function readScheduleFlags(flags: FlagValues): Promise<ProgramSchedule | undefined> {
   const pattern = flags.text('schedule');

@@ -312,7 +312,7 @@ export class Pool implements AsyncDisposable {
    * give `options.store`. See docs/guide/schedules.md.
    *
    * @returns a promise that settles as that of {@link Pool.lead} does. A job that throws does not reject it.
-   * @throws GraftError `INVALID_OPTION`; `MISSING_PACKAGE` without croner; `POOL_CLOSED`.
+   * @throws GraftError `INVALID_OPTION`; `POOL_CLOSED`.
    */
   async schedule(
     name: string,

@@ -7,7 +7,7 @@ import type { Reporter } from '../reporter.js';
 import { untilAborted, type Waiting } from '../timeouts.js';
 import type { LeadOptions } from '../work/lead-options.js';
 import type { Work } from '../work/leader-task.js';
-import { parseCron, timetableOf } from './cron.js';
+import { cronWarnings, parseCron, timetableOf } from './cron.js';
 import { parseScheduleCall, type ScheduleCall, type ScheduleStore } from './options.js';
 import { ScheduleLog } from './schedule-log.js';
 import { type RegisteredSchedule, Scheduler } from './scheduler.js';
@@ -89,7 +89,12 @@ export class Schedules {
     }
     this.#registered.set(name, undefined);
     try {
-      const timetable = timetableOf(typeof pattern === 'string' ? await parseCron(pattern, timezone) : pattern);
+      const { clock } = owner.reporter;
+      const isSimulated = clock.watchDelay === undefined;
+      const cron = typeof pattern === 'string' ? await parseCron(pattern, timezone, { isSimulated }) : pattern;
+      const timetable = timetableOf(cron);
+      for (const { message } of cronWarnings(name, cron, calendarMs(clock)))
+        owner.reporter.warn(message, { schedule: name });
       const closing = owner.closing();
       if (closing !== undefined) return await closing;
       const { reporter, drainTimeoutMs = 5_000 } = owner;

@@ -135,12 +135,3 @@ test('in a cluster, the runs are recorded by --schedule-store, and a failed one 
   await run.logs(/WORK_FAILED: the run of reports for \S+ has failed: the program has ended with exit code 3/);
   expect(await run.end('SIGTERM')).toBe(0);
 });
-
-test('without croner, graft run --schedule says what to install', async () => {
-  const hooks = join(folder, 'without-croner.mjs');
-  writeFileSync(hooks, "export const resolve = (name, _, next) => next(name === 'croner' ? 'not-installed' : name);");
-  const words = ['run', ...poolFlags('p'), '--election', 'e', ...EVERY_SECOND, '--', 'true'];
-  const run = kept(await GraftProcess.start(words, { env: { NODE_OPTIONS: `--no-warnings --loader ${hooks}` } }));
-  expect(await run.end()).toBe(6);
-  expect(run.stderr).toMatch(/schedules need the package croner, which does not load: npm install croner/);
-});

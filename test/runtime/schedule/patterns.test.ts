@@ -65,3 +65,11 @@ describe('the latest due run', () => {
     expect(calls).toBeLessThan(50);
   });
 });
+
+test('a leader whose croner finds more runs than that of its predecessor does not make them up', async () => {
+  const timetable = timetableOf(await parseCron('*/5 * * * ?'));
+  const [afterMs, wallMs, nextMs] = ['2027-02-23T23:55Z', '2027-02-26T12:01Z', '2027-03-02T00:00Z'].map(Date.parse);
+  const record = { version: 1, token: 1, pattern: timetable.pattern, timezone: 'UTC', afterMs, nextMs };
+  const step = nextScheduleStep(record, { token: 2, timetable, policy: {} }, wallMs);
+  expect(step.record.nextMs).toBe(Date.parse('2027-02-26T12:05Z'));
+});
