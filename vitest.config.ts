@@ -54,7 +54,7 @@ const onRealTime = ['test/verification/processes/**/*.test.ts', 'test/thread/**/
 const expensive = [
   'test/bench/command-line.test.ts',
   'test/verification/chaos/{command-line,nats-network}.test.ts',
-  'test/cli/live/{exclusive,first-process}.test.ts',
+  'test/cli/live/{exclusive,first-process,trigger}.test.ts',
   'test/cli/commands/{hosts,members}.test.ts',
   'test/client/{accounts,nats}.test.ts',
   'test/compatibility/api.test.ts',

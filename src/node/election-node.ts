@@ -153,6 +153,7 @@ export class NodeApi implements ElectionNode {
     this.#backend = backend;
     this.#schedules = new Schedules({
       reporter: backend.reporter,
+      drainTimeoutMs: backend.leaderTasks.drainTimeoutMs,
       closing: () => backend.closing,
       lead: (_name, work, options) => this.lead(work, options),
     });

@@ -1,9 +1,10 @@
 // What graft status shows of a pool that is too large to list, and of servers without a name.
+
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../src/base/names.js';
+import { MAX_ERROR_LENGTH, parseNodeId } from '../../src/base/names.js';
 import { parseElectionName, parsePoolName } from '../../src/core/pool/ids.js';
 import { MAX_CLAIMS } from '../../src/core/pool/messages.js';
-import { MAX_ERROR_LENGTH, MAX_FAILURES, MAX_METADATA_LENGTH } from '../../src/core/pool/profile.js';
+import { MAX_FAILURES, MAX_METADATA_LENGTH } from '../../src/core/pool/profile.js';
 import { VoterClient } from '../../src/pool/client/pool-client.js';
 import { NodeClock } from '../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';

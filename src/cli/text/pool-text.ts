@@ -1,5 +1,6 @@
+import { shortLine } from '../../base/names.js';
 import { verdictMessages } from '../../base/verdict.js';
-import { MAX_METADATA_LENGTH, shortLine } from '../../core/pool/profile.js';
+import { MAX_METADATA_LENGTH } from '../../core/pool/profile.js';
 import type { ElectionProblem } from '../../pool/client/election-problems.js';
 import { isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/client/pool-overview.js';
 import {

@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import { describe, MAX_ERROR_LENGTH, type NodeId, shortLine } from '../../base/names.js';
+import { describe, type NodeId, shortLine } from '../../base/names.js';
 import type { ElectionName, Session } from './ids.js';
 
 /** What a member tells others about itself, such as `{ address: 'http://10.0.0.7:8080' }`. */
@@ -106,5 +106,3 @@ export function limitProfile({ metadata, isDraining, failures }: MemberProfile):
     failures: failures.slice(0, MAX_FAILURES).map((each) => ({ ...each, error: shortLine(each.error) })),
   };
 }
-
-export { MAX_ERROR_LENGTH, shortLine };

@@ -1,7 +1,8 @@
 import { causeText } from '../../base/errors.js';
+import { shortLine } from '../../base/names.js';
 import type { WorkState } from '../../base/states.js';
 import type { ElectionName } from '../../core/pool/ids.js';
-import { MAX_FAILURES, type MemberProfile, shortLine, type WorkFailure } from '../../core/pool/profile.js';
+import { MAX_FAILURES, type MemberProfile, type WorkFailure } from '../../core/pool/profile.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { Leadership, SetFailing, Work } from '../../runtime/work/leader-task.js';
 import { RunningWork } from './running-work.js';

@@ -158,6 +158,7 @@ export class Pool implements AsyncDisposable {
     });
     this.#schedules = new Schedules({
       reporter: this.#reporter,
+      drainTimeoutMs,
       store: this.#member.scheduleStore,
       closing: () => this.#closing,
       lead: (name, work, options) => this.lead(name, work, options),

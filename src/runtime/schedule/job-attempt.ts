@@ -5,7 +5,7 @@ import { ChildSignal } from '../timeouts.js';
 import type { Leadership } from '../work/leader-task.js';
 import { RunInterrupted, type ScheduledJob } from './options.js';
 
-export interface AttemptOptions {
+export interface JobAttemptOptions {
   readonly job: ScheduledJob;
   readonly clock: Timers;
   readonly timeoutMs: number | undefined;
@@ -24,7 +24,7 @@ export interface AttemptEnd {
 export async function attemptJob(
   { atMs, attempt }: RunStatus,
   leadership: Required<Leadership>,
-  { job, clock, timeoutMs, drainTimeoutMs }: AttemptOptions,
+  { job, clock, timeoutMs, drainTimeoutMs }: JobAttemptOptions,
 ): Promise<AttemptEnd> {
   // Each run has its own signals, so that listeners which a job leaves behind do not pile up.
   const [signal, lost] = [new ChildSignal(leadership.signal), new ChildSignal(leadership.lost)];

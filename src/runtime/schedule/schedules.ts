@@ -18,7 +18,7 @@ export const MAX_SCHEDULES = 500;
 /** The node or pool that a schedule runs on. */
 export interface ScheduleOwner {
   readonly reporter: Pick<Reporter, 'clock' | 'report' | 'log' | 'warn'>;
-  readonly drainTimeoutMs?: number;
+  readonly drainTimeoutMs: number;
   /** The default of the option `store`. */
   readonly store?: ScheduleStore | undefined;
   /** The pending or completed shutdown. */
@@ -97,7 +97,7 @@ export class Schedules {
         owner.reporter.warn(message, { schedule: name });
       const closing = owner.closing();
       if (closing !== undefined) return await closing;
-      const { reporter, drainTimeoutMs = 5_000 } = owner;
+      const { reporter, drainTimeoutMs } = owner;
       const schedule = { name, job, timetable, policy, store, clock: reporter.clock, reporter, drainTimeoutMs };
       this.#registered.set(name, schedule);
       new ScheduleLog(schedule).nextRuns(calendarMs(reporter.clock));

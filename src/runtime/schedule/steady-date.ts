@@ -2,11 +2,12 @@ import { type Clock, calendarMs } from '../clock.js';
 
 /** Smaller steps apply at once. They include the hour of a hardware clock that is kept in local time. */
 const LARGE_STEP_MS = 61 * 60_000;
-export const DATE_SETTLE_MS = 60_000;
+/** Short, since users set the date forward to test a schedule. A longer error is left to the gaps in the record. */
+export const DATE_SETTLE_MS = 15_000;
 
 /**
  * The date by which a leader runs a schedule. After a large step of the system's clock, it continues from the old date on
- * the monotonic clock until the step has lasted a minute. A date that is wrong for seconds would otherwise start the runs
+ * the monotonic clock until the step has lasted 15 seconds. A date that is wrong for seconds would otherwise start the runs
  * of coming days, which cannot be taken back.
  */
 export class SteadyDate {

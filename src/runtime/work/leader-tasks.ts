@@ -37,6 +37,10 @@ export class LeaderTasks {
     this.#deps = deps;
   }
 
+  get drainTimeoutMs(): number {
+    return this.#deps.drainTimeoutMs;
+  }
+
   get state(): WorkState {
     const states = new Set([...this.#tasks].map((task) => task.state));
     if (this.#endedFailures > 0) states.add('failed');

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
+import { MAX_ERROR_LENGTH, parseNodeId } from '../../../src/base/names.js';
 import { PoolChanges } from '../../../src/cli/text/pool-changes.js';
 import { parseElectionName } from '../../../src/core/pool/ids.js';
-import { MAX_ERROR_LENGTH } from '../../../src/core/pool/profile.js';
 import { overviewOf } from '../../../src/pool/client/pool-overview.js';
 import type { PoolReport } from '../../../src/wire/pool/codec.js';
 import { seenSpread, voterReport } from '../pool-reports.js';

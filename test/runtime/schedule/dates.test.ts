@@ -5,19 +5,19 @@ import { EPOCH_MS, every, range, Stage } from './stage.js';
 
 const DAY_MS = 86_400_000;
 
-test.each([90, 1, -90])('a date that is off by %d days for 20 seconds changes no run', async (days) => {
+test.each([90, 1, -90])('a date that is off by %d days for 14 seconds changes no run', async (days) => {
   const stage = new Stage();
   const one = stage.start({ missed: 'latest' }).elect();
   await stage.until(5.5);
   one.clock.stepWall(days * DAY_MS);
-  await stage.until(25.5);
+  await stage.until(19.5);
   one.clock.stepWall(-days * DAY_MS);
   await stage.until(100.5);
   expect([stage.started, one.codes]).toEqual([range(1, 100), []]);
   expect(one.warnings).toEqual([expect.stringMatching(/the date has jumped/)]);
 });
 
-test('a step that lasts is followed after a minute, and so is its correction', async () => {
+test('a step that lasts is followed after 15 seconds, and so is its correction', async () => {
   const stage = new Stage();
   const one = stage.start({ pattern: every(100), missed: 'latest' }).elect();
   await stage.until(110);
