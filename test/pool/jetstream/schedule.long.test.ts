@@ -1,4 +1,4 @@
-// graft run --schedule as real processes. GRAFT_SCHEDULE_FAULTS=50 plays the full story, in about two minutes.
+// graft run --schedule as real processes. GRAFT_SCHEDULE_FAULTS=50 plays the full stories, in a few minutes each.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,8 +15,10 @@ const WAIT = { timeout: 30_000, interval: 10 };
 let server: JetstreamCluster;
 let folder: string;
 let released: string;
+let previous: string;
 beforeAll(async () => {
   released = join(builtRelease('03c27d7'), 'dist/cli/main.js');
+  previous = join(builtRelease('413ddf5'), 'dist/cli/main.js');
   server = await JetstreamCluster.start(1);
   folder = mkdtempSync(join(tmpdir(), 'graft-schedule-'));
 }, 300_000);
@@ -32,8 +34,9 @@ function kept(process: GraftProcess): GraftProcess {
   return process;
 }
 
-test(`a job due every second runs through ${FAULTS} kills and handovers`, { timeout: 600_000 }, async () => {
-  const file = join(folder, 'runs.txt');
+/** `note` returns a shell command that appends a line about the current run. */
+function runFile(name: string) {
+  const file = join(folder, name);
   writeFileSync(file, '');
   const note = (what: string) => `echo ${what} $GRAFT_SCHEDULED_AT $GRAFT_ATTEMPT $GRAFT_MEMBER >> ${file}`;
   const lines = () =>
@@ -42,6 +45,11 @@ test(`a job due every second runs through ${FAULTS} kills and handovers`, { time
       .slice(0, -1)
       .map((line) => line.split(' '))
       .map(([what, at = '', attempt, member = '']) => ({ what, second: Date.parse(at) / 1_000, attempt, member }));
+  return { note, lines };
+}
+
+test(`a job due every second runs through ${FAULTS} kills and handovers`, { timeout: 600_000 }, async () => {
+  const { note, lines } = runFile('runs.txt');
   const members = new Map<string, GraftProcess>();
   const start = async () => {
     const member = `m${members.size}`;
@@ -91,6 +99,96 @@ test(`a job due every second runs through ${FAULTS} kills and handovers`, { time
     `${FAULTS} faults, ${killedIn.size} of them kills: ${due.length} runs, ${attempts.length - due.length} further ` +
       `attempts, ${repeated.length} of them after the job's last line`,
   );
+});
+
+test(`a job that fails, hangs and is triggered by hand runs through ${FAULTS} kills`, {
+  timeout: 900_000,
+}, async () => {
+  const { note, lines } = runFile('faulty.txt');
+  const script = `${note('start')}; case $GRAFT_ATTEMPT/$GRAFT_SCHEDULED_AT in
+    1/*[04].*) ${note('fail')}; exit 1;;
+    1/*[27].*) ${note('hang')}; exec sleep 600;;
+  esac; sleep 0.2; ${note('end')}`;
+  const policy = ['--schedule', '*/2 * * * * *', '--retries', '5', '--retry-delay', '300ms', '--run-timeout', '1s'];
+  const members = new Map<string, GraftProcess>();
+  const start = async () => {
+    const member = `m${members.size}`;
+    const flags = [...poolFlags('faulty'), '--election', 'report', '--member', member, '--promise', '1500ms'];
+    members.set(member, kept(await GraftProcess.start(['run', ...flags, ...policy, '--', 'sh', '-c', script])));
+  };
+  for (let count = 0; count < 3; count++) await start();
+
+  const requested = new Set<number>();
+  const killedIn = new Map<string, number | undefined>();
+  for (let kill = 0; kill < FAULTS; kill++) {
+    // In turn: while a failed run waits for its retry, while a run hangs, and right after a request is confirmed.
+    const [seen, what] = [lines().length, ['fail', 'hang', 'start'][kill % 3]];
+    const { member } = await vi.waitUntil(
+      () => lines().find((line, at) => at >= seen && line.what === what && !killedIn.has(line.member)),
+      WAIT,
+    );
+    if (what === 'start') {
+      const { stdout } = await graftHere(['trigger', 'report', ...poolFlags('faulty'), '--json']);
+      requested.add(Date.parse(JSON.parse(stdout).scheduledAt) / 1_000);
+    }
+    await members.get(member)?.end('SIGKILL');
+    killedIn.set(member, lines().findLast((line) => line.member === member)?.second);
+    await start();
+  }
+  // Ten more seconds include a run that hangs until its timeout.
+  const lastDue = Math.ceil(Date.now() / 1_000) + 10;
+  await vi.waitUntil(() => lines().some(({ second }) => second > lastDue), { ...WAIT, timeout: 300_000 });
+
+  const all = lines().filter(({ second }) => second <= lastDue);
+  const ends = all.filter(({ what }) => what === 'end');
+  const due = Array.from({ length: (lastDue - all[0].second) / 2 + 1 }, (_, index) => all[0].second + 2 * index);
+  expect(new Set(ends.map(({ second }) => second))).toEqual(new Set([...due, ...requested]));
+  const repeated = ends.filter((end) => all.slice(all.indexOf(end) + 1).some(({ second }) => second === end.second));
+  // A kill between the end of a job and its record makes that run an interrupted one.
+  expect(repeated.filter((end) => killedIn.get(end.member) !== end.second)).toEqual([]);
+  expect([...members.values()].map(({ stderr }) => stderr).join()).toMatch(/timed out after 1000 ms; retry 1 of 5/);
+  const count = (kind: string) => all.filter(({ what }) => what === kind).length;
+  console.info(
+    `${FAULTS} kills: ${due.length} scheduled runs, ${requested.size} requests, ${count('fail')} failures, ` +
+      `${count('hang')} hangs, ${repeated.length} repeated after the job's last line`,
+  );
+});
+
+test('members of this release and of 413ddf5 take turns on one record, and a pending retry is not lost', async () => {
+  const { note, lines } = runFile('mixed.txt');
+  const flags = (member: string) => [
+    'run',
+    ...poolFlags('turns'),
+    '--election',
+    'report',
+    '--promise',
+    '3s',
+    '--member',
+    member,
+    ...EVERY_SECOND,
+  ];
+  const startNew = async (member: string, script: string) =>
+    kept(
+      await GraftProcess.start([...flags(member), '--retries', '1', '--retry-delay', '10m', '--', 'sh', '-c', script]),
+    );
+  const untilRunsOn = (name: string) =>
+    vi.waitUntil(() => lines().filter(({ member }) => member === name).length >= 3, WAIT);
+  const succeeds = `trap '' TERM; ${note('end')}`;
+  const failing = await startNew('failing', `${note('fail')}; exit 1`);
+  await failing.logs(/retry 1 of 1 is at/);
+  const old = kept(GraftProcess.startProgram(previous, [...flags('old'), '--', 'sh', '-c', succeeds]));
+  await old.logs(/has joined/);
+  await failing.end('SIGTERM');
+  await untilRunsOn('old');
+  const current = await startNew('new', succeeds);
+  await current.logs(/has joined/);
+  await old.end('SIGTERM');
+  await untilRunsOn('new');
+
+  const [failed, ...ends] = lines();
+  expect(ends[0]).toEqual({ what: 'end', second: failed.second, attempt: '2', member: 'old' });
+  expect(ends.map(({ second }) => second - failed.second)).toEqual([...ends.keys()]);
+  expect((old.stderr + current.stderr).replaceAll('EVENT_LOOP_BLOCKED', '')).not.toMatch(/[A-Z]+_[A-Z]+/);
 });
 
 test('a member and the commands of release 03c27d7 share the pool with a schedule, and report nothing', async () => {
