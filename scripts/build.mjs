@@ -60,6 +60,7 @@ await bundle(ENTRIES, {
   exports: 'named',
   strict: true,
   dynamicImportInCjs: false,
+  plugins: [dropIndentation()],
   codeSplitting: sharedChunks([]),
 });
 write('cjs/package.json', '{ "type": "commonjs" }\n');
@@ -190,6 +191,17 @@ function compactChunkExports() {
         if (code === chunk.code) continue;
         chunk.code = `${code}function __share(name, get) {\n\tObject.defineProperty(exports, name, { enumerable: true, get });\n}\n`;
       }
+    },
+  };
+}
+
+/** For the second copy of the code. Lines and names stay, so its stack traces can still be read. */
+function dropIndentation() {
+  return {
+    name: 'drop-indentation',
+    generateBundle(_, chunks) {
+      // The source has no tabs, so none of these is part of a template literal.
+      for (const chunk of Object.values(chunks)) chunk.code = chunk.code.replace(/^\t+|\/\* @__PURE__ \*\/ /gm, '');
     },
   };
 }
