@@ -1,5 +1,6 @@
 import { constants } from 'node:os';
 import { BackOff, type BackOffOptions } from '../../base/backoff.js';
+import { GraftError } from '../../base/errors.js';
 import type { Leadership, LeadOptions, RetryOptions } from '../../pool/index.js';
 import { machineClocks, SteplessWallTime } from '../../runtime/machine-clocks.js';
 import { RunInterrupted, type ScheduledJob, type ScheduledRun } from '../../runtime/schedule/options.js';
@@ -174,7 +175,7 @@ export class Supervisor {
 
   /**
    * Runs the program once, for one scheduled time.
-   * @throws unless it exits with 0. {@link RunInterrupted} if the program was stopped.
+   * @throws unless it exits with 0 within its timeout. {@link RunInterrupted} if the program was stopped.
    */
   async job(run: ScheduledRun): Promise<void> {
     const { log } = this.#options;
@@ -191,6 +192,9 @@ export class Supervisor {
         continue;
       }
       log.note({ what: 'ended', how: endingText(ending), ranMs: performance.now() - begunMs });
+      // Many programs exit with 0 on SIGTERM, which must not turn a hung run into a success.
+      const hasTimedOut = signal.reason instanceof GraftError && signal.reason.code === 'WORK_FAILED';
+      if (wasStopped && hasTimedOut) throw signal.reason;
       if (!isFailure(ending)) return;
       if (!wasStopped) throw new Error(`the program has ended with ${endingText(ending)}`);
       break;

@@ -18,6 +18,8 @@ export interface AttemptEnd {
   readonly cause?: unknown;
   /** The job has ignored its timeout, and may still be running. */
   readonly isHung?: boolean;
+  /** The job has returned, but only after its timeout. */
+  readonly isLate?: boolean;
 }
 
 /** Calls the job once, and resolves when it has returned or is given up. Never rejects. */
@@ -49,7 +51,7 @@ export async function attemptJob(
       if (timeoutMs !== undefined) timer = clock.setTimer(timeoutMs, expire);
       Promise.resolve(job({ ...run, signal: signal.signal, lost: lost.signal })).then(resolve, reject);
     });
-    return { state: 'finished' };
+    return { state: 'finished', isLate: timeout !== undefined };
   } catch (cause) {
     if (timeout !== undefined) return { state: 'failed', cause: timeout, isHung };
     const wasStopped = signal.signal.aborted || !isLeader() || cause instanceof RunInterrupted;

@@ -93,6 +93,7 @@ describe('the timeout', () => {
       .elect();
     await stage.until(150);
     expect([stage.started, one.codes]).toEqual([[100], []]);
+    expect(one.warnings).toEqual([expect.stringMatching(/returned after its timeout/)]);
   });
 
   test('gives up a job that ignores it, records that, and ends the leadership', async () => {
