@@ -17,8 +17,11 @@ export interface ScheduleLeader {
 export interface SkippedRuns {
   readonly firstMs: number;
   readonly beforeMs: number;
-  /** Whether `catchUpMs` has excluded some of them. */
-  readonly isTooLate: boolean;
+  /**
+   * `tooLate`: `catchUpMs` has excluded some of them. `superseded`: only the latest run is made up. `unplanned`: the
+   * previous leader did not find these times in the same pattern.
+   */
+  readonly reason: 'tooLate' | 'superseded' | 'unplanned';
 }
 
 export type ScheduleStep =
@@ -68,18 +71,9 @@ export function nextScheduleStep(
   if (record.token > token) return { kind: 'fenced', token: record.token };
   const { last, requestedMs } = record;
   const cursorMs = cursorOf(record, wallMs);
-  // The predecessor may have computed other times from the same text, with an older croner or other time zone data.
-  const isReadDifferently =
-    record.token < token && cursorMs === record.afterMs && record.nextMs !== timetable.next(cursorMs);
-  const isChanged = isReadDifferently || record.pattern !== pattern || record.timezone !== timezone;
   // A new leader writes its token at once, which makes every delayed write of its predecessor fail.
-  if (record.token < token || isChanged || last?.state === 'running') {
-    // A new pattern applies from now, or from the first run that the old one has missed. Otherwise a change from daily
-    // to hourly would make up every hour since the last run.
-    const fromMs = isChanged ? Math.max(cursorMs, Math.min(wallMs, (record.nextMs ?? wallMs + 1) - 1)) : cursorMs;
-    const ended: RunStatus | undefined = last?.state === 'running' ? { ...last, state: 'interrupted' } : last;
-    const moved = withCursor(record, timetable, { toMs: fromMs, wallMs });
-    return { kind: 'write', record: revised(moved, { token, pattern, timezone, last: ended }) };
+  if (record.token < token || !hasPatternOf(record, timetable) || last?.state === 'running') {
+    return adoptRecord(record, leader, wallMs);
   }
   const unfinished = continueLastRun(record, leader.policy, wallMs);
   if (unfinished !== undefined) return unfinished;
@@ -96,6 +90,31 @@ export function nextScheduleStep(
   const isInGap = (ms: number | undefined): boolean => ms !== undefined && ms <= record.afterMs;
   if (isInGap(nextMs) !== isInGap(record.nextMs)) return { kind: 'write', record: revised(record, { nextMs }) };
   return { kind: 'wait', untilMs: nextMs ?? Number.POSITIVE_INFINITY };
+}
+
+function hasPatternOf(record: ScheduleRecord, { pattern, timezone }: Timetable): boolean {
+  return record.pattern === pattern && record.timezone === timezone;
+}
+
+/** Writes this leader's token and pattern, and marks a running run as interrupted. */
+function adoptRecord(record: ScheduleRecord, { token, timetable }: ScheduleLeader, wallMs: number): ScheduleStep {
+  const { pattern, timezone } = timetable;
+  const cursorMs = cursorOf(record, wallMs);
+  const firstMs = timetable.next(cursorMs);
+  const isEdited = !hasPatternOf(record, timetable);
+  // The predecessor may have computed other times from the same text, with an older croner or other time zone data.
+  const isReadDifferently = record.token < token && cursorMs === record.afterMs && record.nextMs !== firstMs;
+  // New times apply from now, or from the first of the old ones that was missed. Otherwise a change from daily to hourly
+  // would make up every hour since the last run.
+  const fromMs =
+    isEdited || isReadDifferently ? Math.max(cursorMs, Math.min(wallMs, (record.nextMs ?? wallMs + 1) - 1)) : cursorMs;
+  const last: RunStatus | undefined =
+    record.last?.state === 'running' ? { ...record.last, state: 'interrupted' } : record.last;
+  const adopted = revised(withCursor(record, timetable, { toMs: fromMs, wallMs }), { token, pattern, timezone, last });
+  if (isEdited || firstMs === undefined || firstMs > fromMs) return { kind: 'write', record: adopted };
+  // Only the operator can tell whether the predecessor has lost these runs, or has done their work at another hour.
+  const skipped: SkippedRuns = { firstMs, beforeMs: adopted.nextMs ?? wallMs, reason: 'unplanned' };
+  return { kind: 'write', record: { ...adopted, lastSkipMs: wallMs }, skipped };
 }
 
 /** Repeats, retries or abandons the last run. Later runs wait for it, so that they stay in order. */
@@ -129,13 +148,14 @@ function startDue(record: ScheduleRecord, leader: ScheduleLeader, firstMs: numbe
   const lastSkipMs = isTooLate ? wallMs : record.lastSkipMs;
   const earliestMs = isTooLate ? timetable.next(limitMs) : firstMs;
   if (earliestMs === undefined || earliestMs > wallMs) {
-    const skipped = { firstMs, beforeMs: earliestMs ?? wallMs, isTooLate };
+    const skipped: SkippedRuns = { firstMs, beforeMs: earliestMs ?? wallMs, reason: 'tooLate' };
     const moved = withCursor(record, timetable, { toMs: limitMs, wallMs, skipped });
     return { kind: 'write', record: revised(moved, { lastSkipMs }), skipped };
   }
   const atMs = policy.isLatestOnly ? latestDue(timetable, earliestMs, wallMs) : earliestMs;
   const run: RunStatus = { atMs, attempt: 1, state: 'running' };
-  const skipped = atMs > firstMs ? { firstMs, beforeMs: atMs, isTooLate } : undefined;
+  const skipped: SkippedRuns | undefined =
+    atMs > firstMs ? { firstMs, beforeMs: atMs, reason: isTooLate ? 'tooLate' : 'superseded' } : undefined;
   const moved = withCursor(record, timetable, { toMs: atMs, wallMs, skipped });
   return { kind: 'write', record: revised(moved, { last: run, failures: undefined, lastSkipMs }), run, skipped };
 }

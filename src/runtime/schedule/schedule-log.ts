@@ -61,12 +61,15 @@ export class ScheduleLog {
     this.#options.reporter.report(new GraftError('RUN_SKIPPED', `${text}: check what it has left undone`));
   }
 
-  skipped({ firstMs, beforeMs, isTooLate }: SkippedRuns): void {
+  skipped({ firstMs, beforeMs, reason }: SkippedRuns): void {
     const { name, policy, reporter } = this.#options;
     const text = `${name} skips its runs from ${scheduleTime(firstMs)} until before ${scheduleTime(beforeMs)}`;
-    if (!isTooLate) reporter.log('info', text, { schedule: name });
-    else
-      reporter.report(new GraftError('RUN_SKIPPED', `${text}: the limit for a late start is ${policy.catchUpMs} ms`));
+    const why =
+      reason === 'unplanned'
+        ? 'the previous leader computed other times from the same pattern. If a run is missing, trigger it'
+        : `the limit for a late start is ${policy.catchUpMs} ms`;
+    if (reason === 'superseded') reporter.log('info', text, { schedule: name });
+    else reporter.report(new GraftError('RUN_SKIPPED', `${text}: ${why}`));
   }
 
   dateStepped(toMs: number): void {

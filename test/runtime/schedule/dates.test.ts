@@ -142,3 +142,20 @@ test.each([
   const warnings = patterns.map((pattern) => expect.stringMatching(pattern));
   expect([seen[0], seen.at(-1)]).toEqual([warnings, warnings]);
 });
+
+test.each([
+  [45, [50, 100], []],
+  [55, [100], [/skips its runs from \S+00:00:50.000Z until before \S+00:01:40.000Z: .* other times/]],
+])('a leader that reads the pattern differently from second %d on runs %j, and reports %s', async (at, runs, texts) => {
+  const stage = new Stage();
+  const first = stage.start({ pattern: { ...every(60), getPattern: every(50).getPattern } }).elect();
+  await stage.until(at);
+  first.kill();
+  const second = stage.start({ pattern: every(50) }).elect();
+  await stage.until(101);
+  expect(stage.started).toEqual(runs);
+  expect(second.errors).toMatchObject(
+    texts.map((text) => ({ code: 'RUN_SKIPPED', message: expect.stringMatching(text) })),
+  );
+  expect(second.status.lastSkipMs).toBe(texts.length > 0 ? EPOCH_MS + at * 1_000 : undefined);
+});
