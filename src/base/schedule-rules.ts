@@ -246,19 +246,13 @@ export function withOutcome(
  * an operator who has repaired the mail server wants one report, not two.
  * @returns the record to write, also for a known `id`, since only a write proves that a read was current.
  */
-export function withRequest(
-  record: ScheduleRecord,
-  id: string,
-  timetable: Timetable,
-  wallMs: number,
-): { readonly record: ScheduleRecord; readonly atMs: number } {
-  const known = record.requests?.find(([each]) => each === id);
-  if (known !== undefined) return { record: revised(record, {}), atMs: known[1] };
+export function withRequest(record: ScheduleRecord, id: string, timetable: Timetable, wallMs: number): ScheduleRecord {
+  if (record.requests?.some(([each]) => each === id)) return revised(record, {});
   const retried = record.retryAtMs === undefined ? undefined : record.last;
   const atMs = retried?.atMs ?? record.requestedMs ?? unusedTime(record, timetable, wallMs);
   const requests = [...(record.requests ?? []), [id, atMs] as const].slice(-MAX_RUN_REQUESTS);
   const change = retried === undefined ? { requestedMs: atMs } : { retryAtMs: wallMs };
-  return { record: revised(record, { ...change, requests }), atMs };
+  return revised(record, { ...change, requests });
 }
 
 /** Jobs use `scheduledAt` as an idempotency key, so a manual run must not share it with another run. */

@@ -1,8 +1,10 @@
 import { GraftError } from '../../base/errors.js';
+import type { ScheduleRecord } from '../../base/schedule.js';
 import { MAX_RUN_REQUESTS } from '../../base/schedule-rules.js';
 import type { Timers } from '../clock.js';
 
 const TIMEOUT_MS = 10_000;
+const MAX_REMEMBERED = 1_000;
 
 export interface RunRequest {
   readonly id: string;
@@ -17,6 +19,8 @@ export class RunRequests {
   readonly #name: string;
   readonly #timers: Timers;
   readonly #pending = new Map<string, RunRequest>();
+  /** The `scheduledAt` of recorded requests by id. Other callers can push an id out of the record before its retry. */
+  readonly #recorded = new Map<string, number>();
 
   constructor(name: string, timers: Timers) {
     this.#name = name;
@@ -29,6 +33,8 @@ export class RunRequests {
 
   /** Resolves with the `scheduledAt` of the run. */
   async add(id: string): Promise<Date> {
+    const recordedMs = this.#recorded.get(id);
+    if (recordedMs !== undefined) return new Date(recordedMs);
     const known = this.#pending.get(id);
     if (known !== undefined) return await known.result;
     if (this.#pending.size >= MAX_RUN_REQUESTS) {
@@ -49,9 +55,17 @@ export class RunRequests {
     return await result.finally(() => timer.cancel());
   }
 
-  accept(request: RunRequest, atMs: number): void {
-    this.#pending.delete(request.id);
-    request.settle(new Date(atMs));
+  /** Confirms the requests in a record that has just been written, including those of earlier leaders. */
+  accept({ requests = [] }: ScheduleRecord): void {
+    for (const [id, atMs] of requests) {
+      this.#recorded.set(id, atMs);
+      this.#pending.get(id)?.settle(new Date(atMs));
+      this.#pending.delete(id);
+    }
+    for (const id of this.#recorded.keys()) {
+      if (this.#recorded.size <= MAX_REMEMBERED) break;
+      this.#recorded.delete(id);
+    }
   }
 
   refuseAll(error: GraftError): void {

@@ -252,13 +252,14 @@ export class Scheduler {
     if (record?.token !== this.#leadership.term) return await this.#stored.conflict(this.#stop);
     const requested = withRequest(record, request.id, this.#schedule.timetable, this.#date.nowMs());
     request.isSent = true;
-    if (await this.#write(requested.record)) this.#requests.accept(request, requested.atMs);
+    await this.#write(requested);
   }
 
   async #write(record: ScheduleRecord): Promise<boolean> {
-    const isWritten = await this.#stored.write(record, this.#stop);
-    if (isWritten) this.#recover();
-    return isWritten;
+    if (!(await this.#stored.write(record, this.#stop))) return false;
+    this.#recover();
+    this.#requests.accept(record);
+    return true;
   }
 
   // ---------------------------------------------------------------- problems

@@ -27,7 +27,7 @@ export interface ScheduleOwner {
 }
 
 export interface TriggerOptions extends Waiting {
-  /** A request that repeats one of the last eight ids gets the same result, also from a later leader. */
+  /** A request that repeats a recent id gets the same result, also from a later leader. */
   readonly id?: string | undefined;
   /** Only the leader of this term accepts the request. */
   readonly term?: Term | undefined;

@@ -93,3 +93,22 @@ test('while the store is down, the error says whether the run may still start', 
   await stage.until(30);
   expect(stage.started).toHaveLength(1);
 });
+
+test.each(['the same', 'the next'])(
+  'a request that %s leader gets again after 20 others starts nothing',
+  async (who) => {
+    const { stage, one } = await leading();
+    await one.trigger({ id: 'x' });
+    await stage.until(6);
+    if (who === 'the next') one.kill();
+    const leader = who === 'the next' ? stage.start({ pattern: every(100) }).elect() : one;
+    for (const second of range(7, 26)) {
+      await stage.until(second);
+      await leader.trigger();
+    }
+    await stage.until(27);
+    expect(await leader.trigger({ id: 'x' })).toBe(5);
+    await stage.until(28);
+    expect(stage.started).toEqual([5, ...range(7, 26)]);
+  },
+);
