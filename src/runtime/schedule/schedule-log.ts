@@ -40,10 +40,13 @@ export class ScheduleLog {
   }
 
   /** @param record shows the outcome. */
-  ended(run: RunStatus, { state, cause }: AttemptEnd, { token, retryAtMs, failures }: ScheduleRecord): void {
+  ended(run: RunStatus, { state, cause, isLate }: AttemptEnd, { token, retryAtMs, failures }: ScheduleRecord): void {
     const { reporter, policy } = this.#options;
     const [subject, fields] = [this.#subject(run), this.#fields(run, token)];
-    if (state === 'finished') reporter.log('debug', `${subject} has finished`, fields);
+    if (isLate) {
+      const text = `${subject} returned after its timeout, and counts as finished: a job that stops early must throw`;
+      reporter.warn(text, fields);
+    } else if (state === 'finished') reporter.log('debug', `${subject} has finished`, fields);
     else if (state === 'interrupted') reporter.log('warn', `${subject} was interrupted: ${causeText(cause)}`, fields);
     else {
       let text = `${subject} has failed: ${causeText(cause)}`;
@@ -58,12 +61,15 @@ export class ScheduleLog {
     this.#options.reporter.report(new GraftError('RUN_SKIPPED', `${text}: check what it has left undone`));
   }
 
-  skipped({ firstMs, beforeMs, isTooLate }: SkippedRuns): void {
+  skipped({ firstMs, beforeMs, reason }: SkippedRuns): void {
     const { name, policy, reporter } = this.#options;
     const text = `${name} skips its runs from ${scheduleTime(firstMs)} until before ${scheduleTime(beforeMs)}`;
-    if (!isTooLate) reporter.log('info', text, { schedule: name });
-    else
-      reporter.report(new GraftError('RUN_SKIPPED', `${text}: the limit for a late start is ${policy.catchUpMs} ms`));
+    const why =
+      reason === 'unplanned'
+        ? 'the previous leader computed other times from the same pattern. If a run is missing, trigger it'
+        : `the limit for a late start is ${policy.catchUpMs} ms`;
+    if (reason === 'superseded') reporter.log('info', text, { schedule: name });
+    else reporter.report(new GraftError('RUN_SKIPPED', `${text}: ${why}`));
   }
 
   dateStepped(toMs: number): void {
