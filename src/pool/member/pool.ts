@@ -438,7 +438,7 @@ export class Pool implements AsyncDisposable {
    * Hands over every shard and election that this member leads, and takes none until {@link Pool.resume}, even if nobody
    * else can. Calls of `lead()` stay pending. Resolves once all work has returned and others can take over, or if the
    * member resumes before that. `signal` cancels the wait, not the drain. Without one, work that still runs a minute
-   * after the handover is reported as `WORK_FAILED`, and is not awaited any longer.
+   * after the handover, or when the pool has closed, is reported as `WORK_FAILED` and is not awaited any longer.
    */
   async drain(options: Waiting = {}): Promise<void> {
     const signal = checkWaiting('drain', options);
@@ -526,6 +526,7 @@ export class Pool implements AsyncDisposable {
     const sharded = [...this.#shardGroups.values()].map((group) => group.stop(reason, failure));
     await Promise.all([...sharded, ...[...this.#works.all.values()].map((work) => work.close(reason, failure))]);
     await this.#member.close();
+    this.#profile.running.close();
   }
 
   #onWon(stored: ElectionName, term: Term): void {

@@ -4,7 +4,7 @@ import { MAX_UNFINISHED, UNFINISHED_WORK, type WorkFailure } from '../../core/po
 import { givenElection } from '../../core/pool/shard-names.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { ScheduledJob } from '../../runtime/schedule/options.js';
-import { onAbort, within } from '../../runtime/timeouts.js';
+import { onAbort, untilAborted, within } from '../../runtime/timeouts.js';
 
 /** The default of `graft drain --timeout` too. */
 const DRAIN_WAIT_MS = 60_000;
@@ -23,6 +23,7 @@ export class RunningWork {
   readonly #runs = new Set<Run>();
   /** The runs that have outlasted their leadership, and since when. */
   readonly #overdue = new Map<Run, number>();
+  readonly #closed = new AbortController();
   #isDraining = false;
   #drained: Promise<void> | undefined;
   #resolveDrained: (() => void) | undefined;
@@ -73,6 +74,11 @@ export class RunningWork {
     if (!isDraining) this.#endWait();
   }
 
+  /** Ends the waits that have a timer, so that the process can exit. */
+  close(): void {
+    this.#closed.abort();
+  }
+
   /** Resolves once all work has returned, or the member has resumed. */
   async untilDrained(): Promise<void> {
     if (!this.#isDraining || this.#runs.size === 0) return;
@@ -87,9 +93,12 @@ export class RunningWork {
    * work itself, or have work that never returns, and must not hang.
    */
   async untilDrainedOrTimeout(report: (error: GraftError) => void): Promise<void> {
-    if (await within(this.#clock, DRAIN_WAIT_MS, this.untilDrained())) return;
+    const { signal } = this.#closed;
+    const ended = untilAborted(this.untilDrained(), signal).catch(() => undefined);
+    const isInTime = await within(this.#clock, DRAIN_WAIT_MS, ended);
+    if ((isInTime && !signal.aborted) || this.#runs.size === 0) return;
     const elections = this.unfinished().map(({ election }) => givenElection(election));
-    const text = `drain() has stopped waiting, although the work on ${elections.join(', ')} still runs after ${DRAIN_WAIT_MS} ms`;
+    const text = `drain() has stopped waiting, although the work on ${elections.join(', ')} still runs after ${isInTime ? 'the pool has closed' : `${DRAIN_WAIT_MS} ms`}`;
     report(new GraftError('WORK_FAILED', `${text}: to wait longer, give it a signal`));
   }
 

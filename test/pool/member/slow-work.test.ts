@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { VoterClient } from '../../../src/pool/client/pool-client.js';
 import { NodeClock } from '../../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
+import { MemoryStore } from '../../runtime/schedule/stage.js';
 import { PoolSim } from '../pool-sim.js';
 
 async function working(kind: string) {
@@ -83,3 +84,31 @@ test('with a signal, drain() waits for as long as the work takes', async () => {
   finish();
   await sim.run(draining);
 });
+
+test.each(['work', 'a job that has ignored its timeout'])(
+  'close() ends the wait of drain() for %s, and leaves no timer',
+  async (kind) => {
+    const sim = new PoolSim();
+    await sim.startVoters();
+    const { pool, errors } = await sim.join('a');
+    let [hasStarted, isDrained] = [false, false];
+    const hang = (): Promise<void> => {
+      hasStarted = true;
+      return new Promise(() => undefined);
+    };
+    const store = new MemoryStore();
+    const timeoutMs = 100;
+    void (kind === 'work' ? pool.lead('job', hang) : pool.schedule('job', '* * * * * *', hang, { timeoutMs, store }));
+    await sim.clock.advanceUntil(() => hasStarted, 20_000);
+    void pool.drain().then(() => {
+      isDrained = true;
+    });
+    await sim.clock.advance(10_000);
+    expect(isDrained).toBe(false);
+    await sim.run(pool.close());
+    for (const voter of sim.voters.values()) await sim.run(voter.close());
+    await sim.clock.advance(100);
+    expect([isDrained, sim.clock.pendingTimers]).toEqual([true, 0]);
+    expect(errors.at(-1)?.message).toMatch(/drain\(\) has stopped waiting, although the work on job still runs/);
+  },
+);
