@@ -31,6 +31,14 @@ test('duplicates do not make up for a lost fragment, and a corrupt message is dr
   expect(receiveAll([Buffer.from(first).fill('b', 30), ...rest])).toEqual([]);
 });
 
+test('mutant: without a digest of its own, a message mixes with that of another sender, and both are lost', () => {
+  const texts = ['a'.repeat(48), 'b'.repeat(48)];
+  const [[a0, a1], [b0, b1]] = texts.map((text) => toFragments(Buffer.from(text), 40));
+  expect(receiveAll([a0, b1, a1, b0])).toEqual(texts);
+  for (const fragment of [b0, b1]) fragment.set(a0.subarray(0, 12));
+  expect(receiveAll([a0, b1, a1, b0])).toEqual([]);
+});
+
 test('incomplete messages are evicted, the oldest first', () => {
   const reassembler = new Reassembler();
   const lasts = ['a', 'b', 'c'].map((letter) => {

@@ -20,6 +20,18 @@ test('the stored form is fixed, since journals and buckets hold it', () => {
   expect(storedShardName('Ann_b-1@x.org')).toBe('Ann_5fb-1_40x_2eorg'.padEnd(65, '_'));
 });
 
+test('mutant: without the padding, acme.com is stored like the plain name acme_2ecom', () => {
+  const stored = ['acme.com', 'acme_2ecom'].map(storedShardName);
+  expect(new Set(stored).size).toBe(2);
+  expect(new Set(stored.map((name) => name.replace(/_+$/, ''))).size).toBe(1);
+});
+
+test('mutant: without escaping the underscore, two escaped names are stored alike', () => {
+  const stored = ['a.b.c', 'a_2eb.c'].map(storedShardName);
+  expect(new Set(stored).size).toBe(2);
+  expect(new Set(stored.map((name) => name.replace('_5f', '_').padEnd(65, '_'))).size).toBe(1);
+});
+
 test.each([
   ['acme.com', 'tenant.acme.com'],
   ['acme.com', { name: 'tenant.acme', shards: ['com'] }],
