@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
-import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
+import { type PoolName, parsePoolName, type Session } from '../../core/pool/ids.js';
 import type { MemberOverview } from '../../pool/client/election-problems.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
 import { pause } from '../../runtime/timeouts.js';
@@ -54,15 +54,20 @@ export const drainCommand: Command = {
     let overview = await poll();
     checkMember(overview, pool, member);
     const begunMs = performance.now();
-    // A member that is blocked by its work drops out of the overview, and must not count as drained.
-    let confirmed = 0;
+    const original = new Set(overview.members.map(({ session }) => session));
+    // The last report of each session, since a member that is blocked by its work drops out of the overview.
+    const confirmed = new Map<Session, MemberOverview>();
     for (;;) {
       const selected = overview.members.filter((each) => each.member === member);
       const unconfirmed = selected.filter((each) => each.isDraining !== isDraining);
       const tookMs = Math.round(performance.now() - begunMs);
-      confirmed = Math.max(confirmed, selected.length - unconfirmed.length);
-      const isUnconfirmed = unconfirmed.length > 0 || confirmed === 0;
-      const obstacle = isDraining ? obstacleOf(selected, confirmed) : undefined;
+      if (isDraining && unconfirmed.some(({ session }) => !original.has(session))) {
+        const text = `${member} has restarted, which ends a drain: check that the old process has exited, and drain it again`;
+        throw new GraftError('NO_ANSWER', text);
+      }
+      for (const each of selected) if (each.isDraining === isDraining) confirmed.set(each.session, each);
+      const isUnconfirmed = unconfirmed.length > 0 || confirmed.size === 0;
+      const obstacle = isDraining ? obstacleOf(selected, [...confirmed.values()]) : undefined;
       if (!isUnconfirmed && obstacle === undefined) {
         const text = isDraining ? `${member} is drained, and leads nothing until --resume` : `${member} has resumed`;
         terminal.result({ member, isDraining, tookMs }, [`${text} (${tookMs} ms)`]);
@@ -87,8 +92,9 @@ export const drainCommand: Command = {
 };
 
 /** Why these draining members are not drained yet, if they are not. */
-function obstacleOf(members: readonly MemberOverview[], expected: number): string | undefined {
-  if (members.length < expected) return 'has exited or is blocked, so its work may still run';
+function obstacleOf(members: readonly MemberOverview[], lastReports: readonly MemberOverview[]): string | undefined {
+  const busy = lastReports.filter(({ led, unfinished }) => led > 0 || unfinished !== undefined);
+  if (busy.some((each) => !members.includes(each))) return 'has exited or is blocked, so its work may still run';
   const led = members.reduce((sum, each) => sum + each.led, 0);
   if (led > 0) return `still leads ${led}`;
   const unfinished = members.flatMap((each) => each.unfinished ?? []);

@@ -158,10 +158,12 @@ async function untilWorkEnds(
 ): Promise<boolean> {
   const member = parseNodeId(handedOver[0]?.leader);
   const elections = new Set(handedOver.map(({ election }) => election));
+  // A restarted member has the same name, but knows nothing of this work.
+  const sessions = new Set(handedOver.map(({ session }) => session));
   let running: readonly string[] = [];
   for (;;) {
     const { members } = await client.overview(pool, { ...query, member });
-    const selected = members.filter((each) => each.member === member);
+    const selected = members.filter(({ session }) => sessions.has(session));
     const unfinished = selected.flatMap((each) => each.unfinished ?? []);
     // A full list may omit the elections in question. A silent member's work is as it was last reported.
     const isFull = unfinished.length >= MAX_UNFINISHED;

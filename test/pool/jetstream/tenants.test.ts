@@ -23,6 +23,26 @@ describe.each(['voters', 'jetstream'])('on %s', (backend) => {
     await vi.waitFor(async () => expect((await graft('status')).code).toBe(0), LIMIT);
   });
 
+  test('graft drain fails if the member restarts meanwhile, and does not drain the new instance', async () => {
+    const { join, graft } = await smallServer(backend);
+    const [tenants, first] = [new Tenants(), await join('a')];
+    tenants.lead(first, ['acme']);
+    await vi.waitFor(async () => expect((await graft('status', '--election', 'tenant.acme')).code).toBe(0), LIMIT);
+    const release = tenants.holdStops();
+    const draining = graft('drain', '--member', 'a', '--timeout', '30s');
+    await vi.waitUntil(() => first.isDraining, LIMIT);
+    await first.close();
+    const second = await join('a');
+    new Tenants().lead(second, ['acme']);
+    expect(await draining).toMatchObject({ code: 10, stderr: expect.stringContaining('a has restarted') });
+    expect(second.isDraining).toBe(false);
+    release();
+    await vi.waitFor(
+      async () => expect((await graft('drain', '--member', 'a', '--timeout', '2s')).code).toBe(0),
+      LIMIT,
+    );
+  });
+
   test('lists beyond max_payload are led, reported, looked up and handed over', async () => {
     const { join, graft, errors } = await smallServer(backend);
     const tenants = new Tenants();
@@ -97,4 +117,17 @@ test('graft drain waits for a scheduled run', async () => {
   }, LIMIT);
   for (const finish of runs) finish();
   expect(await graft('drain', '--member', 'a')).toMatchObject({ code: 0 });
+});
+
+test('graft step-down does not take a restarted member for the one whose work still runs', async () => {
+  const { join, graft } = await smallServer('jetstream');
+  const [tenants, first] = [new Tenants(), await join('a')];
+  tenants.lead(first, ['acme']);
+  await vi.waitFor(async () => expect((await graft('status', '--election', 'tenant.acme')).code).toBe(0), LIMIT);
+  const release = tenants.holdStops();
+  first.on('deposed', () => void first.close());
+  new Tenants().lead(await join('a'), ['acme']);
+  const { stderr } = await graft('step-down', '--member', 'a', '--timeout', '4s');
+  expect(stderr).toMatch(/still runs|unknown whether its work has ended/);
+  release();
 });
