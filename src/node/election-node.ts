@@ -154,6 +154,7 @@ export class NodeApi implements ElectionNode {
     this.#schedules = new Schedules({
       reporter: backend.reporter,
       drainTimeoutMs: backend.leaderTasks.drainTimeoutMs,
+      timers: backend.leaderTasks.timers,
       closing: () => backend.closing,
       lead: (_name, work, options) => this.lead(work, options),
     });

@@ -159,6 +159,7 @@ export class Pool implements AsyncDisposable {
     this.#schedules = new Schedules({
       reporter: this.#reporter,
       drainTimeoutMs,
+      timers: this.#member.timers,
       store: this.#member.scheduleStore,
       closing: () => this.#closing,
       lead: (name, work, options) => this.lead(name, work, options),

@@ -19,7 +19,7 @@ import {
   withOutcome,
   withRequest,
 } from '../../base/schedule-rules.js';
-import type { Clock } from '../clock.js';
+import type { Clock, Timers } from '../clock.js';
 import { ChildSignal, sleepUnlessAborted } from '../timeouts.js';
 import type { Leadership, SetFailing } from '../work/leader-task.js';
 import { type AttemptEnd, attemptJob } from './job-attempt.js';
@@ -40,6 +40,7 @@ export interface RegisteredSchedule extends ScheduleLogOptions {
   readonly job: ScheduledJob;
   readonly store: ScheduleStore;
   readonly clock: Clock;
+  readonly timers: Timers;
   readonly drainTimeoutMs: number;
   /** Outlives a leadership: if this instance is elected again first, it still knows how the run has ended. */
   open?: OpenRun | undefined;
@@ -210,6 +211,7 @@ export class Scheduler {
     this.#log.starts(run, term);
     const attempt = attemptJob(run, this.#leadership, {
       ...this.#schedule,
+      clock: this.#schedule.timers,
       timeoutMs: this.#schedule.policy.timeoutMs,
     });
     void attempt.then(() => ended.abort('the job has ended'));

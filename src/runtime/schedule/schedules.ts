@@ -2,7 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { invalidOption } from '../../base/options.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
-import { calendarMs } from '../clock.js';
+import { calendarMs, type Timers } from '../clock.js';
 import type { Reporter } from '../reporter.js';
 import { untilAborted, type Waiting } from '../timeouts.js';
 import type { LeadOptions } from '../work/lead-options.js';
@@ -19,6 +19,8 @@ export const MAX_SCHEDULES = 500;
 export interface ScheduleOwner {
   readonly reporter: Pick<Reporter, 'clock' | 'report' | 'log' | 'warn'>;
   readonly drainTimeoutMs: number;
+  /** Timers that stop with the owner, so that the timeout of a hung job does not keep the process alive. */
+  readonly timers?: Timers;
   /** The default of the option `store`. */
   readonly store?: ScheduleStore | undefined;
   /** The pending or completed shutdown. */
@@ -97,8 +99,8 @@ export class Schedules {
         owner.reporter.warn(message, { schedule: name });
       const closing = owner.closing();
       if (closing !== undefined) return await closing;
-      const { reporter, drainTimeoutMs } = owner;
-      const schedule = { name, job, timetable, policy, store, clock: reporter.clock, reporter, drainTimeoutMs };
+      const { reporter, drainTimeoutMs, timers = clock } = owner;
+      const schedule = { name, job, timetable, policy, store, clock, timers, reporter, drainTimeoutMs };
       this.#registered.set(name, schedule);
       new ScheduleLog(schedule).nextRuns(calendarMs(reporter.clock));
       const work: Work = async (leadership) => {

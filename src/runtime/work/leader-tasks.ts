@@ -37,6 +37,10 @@ export class LeaderTasks {
     this.#deps = deps;
   }
 
+  get timers(): LeaderTaskDeps['timers'] {
+    return this.#deps.timers;
+  }
+
   get drainTimeoutMs(): number {
     return this.#deps.drainTimeoutMs;
   }

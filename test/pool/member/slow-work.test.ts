@@ -85,7 +85,7 @@ test('with a signal, drain() waits for as long as the work takes', async () => {
   await sim.run(draining);
 });
 
-test.each(['work', 'a job that has ignored its timeout'])(
+test.each(['work', 'a job within its timeout', 'a job that has ignored its timeout'])(
   'close() ends the wait of drain() for %s, and leaves no timer',
   async (kind) => {
     const sim = new PoolSim();
@@ -97,7 +97,7 @@ test.each(['work', 'a job that has ignored its timeout'])(
       return new Promise(() => undefined);
     };
     const store = new MemoryStore();
-    const timeoutMs = 100;
+    const timeoutMs = kind === 'a job within its timeout' ? 3_600_000 : 100;
     void (kind === 'work' ? pool.lead('job', hang) : pool.schedule('job', '* * * * * *', hang, { timeoutMs, store }));
     await sim.clock.advanceUntil(() => hasStarted, 20_000);
     void pool.drain().then(() => {
