@@ -56,7 +56,7 @@ export function registerScheduleMetrics(
   );
   const errors: Reading<LedSchedule> = {
     name: `${prefix}_error_info`,
-    help: 'Always 1. The label has the error of the last attempt, until a run succeeds.',
+    help: 'Always 1. The label has the opening words of the last error, until a run succeeds.',
     labels: [...labels, 'schedule', 'error'],
     read: (led) => (led.error === undefined ? [] : [[{ ...led.labels, error: led.error }, 1]]),
   };
@@ -99,12 +99,22 @@ class FailureHistory {
     const day = Math.floor((last?.atMs ?? 0) / DAY_MS);
     if (day !== this.#day) this.#errors.clear();
     this.#day = day;
-    // Metrics are served without authentication, and a URL can have a secret in its user, path or query. The host goes
-    // too, since it cannot be told from the credentials of a URL that was truncated.
-    const text = error.replace(/:\/\/\S+/g, '://...').replace(/\p{Cc}+/gu, ' ');
+    const text = openingWords(error);
     if (this.#errors.size < MAX_ERRORS_PER_DAY) this.#errors.add(text);
     return this.#errors.has(text) ? text : OTHER_ERROR;
   }
+}
+
+/**
+ * Cuts an error off before its first value. Metrics are served without authentication and stored for long, and errors
+ * quote command lines, connection strings and customers' data. So only plain words and status codes pass.
+ */
+function openingWords(error: string): string {
+  const words = error.trim().split(/\s+/);
+  const isPlain = (word: string): boolean => /^([A-Z]?[a-z]{1,14}|[A-Z]{1,12}|\d{1,3})[,.:]?$/.test(word);
+  const introducesValue = (word = ''): boolean => /:$|pass|pwd|secret|token|key|credential|bearer|basic/i.test(word);
+  const end = words.findIndex((word, index) => !isPlain(word) || introducesValue(words[index - 1]));
+  return (end === -1 ? words : [...words.slice(0, end), '...']).join(' ');
 }
 
 function seconds(ms: number | undefined): number | undefined {

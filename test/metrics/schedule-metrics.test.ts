@@ -54,7 +54,20 @@ test('errors that differ on every run make eleven series a day, also across succ
   expect(await scrape(run(86_400_000))).toMatchObject({ error_info: 'SMTP' });
 });
 
-test('an error is exported without its URLs and control characters', async () => {
-  const error = 'POST https://hooks.example/secret failed\r\nvia smtp://user:truncated-passw';
-  expect(await scraper()({ error })).toMatchObject({ error_info: 'POST https://... failed via smtp://...' });
+test.each([
+  ['the program has ended with exit code 7', 'the program has ended with exit code 7'],
+  ['Request failed with status code 503.', 'Request failed with status code 503.'],
+  ['connect ECONNREFUSED 10.0.0.1:25', 'connect ECONNREFUSED ...'],
+  ['POST https://hooks.example/secret failed', 'POST ...'],
+  ['Command failed: mysqldump -u root -pswordfish', 'Command failed: ...'],
+  ['cannot open Server=db;Pwd=swordfish', 'cannot open ...'],
+  ['wrong password swordfish', 'wrong password ...'],
+  ['rejected Bearer abcdef', 'rejected Bearer ...'],
+  ['unknown AKIAIOSFODNN7EXAMPLE', 'unknown ...'],
+  ['no mailbox for ann@example.com', 'no mailbox for ...'],
+  ['card 4242 4242 4242 4242 was declined', 'card ...'],
+  ['login with "correct horse" failed', 'login with ...'],
+  ['{"token":"swordfish"}', '...'],
+])('the error %j is exported only up to its first value', async (error, label) => {
+  expect(await scraper()({ error })).toMatchObject({ error_info: label });
 });
