@@ -58,6 +58,16 @@ replace_one() {
 # Without the budget, an eviction is a plain deletion.
 get poddisruptionbudget "$name" >/dev/null
 
+# Volumes outlive a scale-down whether or not their voters were removed, so this is no reason to refuse.
+replicas=$(get statefulset "$name" --output 'jsonpath={.spec.replicas}')
+volumes=$(get persistentvolumeclaims --selector "app.kubernetes.io/name=$name" --output name 2>/dev/null |
+  sed 's/.*-//' | sort -u | grep -c . || true)
+if [ "$volumes" -gt "$replicas" ]; then
+  echo "warning: $name has $replicas replicas, but volumes for $volumes. If the missing pods are still voters, a restart can" \
+    "lose the quorum: interrupt this within 10 s, and scale up again or remove those voters" >&2
+  sleep 10
+fi
+
 while :; do
   state=$(get statefulset "$name" --output \
     'jsonpath={.metadata.generation},{.status.observedGeneration},{.status.updateRevision},{.spec.replicas},{.status.availableReplicas}')

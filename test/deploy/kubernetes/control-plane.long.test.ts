@@ -75,8 +75,14 @@ class Installation implements AsyncDisposable {
     await plane.apply(this.namespace, this.items);
   }
 
-  rollOut(timeoutS = 120): Promise<{ code: number; output: string }> {
-    const args = [path('rollout.sh'), this.set.metadata.name, this.namespace];
+  /** @param source replaces the text of the script. */
+  rollOut(timeoutS = 120, source?: string): Promise<{ code: number; output: string }> {
+    const args = [
+      ...(source === undefined ? [] : ['-c', source]),
+      path('rollout.sh'),
+      this.set.metadata.name,
+      this.namespace,
+    ];
     const env = { ...plane.env, TIMEOUT: String(timeoutS) };
     return new Promise((resolve) => {
       execFile('sh', args, { env }, (error, out, err) => resolve({ code: error?.code ?? 0, output: out + err }));
@@ -200,6 +206,24 @@ onControlPlane('without a ready majority, a running pod stays even if it is unre
     expect(await voters.rollOut(3)).toEqual({ code: 1, output: expect.stringContaining('disruption budget') });
   }, LIMIT);
   expect(voters.images).toEqual(images);
+
+  const mutant = (await readFile(path('rollout.sh'), 'utf8')).replace(/\*\) \[ \$\(\(2 \* ready.*/, '*) ;;');
+  expect((await voters.rollOut(0, mutant)).output).toContain('deleted graft-kv-');
+});
+
+onControlPlane('after a scale-down from 5 to 3, the script warns before it restarts a ready pod', async () => {
+  await using voters = await Installation.of('kv.yaml', 'shrunk');
+  await voters.untilReady(3);
+  const addClaim = (ordinal: number) =>
+    plane.call('POST', '/api/v1/namespaces/shrunk/persistentvolumeclaims', {
+      metadata: { name: `log-graft-kv-${ordinal}`, labels: voters.set.spec.selector.matchLabels },
+      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+    });
+  for (const ordinal of [0, 1, 2]) await addClaim(ordinal);
+  expect(await voters.rollOut()).toEqual({ code: 0, output: expect.not.stringContaining('warning') });
+  for (const ordinal of [3, 4]) await addClaim(ordinal);
+  await voters.applyImage('new');
+  expect((await voters.rollOut(0)).output).toMatch(/^warning: graft-kv has 3 replicas, but volumes for 5/m);
 });
 
 onControlPlane(
