@@ -166,10 +166,10 @@ function differingTimings(nodes: readonly NodeReport[]): readonly Finding[] {
 
 /** Finds a leader whose work is not running, and other nodes whose work has failed or outlived their leadership. */
 function withoutWork(nodes: readonly NodeReport[]): readonly Finding[] {
-  return nodes.flatMap(({ id, isLeader, work, schedules = [] }) => {
+  return nodes.flatMap(({ id, isLeader, work, isLeadFailing, schedules = [] }) => {
     const found = (text: string): Finding => degraded('workFailing', id, `${id} ${text}: see its log`);
     // An unhealthy schedule sets this state too, and its own finding has the cause.
-    if (work === 'failing' && schedules.some(scheduleFinding)) return [];
+    if (work === 'failing' && !isLeadFailing && schedules.some(scheduleFinding)) return [];
     if (isLeader && work === 'failing') return found('leads, and its work fails again and again');
     if (isLeader && work === 'failed') return found('leads although its work has failed');
     if (work === 'failed') return found('does not stand for election, since its work has failed');

@@ -52,6 +52,10 @@ export class Eligibility {
     return this.#work.state;
   }
 
+  get isLeadFailing(): boolean {
+    return this.#work.isLeadFailing === true;
+  }
+
   /**
    * Records the state of the work under `lead()`. Resolves when the node has acted on it: after a failure, when another
    * node leads or none could be found.

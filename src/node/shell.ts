@@ -280,7 +280,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
         report: (error) => !this.#view.isClosed && this.reporter.report(error),
         node: {
           heartbeatIntervalMs: timings.heartbeatIntervalMs,
-          status: () => this.status(),
+          status: () => ({ ...this.status(), ...(this.eligibility.isLeadFailing && { isLeadFailing: true }) }),
           schedules: () => this.schedules?.status().schedules,
           stepDown: async (to) => void (to === undefined ? await api.stepDown() : await api.transfer({ to })),
           trigger: (name, options) => triggerServed(this, name, options),

@@ -264,8 +264,11 @@ export class Scheduler {
   // ---------------------------------------------------------------- problems
 
   #showHealth(): void {
-    const { problem, error, overdueMs } = this.status();
-    const reason = problem ?? error ?? (overdueMs === undefined ? undefined : 'a run is overdue');
+    const { problem, error, overdueMs, retryAtMs, last } = this.status();
+    // Failing work pages an operator, which is too early while a retry may still succeed.
+    const isRetried = retryAtMs !== undefined || (last?.state === 'running' && last.attempt > 1);
+    const overdue = overdueMs === undefined ? undefined : (error ?? 'a run is overdue');
+    const reason = problem ?? overdue ?? (isRetried ? undefined : error);
     if (reason === this.#failingReason) return;
     this.#failingReason = reason;
     const setFailing: SetFailing = this.#leadership.setFailing;

@@ -68,6 +68,7 @@ export class LeaderTask {
   #doneTerm: Term | undefined;
   #stopped = false;
   #isFailing = false;
+  #hasReason = false;
   /** True from a failure until the retry. */
   #hasFailed = false;
   #failure: GraftError | undefined;
@@ -178,10 +179,16 @@ export class LeaderTask {
     void this.#deps.changed();
   }
 
-  #setFailing(isFailing: boolean, signal: AbortSignal): void {
+  /** Whether it is failing and is not a schedule, whose own status would explain that. */
+  get isLeadFailing(): boolean {
+    return this.state === 'failing' && !this.#hasReason;
+  }
+
+  #setFailing(isFailing: boolean, reason: string | undefined, signal: AbortSignal): void {
     // A run that has returned must not change the state of its successor.
     if (this.#abort?.signal !== signal) return;
     this.#isFailing = isFailing;
+    this.#hasReason = typeof reason === 'string';
     void this.#deps.changed();
   }
 
@@ -196,7 +203,7 @@ export class LeaderTask {
         signal,
         lost,
         isLeader: () => this.#deps.isLeader(term),
-        setFailing: (isFailing) => this.#setFailing(isFailing, signal),
+        setFailing: (isFailing, reason?: string) => this.#setFailing(isFailing, reason, signal),
       });
       return undefined;
     } catch (cause) {

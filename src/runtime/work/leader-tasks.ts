@@ -12,6 +12,8 @@ export interface WorkStatus {
   readonly failures: number;
   /** True while failed work waits to be retried. */
   readonly isBackingOff: boolean;
+  /** True while work other than a schedule is failing. */
+  readonly isLeadFailing?: boolean;
 }
 
 export interface LeaderTasksDeps extends Omit<LeaderTaskDeps, 'changed'> {
@@ -58,8 +60,11 @@ export class LeaderTasks {
     const failures = this.#endedFailures + failed.length;
     const isBackingOff = failed.some((task) => task.isBackingOff);
     const published = this.#published;
-    if (state === published.state && failures === published.failures && isBackingOff === published.isBackingOff) return;
-    this.#published = { state, failures, isBackingOff };
+    const isLeadFailing = [...this.#tasks].some((task) => task.isLeadFailing);
+    const isSame =
+      state === published.state && failures === published.failures && isBackingOff === published.isBackingOff;
+    if (isSame && isLeadFailing === (published.isLeadFailing === true)) return;
+    this.#published = { state, failures, isBackingOff, isLeadFailing };
     await this.#deps.changed(this.#published);
   }
 

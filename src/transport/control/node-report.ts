@@ -47,6 +47,8 @@ export interface NodeReport {
   readonly leaseLeftMs: number;
   /** The state of its work under `lead()`; `undefined` if its version does not report it. */
   readonly work?: WorkState | undefined;
+  /** True if work other than a schedule is failing. Absent before release 0.4. */
+  readonly isLeadFailing?: boolean | undefined;
   readonly heir: NodeId | undefined;
   readonly priority: number;
   readonly observer: boolean;
@@ -223,6 +225,7 @@ const readReport = objectWith<
   observer: flag,
   interop: flag,
   work: lenient(memberOf(WORK_STATES)),
+  isLeadFailing: lenient(flag),
   incarnation: count,
   host: (value) => (typeof value === 'string' ? sanitizeRemoteText(value.slice(0, MAX_HOST_LENGTH)) : undefined),
   pid: lenient(count),

@@ -161,6 +161,15 @@ test.each([
     expect([schedules[0], schedules.length + omittedSchedules]).toMatchObject([FAILED, 500]);
   }, LIMIT);
   expect(election.fencingToken).toBe(token);
+
+  const troubles = async () => (await graft('status', ...flags)).troubles;
+  const failed = 'schedule mail has failed: SMTP 451';
+  expect(await troubles()).toEqual([failed]);
+  void election.lead(async ({ setFailing, signal }) => {
+    setFailing(true);
+    await new Promise((resolve) => signal.addEventListener('abort', resolve));
+  });
+  await expect.poll(troubles, LIMIT).toEqual([expect.stringContaining('its work fails'), failed]);
 });
 
 test('a cluster refuses without a leader, the permission or allowStepDown, and a follower names the leader', async () => {

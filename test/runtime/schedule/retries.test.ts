@@ -26,6 +26,17 @@ describe('retries', () => {
     expect(one.errors[3].message).toMatch(/smtp is down; it has no retry left/);
   });
 
+  test('keep the work from counting as failing until the last one has failed', async () => {
+    const stage = new Stage();
+    const one = stage.start({ pattern: every(100), retries: 2, job: fail }).elect();
+    const states = [];
+    for (const second of [105, 125, 135]) {
+      await stage.until(second);
+      states.push(one.tasks.state);
+    }
+    expect(states).toEqual(['running', 'running', 'failing']);
+  });
+
   test('wait an hour at most', async () => {
     const stage = new Stage();
     const one = stage.start({ retries: 2, retryDelayMs: 2_000_000, job: fail }).elect();
