@@ -4,6 +4,7 @@ import { promisify } from 'node:util';
 import { BroadcastChannel } from 'node:worker_threads';
 import { describe, expect, test, vi } from 'vitest';
 import type { Leadership } from '../../src/index.js';
+import { every, MemoryStore } from '../runtime/schedule/stage.js';
 import { compiledSourceDir } from '../support/compiled.js';
 import { blockThisThread, drivers, LIMIT, Threads, Told, untilLeads } from './threads.js';
 
@@ -95,4 +96,16 @@ describe('a process with one node in a thread', () => {
     const { stdout, stderr } = await execute(process.execPath, args, { timeout: 30_000 });
     expect({ stdout, stderr }).toEqual({ stdout: 'a true\nCLOSED\n', stderr: '' });
   });
+});
+
+test('the timeout of a hung job does not outlive close()', async () => {
+  const threads = await Threads.create();
+  const node = await threads.start({ drainTimeoutMs: 10 });
+  using started = vi.spyOn(globalThis, 'setTimeout');
+  const job = vi.fn(() => new Promise(() => undefined));
+  void node.schedule('report', every(1), job, { store: new MemoryStore(), timeoutMs: 3_600_000 });
+  await vi.waitFor(() => expect(job).toHaveBeenCalled(), LIMIT);
+  await node.close();
+  const long = started.mock.results.filter((_, at) => started.mock.calls[at][1] > 3_000_000);
+  expect(new Set(long.map(({ value }) => value._destroyed))).toEqual(new Set([true]));
 });

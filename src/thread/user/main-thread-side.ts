@@ -12,6 +12,7 @@ import { NOTHING_MEASURED } from '../../core/tuning/measured.js';
 import { type NodeBackend, type ServedSchedules, triggerServed } from '../../node/election-node.js';
 import { NodeReporter } from '../../node/node-reporter.js';
 import { type NodeStatus, StatusView } from '../../node/status.js';
+import { DeadlineTimer } from '../../runtime/deadline-timer.js';
 import { ownLocation } from '../../runtime/host.js';
 import { toTriggerOutcome } from '../../runtime/schedule/remote-trigger.js';
 import { within } from '../../runtime/timeouts.js';
@@ -66,13 +67,19 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
   #hasStartFailed = false;
   #closing: Promise<void> | undefined;
   #isClosed = false;
+  /** For leader work. They stop with the node, so that the timeout of a hung job does not keep the process alive. */
+  readonly #timers = new DeadlineTimer(processClock, {
+    nextDeadlineMs: () => Number.POSITIVE_INFINITY,
+    due: () => undefined,
+    delayed: () => undefined,
+  });
 
   constructor(options: ThreadedSettings) {
     const { handler, id, log, rpc, drainTimeoutMs, mainThreadTimeoutMs, positionMaxAgeMs } = options;
     this.#options = options;
     this.reporter = new NodeReporter(handler, processClock);
     this.leaderTasks = new LeaderTasks({
-      timers: processClock,
+      timers: this.#timers,
       nowMs: () => processClock.nowMs(),
       drainTimeoutMs,
       isLeader: (term) => this.fencingToken === term,
@@ -244,6 +251,7 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
     await this.leaderTasks.stop(`node ${this.settings.id} is closing`, failure);
     // If the thread has exited by itself, that was reported, and nothing is left to close.
     await this.#callIgnoringErrors({ what: 'close' });
+    this.#timers.stop();
     await this.#endWorker();
   }
 
@@ -322,7 +330,7 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
     const { term } = this;
     this.#isClosed = true;
     // The other voters still wait for the lease to expire, but here leadership ends at once.
-    void this.leaderTasks.stop(failure.message, failure);
+    void this.leaderTasks.stop(failure.message, failure).then(() => this.#timers.stop());
     this.reporter.report(failure);
     this.reporter.closed(term);
   }
