@@ -67,10 +67,10 @@ export class StoredRecord {
 
   /** @returns false if the store holds something other than what was last read or written. */
   async write(record: ScheduleRecord, stop: AbortSignal): Promise<boolean> {
-    const [expected, whole] = [this.#cached?.text, encodeScheduleRecord(record)];
+    const [expected, whole] = [this.#cached?.text, textOf(record)];
     const isLong = whole.length > SHORT_COLUMN;
     if (this.#failedLongWrites >= SHORTEN_AFTER) this.#shortWritesLeft = SHORT_WRITES;
-    const text = isLong && this.#shortWritesLeft > 0 ? encodeScheduleRecord(essentialsOf(record)) : whole;
+    const text = isLong && this.#shortWritesLeft > 0 ? textOf(essentialsOf(record)) : whole;
     this.invalidate();
     if (isLong) this.#failedLongWrites += 1;
     const isWritten: unknown = await this.#call(
@@ -123,4 +123,9 @@ export class StoredRecord {
 
 function essentialsOf(record: ScheduleRecord): ScheduleRecord {
   return { ...record, error: undefined, gaps: undefined, lastSuccessMs: undefined, lastSkipMs: undefined };
+}
+
+/** A short column must reject a request itself. If that just fitted, the start of its run would not, nor any later one. */
+function textOf(record: ScheduleRecord): string {
+  return encodeScheduleRecord(record).padStart(record.requests === undefined ? 0 : SHORT_COLUMN + 1);
 }
