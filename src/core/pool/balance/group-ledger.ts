@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/names.js';
 import { type ElectionName, placeInOrder, type Session } from '../ids.js';
 import { type ShardKey, type ShardOffer, shardKeyOf } from '../shards.js';
+import { AssignmentRound, type Division, levelOf, roomOf, type Sharer, type Stake } from './division.js';
 import { orderOf, type ShardList } from './shard-list.js';
 
 /** The longest wait for one more member before the first shards of a group are assigned, and how often it repeats. */
@@ -11,17 +11,6 @@ export interface LedgerTimings {
   readonly promiseMs: number;
   /** How long a member must have been present before others hand shards over for it. */
   readonly settleMs: number;
-}
-
-export interface Sharer {
-  readonly session: Session;
-  readonly member: NodeId;
-  readonly joinedMs: number;
-  /** A hash of the member's name, from which its rank in each shard derives. */
-  readonly place: number;
-  list: ShardList;
-  offer: ShardOffer;
-  refused: ReadonlySet<ShardKey>;
 }
 
 export interface ListChanges {
@@ -37,16 +26,6 @@ export interface Surplus {
   readonly movable: readonly ShardKey[] | undefined;
 }
 
-/** A member's place in the line for a free shard. */
-export interface Place {
-  /** The number of members ahead of it. */
-  readonly before: number;
-  /** Whether it has its share while a member ahead of it has not. */
-  readonly isFull: boolean;
-  /** Whether the totals are more even if a member ahead of it gets the shard. */
-  readonly isUnplanned: boolean;
-}
-
 interface Shard {
   readonly key: ShardKey;
   band: Band;
@@ -58,23 +37,6 @@ export interface Band {
   readonly lists: ReadonlySet<number>;
   size: number;
   readonly held: Map<Session, Set<Shard>>;
-}
-
-/** A member's part in one band, without the failing shards. */
-interface Stake {
-  readonly sharer: Sharer;
-  held: number;
-  /** The most that it may hold. At least {@link held}. */
-  readonly cap: number;
-}
-
-/** An even division of a band: every member gets `level` shards or its cap, and `extra` of them get one more. */
-interface Division {
-  readonly stakes: readonly Stake[];
-  readonly level: number;
-  extra: number;
-  /** Who should get those; `undefined` if any member will do. */
-  readonly owners?: ReadonlySet<Session> | undefined;
 }
 
 /** The members that should get the `extra` shards of each band, so that their totals over all groups are even. */
@@ -472,24 +434,6 @@ export class GroupLedger {
   }
 }
 
-/** How many more shards a member accepts. */
-function roomOf({ isPaused, limit = Number.POSITIVE_INFINITY }: ShardOffer, held: number): number {
-  return isPaused === true ? 0 : Math.max(0, limit - held);
-}
-
-/** Divides `total` evenly, and what members cannot take because of their caps among the rest. */
-function levelOf(total: number, stakes: readonly Stake[]): Pick<Division, 'level' | 'extra'> {
-  const caps = stakes.map(({ cap }) => cap).filter((cap) => cap !== Number.POSITIVE_INFINITY);
-  let [rest, members] = [total, stakes.length];
-  for (const cap of caps.sort((one, other) => one - other)) {
-    if (cap > Math.floor(rest / members)) break;
-    rest -= cap;
-    members -= 1;
-  }
-  if (members === 0) return { level: Number.POSITIVE_INFINITY, extra: 0 };
-  return { level: Math.floor(rest / members), extra: rest % members };
-}
-
 function addToBand(shard: Shard): void {
   const { holder, band } = shard;
   if (holder !== 0) band.held.set(holder, (band.held.get(holder) ?? new Set()).add(shard));
@@ -500,85 +444,4 @@ function isSameOffer(one: ShardOffer, other: ShardOffer): boolean {
   if (one.stopping !== other.stopping) return false;
   const [refused, otherRefused] = [one.refused ?? [], other.refused ?? []];
   return refused.length === otherRefused.length && refused.every((name, index) => name === otherRefused[index]);
-}
-
-/** The tiers of the line for a free shard. Within a tier, members are ordered by 31 bits of their rank. */
-const UNPLANNED = 2 ** 31;
-const FULL = 2 ** 32;
-const PAUSED = 2 ** 52;
-
-/**
- * Assigns free shards: each goes to the first member in the shard's order that is below its share, or else to one that
- * has its share, or else to one that is paused. Processes with the same ledger make the same choice.
- */
-export class AssignmentRound {
-  readonly #ledger: GroupLedger;
-  readonly #divisionOf: (key: ShardKey) => Division | undefined;
-
-  constructor(ledger: GroupLedger, divisionOf: (key: ShardKey) => Division | undefined) {
-    this.#ledger = ledger;
-    this.#divisionOf = divisionOf;
-  }
-
-  /** The first member in line, apart from those in `skipped`; `undefined` if there is none. */
-  first(key: ShardKey, skipped: ReadonlySet<Session>): Session | undefined {
-    let first: Session | undefined;
-    let minScore = Number.POSITIVE_INFINITY;
-    this.#score(key, skipped, (session, score) => {
-      if (score > minScore || (score === minScore && session > (first ?? 0))) return;
-      first = session;
-      minScore = score;
-    });
-    return first;
-  }
-
-  /** A member that is not in line comes after all that are. */
-  placeOf(key: ShardKey, own: Session, skipped: ReadonlySet<Session>): Place {
-    const scores = new Map<Session, number>();
-    this.#score(key, skipped, (session, score) => scores.set(session, score));
-    const ownScore = scores.get(own) ?? Number.POSITIVE_INFINITY;
-    const ahead = [...scores].filter(([session, score]) => score < ownScore || (score === ownScore && session < own));
-    const isBehind = (tier: number): boolean => ownScore >= tier && ahead.some(([, score]) => score < tier);
-    return { before: ahead.length, isFull: isBehind(FULL), isUnplanned: isBehind(UNPLANNED) };
-  }
-
-  /** Counts a shard that nobody holds toward this member's share. */
-  assign(key: ShardKey, session: Session): void {
-    const division = this.#divisionOf(key);
-    const stake = division?.stakes.find(({ sharer }) => sharer.session === session);
-    this.#ledger.hold(key, session);
-    if (division === undefined || stake === undefined || this.#ledger.isFailing(key)) return;
-    if (stake.held === division.level) division.extra -= 1;
-    stake.held += 1;
-  }
-
-  #score(key: ShardKey, skipped: ReadonlySet<Session>, note: (session: Session, score: number) => void): void {
-    const division = this.#divisionOf(key);
-    if (division === undefined) return;
-    const { stakes, level, extra, owners } = division;
-    const order = orderOf(key);
-    const isFailing = this.#ledger.isFailing(key);
-    for (const { sharer, held, cap } of stakes) {
-      const { session, refused, offer } = sharer;
-      if (skipped.has(session) || refused.has(key)) continue;
-      let tier = held >= cap ? PAUSED : 0;
-      if (isFailing) {
-        // It has no place in the division, so it goes to whoever holds the fewest.
-        const all = this.#ledger.heldBy(session);
-        tier = (roomOf(offer, all) === 0 ? PAUSED : 0) + all * FULL;
-      } else if (held > level || (held === level && extra <= 0)) {
-        tier += FULL;
-      } else if (held === level && owners?.has(session) === false) {
-        tier += UNPLANNED;
-      }
-      note(session, tier + (shardRank(sharer, order) >>> 1));
-    }
-  }
-}
-
-/** A member's rank in a shard's order: a cheaper equivalent of {@link placeInOrder}. */
-export function shardRank({ place }: Sharer, order: number): number {
-  let hash = Math.imul(place ^ Math.imul(order + 1, 0x9e3779b1), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) >>> 0;
 }

@@ -1,5 +1,6 @@
 import type { ElectionName, Session } from '../ids.js';
-import { type Band, type GroupLedger, type HandOverPlan, type RemainderOwners, shardRank } from './group-ledger.js';
+import { shardRank } from './division.js';
+import type { Band, GroupLedger, HandOverPlan, RemainderOwners } from './group-ledger.js';
 import { candidateCost, placeRemainders, type Remainder, type RemainderSolution } from './remainders.js';
 
 /** Above this sum of the groups' member counts, each group is balanced alone: planning would delay heartbeats. */

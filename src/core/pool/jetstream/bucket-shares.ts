@@ -1,4 +1,5 @@
-import { type AssignmentRound, GroupLedger } from '../balance/group-ledger.js';
+import type { AssignmentRound } from '../balance/division.js';
+import { GroupLedger } from '../balance/group-ledger.js';
 import type { OwnGroup, OwnGroups, OwnShard } from '../balance/own-groups.js';
 import { listIdOf, ShardList } from '../balance/shard-list.js';
 import type { ElectionName, Session } from '../ids.js';

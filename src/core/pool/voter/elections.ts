@@ -1,11 +1,6 @@
 import { MAX_NAME_LENGTH } from '../../../base/names.js';
-import {
-  type AssignmentRound,
-  GroupLedger,
-  type LedgerTimings,
-  type ListChanges,
-  type Sharer,
-} from '../balance/group-ledger.js';
+import type { AssignmentRound, Sharer } from '../balance/division.js';
+import { GroupLedger, type LedgerTimings, type ListChanges } from '../balance/group-ledger.js';
 import { listIdOf, orderOf, ShardList } from '../balance/shard-list.js';
 import { NO_OUTSIDE_GROUPS, type PoolShares, TotalBalance } from '../balance/total-balance.js';
 import type { ElectionName, Session } from '../ids.js';
