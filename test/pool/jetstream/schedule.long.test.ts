@@ -1,9 +1,12 @@
 // graft run --schedule as real processes. GRAFT_SCHEDULE_FAULTS=50 plays the full stories, in a few minutes each.
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { connect } from 'nats';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { builtRelease } from '../../../scripts/built-release.mjs';
+import { DEFAULT_BUCKET } from '../../../src/pool/member/options.js';
 import { graftHere } from '../../cli/graft-here.js';
 import { GraftProcess } from '../../cli/graft-process.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
@@ -118,6 +121,21 @@ test(`a job that fails, hangs and is triggered by hand runs through ${FAULTS} ki
   };
   for (let count = 0; count < 3; count++) await start();
 
+  // The attempt in which the bucket first showed each run as finished.
+  const finishedIn = new Map<number, number>();
+  await members.get('m0')?.logs(/has joined/);
+  const connection = await connect({ servers: [...server.urls] });
+  onTestFinished(() => connection.close());
+  const bucket = await connection.jetstream().views.kv(DEFAULT_BUCKET, { bindOnly: true });
+  const records = await bucket.watch({ key: 'faulty.schedules.report' });
+  void (async () => {
+    for await (const entry of records) {
+      const { last } = entry.json();
+      if (last?.state === 'finished' && !finishedIn.has(last.atMs / 1_000))
+        finishedIn.set(last.atMs / 1_000, last.attempt);
+    }
+  })();
+
   const requested = new Set<number>();
   const killedIn = new Map<string, number | undefined>();
   for (let kill = 0; kill < FAULTS; kill++) {
@@ -146,11 +164,13 @@ test(`a job that fails, hangs and is triggered by hand runs through ${FAULTS} ki
   const repeated = ends.filter((end) => all.slice(all.indexOf(end) + 1).some(({ second }) => second === end.second));
   // A kill between the end of a job and its record makes that run an interrupted one.
   expect(repeated.filter((end) => killedIn.get(end.member) !== end.second)).toEqual([]);
+  expect(finishedIn.size).toBeGreaterThan(0);
+  expect(all.filter(({ second, attempt }) => Number(attempt) > finishedIn.get(second))).toEqual([]);
   expect([...members.values()].map(({ stderr }) => stderr).join()).toMatch(/timed out after 1000 ms; retry 1 of 5/);
   const count = (kind: string) => all.filter(({ what }) => what === kind).length;
   console.info(
     `${FAULTS} kills: ${due.length} scheduled runs, ${requested.size} requests, ${count('fail')} failures, ` +
-      `${count('hang')} hangs, ${repeated.length} repeated after the job's last line`,
+      `${count('hang')} hangs, ${finishedIn.size} seen as finished, ${repeated.length} killed between the job's last line and its record`,
   );
 });
 
