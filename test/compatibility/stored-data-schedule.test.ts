@@ -1,0 +1,20 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { EPOCH_MS, every, Stage } from '../runtime/schedule/stage.js';
+
+test('a schedule record of release 0.4 keeps its retry, its manual run, its gap and its error', async () => {
+  const stage = new Stage();
+  stage.store.text = readFileSync(new URL('../fixtures/stored-schedule-retries/record.json', import.meta.url), 'utf8');
+  stage.lastTerm = 3;
+  await stage.until(205);
+  const leader = stage.start({ pattern: every(100), retries: 2 }).elect();
+  await stage.until(206);
+  expect(leader.status).toMatchObject({
+    error: 'smtp is down',
+    retryAtMs: EPOCH_MS + 212_000,
+    lastSuccessMs: EPOCH_MS + 100_000,
+  });
+  expect(await leader.trigger({ id: 'by-hand' })).toBe(201);
+  await stage.until(301);
+  expect([stage.started, leader.codes]).toEqual([[200, 201, 300], []]);
+});
