@@ -6,7 +6,7 @@ import { systemClock } from '../../runtime/clock.js';
 import { pause, within } from '../../runtime/timeouts.js';
 import { destinationText, type PeerObserver } from '../peers/peer-health.js';
 import { type ChannelCounts, ChannelQueue } from '../peers/queues.js';
-import { MAX_STREAM_MS, OutgoingStream, StreamPolicy } from './channel-stream.js';
+import { OutgoingStream, StreamPolicy } from './channel-stream.js';
 import type { PeerConnections, PeerResponse } from './peer-connections.js';
 import { CHANNEL_TYPE, channelFrame, channelPathOf, REJECTION_STATUS } from './protocol.js';
 
@@ -70,6 +70,7 @@ export class ChannelLink {
   /** Waits briefly for the queue to drain, then ends the connection. */
   async close(): Promise<void> {
     this.#closing.abort();
+    this.#stream?.finish();
     if (this.#draining !== undefined) await within(systemClock, CLOSE_TIMEOUT_MS, this.#draining);
     this.#queue.clear();
     await this.#connections.destroy();
@@ -77,7 +78,7 @@ export class ChannelLink {
 
   async #drain(): Promise<void> {
     while (this.#queue.length > 0) {
-      const stream = this.#policy.allows(performance.now()) ? new OutgoingStream(this.#queue) : undefined;
+      const stream = this.#policy.allows(performance.now()) ? this.#newStream() : undefined;
       if (await (stream?.hasRoom ? this.#postStream(stream) : this.#post(this.#queue.take() ?? Buffer.of()))) continue;
       this.#failed += 1;
       // The queued entries follow those that were lost, so the peer would reject them.
@@ -85,6 +86,12 @@ export class ChannelLink {
       await pause(this.#nextDelayMs(), this.#closing.signal);
     }
     this.#draining = undefined;
+  }
+
+  #newStream(): OutgoingStream {
+    const stream = new OutgoingStream(this.#queue, this.#policy.limits);
+    if (this.#closing.signal.aborted) stream.finish();
+    return stream;
   }
 
   #nextDelayMs(): number {
@@ -109,9 +116,11 @@ export class ChannelLink {
   /** As {@link #post}, but reports no rejection: a gateway may refuse only streams, and whole bodies come next. */
   async #postStream(stream: OutgoingStream): Promise<boolean> {
     this.#stream = stream;
-    const response = await this.#request(stream, Math.min(MAX_TIMER_MS, this.#options.shortMs + MAX_STREAM_MS));
+    const timeoutMs = Math.min(MAX_TIMER_MS, this.#options.shortMs + stream.limits.durationMs);
+    const response = await this.#request(stream, timeoutMs);
     this.#stream = undefined;
     stream.end();
+    this.#policy.resize(stream, response, performance.now());
     this.#policy.afterStream(response, performance.now());
     return response !== undefined && response.statusCode < 300;
   }

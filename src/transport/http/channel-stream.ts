@@ -6,67 +6,96 @@ import { type ChannelQueue, MAX_CHANNEL_FRAMES } from '../peers/queues.js';
 import type { PeerResponse } from './peer-connections.js';
 import { MAX_STREAM_BYTES, STREAM_OFFER } from './protocol.js';
 
-// A gateway may hold a body back until it is complete. These two times bound the delay if that goes unnoticed.
-const IDLE_MS = 5;
-export const MAX_STREAM_MS = 50;
+/** When a stream ends. */
+interface StreamLimits {
+  /** The longest time without a message. */
+  readonly idleMs: number;
+  readonly durationMs: number;
+  readonly bytes: number;
+}
+
+/** Release 0.3 accepts no more. The times bound the delay at a gateway that holds a body back until it is complete. */
+const SHORT_STREAM: StreamLimits = { idleMs: 5, durationMs: 50, bytes: 16_384 };
+/** Only a response shows that the connection still works, so even these are short. */
+const LONG_STREAM: StreamLimits = { idleMs: 50, durationMs: 250, bytes: MAX_STREAM_BYTES };
 
 /** The sender's side of one streamed body. It ends when the queue stays empty, or has more than fits. */
 export class OutgoingStream implements AsyncIterable<Buffer> {
+  readonly limits: StreamLimits;
+  readonly startMs = performance.now();
   readonly #queue: ChannelQueue;
   #bytes = 0;
   #frames = 0;
+  #writtenAtMs = this.startMs;
   #isEnded = false;
+  #waitsForMore = true;
   #wake: (() => void) | undefined;
+  #timer: TimeLimit | undefined;
 
-  constructor(queue: ChannelQueue) {
+  constructor(queue: ChannelQueue, limits = SHORT_STREAM) {
     this.#queue = queue;
+    this.limits = limits;
+  }
+
+  /** The length of the body so far. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   /** Whether all queued messages fit. */
   get hasRoom(): boolean {
     const { bytes, length } = this.#queue;
-    return this.#bytes + bytes <= MAX_STREAM_BYTES && this.#frames + length <= MAX_CHANNEL_FRAMES;
+    return this.#bytes + bytes <= this.limits.bytes && this.#frames + length <= MAX_CHANNEL_FRAMES;
   }
 
   /** Call it after a message has been queued. */
   wake(): void {
     this.#wake?.();
+    this.#wake = undefined;
+  }
+
+  /** Ends as soon as the queue is empty. */
+  finish(): void {
+    this.#waitsForMore = false;
+    this.wake();
   }
 
   /** Takes no more messages from the queue. */
   end(): void {
     this.#isEnded = true;
+    this.#timer?.end();
     this.wake();
   }
 
   async *[Symbol.asyncIterator](): AsyncIterator<Buffer> {
-    const endsAtMs = performance.now() + MAX_STREAM_MS;
     while (!this.#isEnded && this.hasRoom) {
       this.#frames += this.#queue.length;
       const chunk = this.#queue.take();
-      if (chunk === undefined) return;
+      if (chunk === undefined) break;
       this.#bytes += chunk.length;
+      this.#writtenAtMs = performance.now();
+      if (this.#timer === undefined) this.#endIfDue();
       yield chunk;
-      if (performance.now() + IDLE_MS >= endsAtMs) return;
-      if (this.#queue.length === 0 && !this.#isEnded) await this.#nextMessage();
+      if (this.#queue.length > 0 || this.#isEnded || !this.#waitsForMore) continue;
+      await new Promise<void>((resolve) => (this.#wake = resolve));
     }
+    this.end();
   }
 
-  #nextMessage(): Promise<void> {
-    return new Promise((resolve) => {
-      const idle = new TimeLimit(IDLE_MS, () => this.wake());
-      this.#wake = () => {
-        this.#wake = undefined;
-        idle.end();
-        resolve();
-      };
-    });
+  /** The timer is set again when it fires, which costs less than resetting it for each message. */
+  #endIfDue(): void {
+    const { idleMs, durationMs } = this.limits;
+    const leftMs = Math.min(this.#writtenAtMs + idleMs, this.startMs + durationMs) - performance.now();
+    if (leftMs < 1) this.end();
+    else this.#timer = new TimeLimit(Math.round(leftMs), () => this.#endIfDue());
   }
 }
 
 /**
  * Decides whether to stream to one peer. The peer has to offer it, since an older release reads a body to its end first. A
  * stream that fails or is buffered on the way pauses streaming, with exponential backoff.
+ *
+ * Streams begin short, and grow while the peer reports that they arrive piece by piece.
  */
 export class StreamPolicy {
   readonly #backoff = new BackOff({ firstMs: 1_000, maxMs: 3_600_000, resetAfterMs: 1_000 });
@@ -74,6 +103,12 @@ export class StreamPolicy {
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
   /** When the first stream after the last pause has ended. */
   #worksSinceMs: number | undefined;
+  #limits = SHORT_STREAM;
+
+  /** The limits for the next stream. */
+  get limits(): StreamLimits {
+    return this.#limits;
+  }
 
   allows(nowMs: number): boolean {
     return this.#isOffered && nowMs >= this.#pausedUntilMs;
@@ -82,6 +117,20 @@ export class StreamPolicy {
   /** @param response undefined if the request has failed. */
   afterWholeBody(response: PeerResponse | undefined): void {
     this.#isOffered = response?.stream === STREAM_OFFER;
+    if (!this.#isOffered) this.#limits = SHORT_STREAM;
+  }
+
+  /**
+   * Sizes the next stream by the one that has just been answered. A gateway that buffers delivers a body all at once, so
+   * streams through it stay short. The size follows the measured throughput, so that a slow link causes no timeout.
+   */
+  resize(last: Pick<OutgoingStream, 'bytes' | 'startMs'>, response: PeerResponse | undefined, nowMs: number): void {
+    const spanMs = Number(response?.streamSpan);
+    const bounded = (limit: keyof StreamLimits, wanted: number): number =>
+      Math.round(Math.max(SHORT_STREAM[limit], Math.min(wanted, LONG_STREAM[limit])));
+    const durationMs = bounded('durationMs', 2 * spanMs);
+    const bytes = bounded('bytes', (2 * durationMs * last.bytes) / Math.max(1, nowMs - last.startMs));
+    this.#limits = spanMs >= 0 ? { idleMs: bounded('idleMs', 2 * spanMs), durationMs, bytes } : SHORT_STREAM;
   }
 
   afterStream(response: PeerResponse | undefined, nowMs: number): void {

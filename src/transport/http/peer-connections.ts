@@ -7,7 +7,7 @@ import type { Peer, PeerTable } from '../peers/peer-table.js';
 import type { DriverContext } from '../rpc-driver.js';
 import type { HttpPoolLike, HttpRequestController, HttpRequestLike, UndiciLike } from './import-undici.js';
 import type { HttpSettings } from './options.js';
-import { MAX_HEADER_BYTES, REJECTION_STATUS, STREAM_HEADER, STREAM_OFFER } from './protocol.js';
+import { MAX_HEADER_BYTES, REJECTION_STATUS, STREAM_HEADER, STREAM_OFFER, STREAM_SPAN_HEADER } from './protocol.js';
 
 const MAX_RESPONSE_BYTES = 16_384;
 
@@ -41,6 +41,8 @@ export interface PeerResponse {
   readonly text: string;
   /** The header with which a replica offers to take streams. */
   readonly stream: unknown;
+  /** The header that says for how long a stream was arriving. */
+  readonly streamSpan?: unknown;
 }
 
 /** The peer itself has seen the request, and objects to its size, content or timing. Its address is right. */
@@ -104,6 +106,7 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
     return new Promise((resolve, reject) => {
       let statusCode = 0;
       let stream: unknown;
+      let streamSpan: unknown;
       const chunks: Uint8Array[] = [];
       let started: HttpRequestController | undefined;
       let timedOut: Error | undefined;
@@ -122,13 +125,14 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
         onResponseStart(_controller, code, responseHeaders) {
           statusCode = code;
           stream = responseHeaders?.[STREAM_HEADER];
+          streamSpan = responseHeaders?.[STREAM_SPAN_HEADER];
         },
         onResponseData: (_controller, chunk) => void chunks.push(chunk),
         onResponseEnd() {
           timer.end();
           if (statusCode < 300 || OWN_REJECTIONS.has(statusCode)) peer.answered?.(address);
           else if (!expectedStatuses?.includes(statusCode)) peer.failed?.(address, answers);
-          resolve({ statusCode, stream, text: Buffer.concat(chunks).toString('utf8') });
+          resolve({ statusCode, stream, streamSpan, text: Buffer.concat(chunks).toString('utf8') });
         },
         onResponseError(_controller, error) {
           timer.end();

@@ -110,8 +110,10 @@ const LENGTH_BYTES = 4;
 /** In a request to `/replica`: the body is a stream. In the response: the next body may be one. */
 export const STREAM_HEADER = 'graft-stream';
 export const STREAM_OFFER = '1';
+/** In the response to a stream: the milliseconds from its first part to its end. The next may last twice as long. */
+export const STREAM_SPAN_HEADER = 'graft-stream-span';
 /** The limit for a streamed body. Longer messages gain little from sharing a request. */
-export const MAX_STREAM_BYTES = 16_384;
+export const MAX_STREAM_BYTES = 262_144;
 
 /** Copies a message, and prefixes it with its length. */
 export function channelFrame(payload: Uint8Array): Buffer {

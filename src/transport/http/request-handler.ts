@@ -31,6 +31,7 @@ import {
   routeAt,
   STREAM_HEADER,
   STREAM_OFFER,
+  STREAM_SPAN_HEADER,
 } from './protocol.js';
 import {
   answerJson,
@@ -198,8 +199,14 @@ export class RequestHandler {
     if (!isNodeId(from)) return forgedId(from);
     const isStream = request.headers[STREAM_HEADER] !== undefined;
     const stream = new FrameSplitter();
+    let firstPartMs: number | undefined;
+    const onPart = (part: Buffer): void => {
+      this.#deliverStreamed(channel, from, stream.push(part));
+      // After the delivery, whose duration says nothing about a gateway.
+      firstPartMs ??= performance.now();
+    };
     const body = await (isStream
-      ? this.#readBody(request, MAX_STREAM_BYTES, (part) => this.#deliverStreamed(channel, from, stream.push(part)))
+      ? this.#readBody(request, MAX_STREAM_BYTES, onPart)
       : this.#readBody(request, MAX_CHANNEL_BODY));
     if ('rejection' in body) return body;
     if (this.#node.served === undefined) return NOT_SERVING;
@@ -218,9 +225,16 @@ export class RequestHandler {
     if (from === context.id && request.headers[TO_HEADER] === undefined) return void response.writeHead(204).end();
     // A stream has no length, unless a gateway has buffered it. Streaming through that gateway would only delay messages.
     const wasBuffered = isStream && request.headers['content-length'] !== undefined;
-    accept(response, wasBuffered ? {} : { [STREAM_HEADER]: STREAM_OFFER });
+    accept(response, wasBuffered ? {} : this.#streamOffer(firstPartMs));
     for (const payload of payloads) this.#node.channels.receiverOf(channel)?.(from, payload);
     return undefined;
+  }
+
+  /** The span is capped, so that the next stream ends well within this node's timeout for a body. */
+  #streamOffer(firstPartMs: number | undefined): Readonly<Record<string, string>> {
+    if (firstPartMs === undefined) return { [STREAM_HEADER]: STREAM_OFFER };
+    const spanMs = Math.min(performance.now() - firstPartMs, this.#node.settings.bodyTimeoutMs / 8);
+    return { [STREAM_HEADER]: STREAM_OFFER, [STREAM_SPAN_HEADER]: String(Math.floor(spanMs)) };
   }
 
   #deliverStreamed(channel: string | undefined, from: NodeId, payloads: readonly Uint8Array[]): void {

@@ -58,7 +58,7 @@ describe('the receiver', () => {
 
   test.each([
     ['a truncated message', frameOf(1).subarray(0, 4), {}, 400],
-    ['more than 16 KiB', channelFrame(new Uint8Array(16_381)), {}, 413],
+    ['more than 256 KiB', channelFrame(new Uint8Array(262_141)), {}, 413],
     ['the name of a stranger', frameOf(1), { 'graft-from': 'x' }, 403],
   ])('rejects a stream with %s', async (_, body, headers, status) => {
     await using peer = await start();
@@ -205,4 +205,50 @@ test('the pause after a failed stream doubles, until streams have worked for a s
   policy.afterStream(offer, 30_000);
   expect(pauseAfterFailure(31_000)).toBe(1_000);
   expect(policy.allows(31_999)).toBe(false);
+});
+
+describe('the limits of the next stream', () => {
+  const short = { idleMs: 5, durationMs: 50, bytes: 16_384 };
+  const long = { idleMs: 50, durationMs: 250, bytes: 262_144 };
+  const answer = (streamSpan) => ({ statusCode: 202, text: '', stream: '1', streamSpan });
+
+  test.each([
+    ['stay short for release 0.3, which reports no span', answer(undefined), 1, short],
+    ['are short after a failure', undefined, 1, short],
+    ['are short after a span that is no number', answer('soon'), 1, short],
+    ['keep the short times at a gateway that buffers', answer('0'), 50, { ...short, bytes: 32_000 }],
+    [
+      'double while the stream arrives piece by piece',
+      answer('50'),
+      50,
+      { idleMs: 50, durationMs: 100, bytes: 64_000 },
+    ],
+    ['keep the short size on a slow link', answer('250'), 600, { ...long, bytes: 16_384 }],
+    ['have a maximum', answer('1e9'), 1, long],
+  ])('%s', (_, response, tookMs, limits) => {
+    const policy = new StreamPolicy();
+    policy.resize({ bytes: 200_000, startMs: 0 }, answer('250'), 250);
+    expect(policy.limits).toEqual(long);
+    policy.resize({ bytes: 16_000, startMs: 0 }, response, tookMs);
+    expect(policy.limits).toEqual(limits);
+  });
+
+  test('reach their longest times between two drivers, and no message is lost or reordered', async () => {
+    await using cluster = await HttpCluster.of(['a', 'b']);
+    const [a, b] = [await cluster.join('a', patient), await cluster.join('b', patient)];
+    using resized = vi.spyOn(StreamPolicy.prototype, 'resize');
+    const hasGrown = () => resized.mock.calls.some(([stream]) => stream.limits.durationMs === 250);
+    const channel = a.driver.openPeerChannel(() => undefined);
+    const received = [];
+    b.driver.openPeerChannel((_, [byte]) => received.push(byte));
+    const sent = [];
+    await until(() => {
+      sent.push(sent.length % 256);
+      channel.send(B, Uint8Array.of(sent.at(-1)));
+      return hasGrown();
+    });
+    await a.driver.close();
+    await until(() => received.length >= sent.length);
+    expect(received).toEqual(sent);
+  });
 });
