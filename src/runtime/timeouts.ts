@@ -71,13 +71,37 @@ function isOnlySignal(options: Waiting | null): boolean {
   return options?.signal instanceof AbortSignal && options.constructor === Object && Object.keys(options).length === 1;
 }
 
+const LISTENERS = Symbol('listeners');
+
+type ReusedSignal = AbortSignal & { readonly [LISTENERS]?: (() => void)[] };
+
+/**
+ * Prepares one of the library's own signals for many calls in sequence, such as those of a connection. {@link onAbort}
+ * then keeps its listeners in an array, which costs a fraction of `addEventListener`.
+ */
+export function forManyCalls(signal: AbortSignal): AbortSignal {
+  const listeners: (() => void)[] = [];
+  signal.addEventListener('abort', () => {
+    while (listeners.length > 0) listeners.shift()?.();
+  });
+  return Object.assign(signal, { [LISTENERS]: listeners });
+}
+
 /**
  * Calls `listener` when `signal` aborts. Any number of callers may share one signal: Node warns of a leak at eleven
  * listeners, so all but the first listen to a derived signal. That costs more than the rest of a replicated read.
  * @returns a function that removes the listener.
  */
-export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
+export function onAbort(signal: ReusedSignal | undefined, listener: () => void): () => void {
   if (signal === undefined) return () => undefined;
+  const listeners = signal[LISTENERS];
+  if (listeners !== undefined) {
+    listeners.push(listener);
+    return () => {
+      const at = listeners.indexOf(listener);
+      if (at !== -1) listeners.splice(at, 1);
+    };
+  }
   // `AbortSignal.any` accepts only Node's own signals.
   const isShared = signal instanceof AbortSignal && getEventListeners(signal, 'abort').length > 0;
   const own = isShared ? AbortSignal.any([signal]) : signal;

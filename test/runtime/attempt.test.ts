@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Attempt } from '../../src/runtime/timeouts.js';
+import { Attempt, forManyCalls, onAbort } from '../../src/runtime/timeouts.js';
 
 const never = new Promise<never>(() => {});
 
@@ -48,4 +48,15 @@ describe('Attempt', () => {
     expect(vi.getTimerCount()).toBe(0);
     expect(removed).toHaveBeenCalledOnce();
   });
+});
+
+it('a signal for many calls runs each remaining listener once, in order', () => {
+  const controller = new AbortController();
+  const signal = forManyCalls(controller.signal);
+  const called = [];
+  const stops = [0, 1, 2, 3].map((at) => onAbort(signal, () => called.push(at) && stops[2]()));
+  stops[0]();
+  stops[0]();
+  controller.abort();
+  expect(called).toEqual([1, 3]);
 });

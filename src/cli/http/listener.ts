@@ -147,6 +147,7 @@ function rejectSurplus(response: ServerResponse, maxConnections: number): void {
 
 /** Rewrites the target `http://host/path`, as clients send it to a proxy. Its host overrides the `Host` header. */
 function useOriginForm(request: IncomingMessage): void {
+  if (request.url?.startsWith('/')) return;
   const [, host, rest = ''] = /^https?:\/\/([^/?#]*)(.*)$/is.exec(request.url ?? '') ?? [];
   if (host === undefined) return;
   request.headers.host = host;

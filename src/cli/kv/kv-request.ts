@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import { describe } from '../../base/names.js';
 import { MAP_LIMITS, type TransactionCommand } from '../../replica/map/commands.js';
-import { type BodyLimits, readBody } from '../../transport/http/server.js';
+import { type Body, type BodyLimits, readBody } from '../../transport/http/server.js';
 import { badRequest, KvError } from './kv-error.js';
 import { type Preconditions, parseEtags } from './kv-preconditions.js';
 import {
@@ -59,7 +59,9 @@ export type KvRequest = KvGetRequest | KvChangeRequest | KvTransactionRequest | 
  */
 export async function readKvRequest(request: IncomingMessage, bodyTimeoutMs: number): Promise<KvRequest> {
   // Not parsed as a URL, which would normalise the key `a/../b` to `b`.
-  const [, path = '', search = ''] = /^([^?]*)(.*)$/s.exec(request.url ?? '') ?? [];
+  const { url = '' } = request;
+  const path = url.includes('?') ? url.slice(0, url.indexOf('?')) : url;
+  const search = url.slice(path.length);
   if (path === '/kv' || path === '/changes') return readStreamRequest(request, path, search);
   if (path === '/txn') return await readTransactionRequest(request, search, bodyTimeoutMs);
   if (!path.startsWith('/kv/')) {
@@ -133,13 +135,14 @@ function checkMethod({ method = '' }: IncomingMessage, allowed: readonly string[
 
 /** The parameters of a query, with their values as they were sent. */
 type Query = ReadonlyMap<string, string>;
+const NO_QUERY: Query = new Map();
 
 /**
  * Rejects unknown parameters. A client that sends `?version=3` expects a precondition, and must not overwrite a newer
  * value.
  */
 function readQuery(search: string, known: readonly string[]): Query {
-  if (search === '') return new Map();
+  if (search === '') return NO_QUERY;
   const decoded = new URLSearchParams(search);
   const query = new Map<string, string>();
   // With the values encoded a second time, the parser returns them as they were sent.
@@ -205,7 +208,9 @@ async function readText(request: IncomingMessage, what: 'value' | 'transaction',
   // The part would replace the whole value (RFC 9110, 14.5).
   if (request.headers['content-range'] !== undefined)
     throw badRequest(`Content-Range is not supported: send the whole ${what}`);
-  const body = await readBody(request, limits);
+  // Lets Node.js parse the rest of the packet that had the headers.
+  await Promise.resolve();
+  const body = takeArrivedBody(request, limits) ?? (await readBody(request, limits));
   if ('bytes' in body) {
     if (isUtf8(body.bytes)) return body.bytes.toString('utf8');
     throw badRequest(explainInvalidText(request, what, body.bytes));
@@ -214,6 +219,14 @@ async function readText(request: IncomingMessage, what: 'value' | 'transaction',
     throw new KvError('COMMAND_TOO_LARGE', `a ${what} may have at most ${limits.maxBytes} bytes`);
   }
   throw new KvError('SLOW_BODY', `the ${what} was not received completely within ${limits.timeoutMs} ms`);
+}
+
+/** Returns the body if all of it is buffered already. It then needs no timer and no listeners. */
+function takeArrivedBody(request: IncomingMessage, { maxBytes }: BodyLimits): Body | undefined {
+  if (request.destroyed) return { rejection: 'cutBody' };
+  const length = request.readableLength;
+  const isWhole = length > 0 && length <= maxBytes && length === Number(request.headers['content-length']);
+  return isWhole ? { bytes: request.read() } : undefined;
 }
 
 /** `Content-Encoding` alone rejects nothing: some clients put a charset there, and release 03c27d7 stored their text. */

@@ -5,7 +5,8 @@ import type { MapStore } from '../../replica/map/map-store.js';
 import { answerJson } from '../../transport/http/server.js';
 import { KvError } from './kv-error.js';
 import { answerIfUnmodified, asOneCondition, conditionFailed, failedPrecondition } from './kv-preconditions.js';
-import type { KvChangeRequest, KvRequest } from './kv-request.js';
+import type { KvChangeRequest, KvGetRequest, KvRequest, KvStreamRequest } from './kv-request.js';
+import { answerChanged, answerValue, setCommonHeaders, setKeyHeaders } from './kv-response.js';
 import { type KvStreamLimits, KvStreams } from './kv-streams.js';
 
 /** How often a write with a list of ETags is proposed, while other writes keep changing its key. */
@@ -25,24 +26,31 @@ export class KvRoutes {
    * @param signal aborts when the client has disconnected, and for a stream also when the response has ended.
    * @throws KvError, or an error of the replica.
    */
-  async answer(request: KvRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
-    if (request.kind === 'change') return await this.#change(request, response, signal);
-    if (request.kind === 'transaction') return await this.#transact(request.command, response, signal);
-    if (request.isStale) await this.#checkLocalState(response, signal);
-    if (request.kind !== 'get') return await this.#streams.answer(request, response, signal);
-    const { key } = request;
-    const found = request.isStale ? this.#store.machine.get(key) : await this.#store.get(key, { signal });
-    if (found === undefined) throw noSuchKey(key);
-    response.setHeader('etag', `"${found.version}"`);
-    if (found.expiresAtMs !== undefined) response.setHeader('graft-expires-at-ms', found.expiresAtMs);
-    if (answerIfUnmodified(request.preconditions, found.version, response)) return;
-    const content = { 'content-type': 'text/plain; charset=utf-8', 'content-length': Buffer.byteLength(found.value) };
-    // Node.js joins a string to the headers, and writes a Buffer as a piece of its own.
-    response.writeHead(200, content).end(found.value);
+  answer(request: KvRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
+    if (request.kind === 'change') return this.#change(request, response, signal);
+    if (request.kind === 'get') return this.#get(request, response, signal);
+    setCommonHeaders(response);
+    if (request.kind === 'transaction') return this.#transact(request.command, response, signal);
+    return this.#stream(request, response, signal);
   }
 
   close(): void {
     this.#streams.close();
+  }
+
+  async #get(request: KvGetRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
+    const { key, isStale, preconditions } = request;
+    if (isStale) await this.#checkLocalState(response, signal);
+    const found = isStale ? this.#store.machine.get(key) : await this.#store.get(key, { signal });
+    if (found === undefined) throw noSuchKey(key);
+    if (failedPrecondition(preconditions, found.version) === undefined) return answerValue(response, found);
+    setKeyHeaders(setCommonHeaders(response), found);
+    answerIfUnmodified(preconditions, found.version, response);
+  }
+
+  async #stream(request: KvStreamRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
+    if (request.isStale) await this.#checkLocalState(response, signal);
+    await this.#streams.answer(request, response, signal);
   }
 
   /**
@@ -70,10 +78,9 @@ export class KvRoutes {
       ? this.#writeIfMet(request, signal)
       : this.#store.write(commandFor(request, simple.only), { signal }));
     const version = versionAfter(result);
-    if (version !== undefined) response.setHeader('etag', `"${version}"`);
-    if (result.outcome === 'noSuchKey') throw noSuchKey(key);
-    if (result.outcome === 'conditionFailed') throw conditionFailed(version);
-    answerJson(response, { key, version, expiresAtMs: result.expiresAtMs });
+    if (result.outcome === 'changed') return answerChanged(response, { key, version, expiresAtMs: result.expiresAtMs });
+    setKeyHeaders(response, { version });
+    throw result.outcome === 'noSuchKey' ? noSuchKey(key) : conditionFailed(version);
   }
 
   /**

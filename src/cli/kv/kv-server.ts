@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { MapStore } from '../../replica/map/map-store.js';
+import { forManyCalls } from '../../runtime/timeouts.js';
 import { answerJson, callerOf } from '../../transport/http/server.js';
 import { isLoopback } from '../../transport/peers/addresses.js';
 import { PeerAuthentication } from '../../transport/peers/authentication.js';
@@ -10,6 +11,7 @@ import type { ListenAddress } from '../flags/flags.js';
 import { HttpListener } from '../http/listener.js';
 import { KV_STATUS, KvError } from './kv-error.js';
 import { readKvRequest } from './kv-request.js';
+import { setCommonHeaders } from './kv-response.js';
 import { KvRoutes } from './kv-routes.js';
 import { mayHaveLoneToken, writeMarker } from './token-comments.js';
 
@@ -82,7 +84,6 @@ export class KvServer implements AsyncDisposable {
     response.on('close', () => {
       if (!this.#listener.isListening) socket.end();
     });
-    response.setHeader('cache-control', 'no-store').setHeader('x-content-type-options', 'nosniff');
     this.#access.check(request);
     // A pipelined response has no socket while an earlier one on its connection is still open.
     if (response.socket === null) throw new KvError('BUSY', 'a connection takes one request at a time');
@@ -99,7 +100,7 @@ export class KvServer implements AsyncDisposable {
   #disconnectOf(socket: Socket): AbortSignal {
     const known = this.#disconnects.get(socket);
     if (known !== undefined) return known;
-    const signal = abortsOnClose(socket);
+    const signal = forManyCalls(abortsOnClose(socket));
     this.#disconnects.set(socket, signal);
     return signal;
   }
@@ -127,7 +128,7 @@ function sendError(
   const hasBodyLeft = ['PUT', 'PATCH', 'POST'].includes(request.method ?? '') && !request.complete;
   if (code === 'WRONG_TOKEN' || code === 'NOT_LOCAL' || hasBodyLeft) response.shouldKeepAlive = false;
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
-  answerJson(response, { error: code, message, ...fields }, KV_STATUS[code]);
+  answerJson(setCommonHeaders(response), { error: code, message, ...fields }, KV_STATUS[code]);
 }
 
 interface KvAccessOptions {

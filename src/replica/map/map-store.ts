@@ -199,7 +199,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     }
     const heap = this.#heapShortage?.();
     const isRemoval = 'key' in command && command.value === undefined;
-    const limited = isRemoval ? command : { limit: this.#limitFor(command), ...command };
+    const limited = isRemoval ? command : withLimit(command, this.#limitFor(command));
     let result = await (growth !== undefined
       ? this.#proposeIfRoom(limited, growth, waiting)
       : this.replica.propose(limited, waiting));
@@ -356,6 +356,13 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     }
     return false;
   }
+}
+
+/** A spread after another property is a call into V8's runtime, so the most frequent command lists its fields. */
+function withLimit<Value>(command: WriteCommand<Value>, limit: number): WriteCommand<Value> {
+  if (!('key' in command)) return { limit, ...command };
+  const { key, value, version, only, keepsExpiry } = command;
+  return { limit, key, value, version, only, keepsExpiry } satisfies Record<keyof KeyCommand<Value>, unknown>;
 }
 
 function writesOf<Value>(command: WriteCommand<Value>): readonly MapWrite<Value>[] {

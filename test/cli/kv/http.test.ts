@@ -279,3 +279,25 @@ describe('a token', () => {
     expect(credentials.current.secrets).toEqual([]);
   });
 });
+
+test.each([
+  ['GET /kv/k', '', '', 200],
+  ['GET /kv/k', 'if-none-match: *\r\n', '', 304],
+  ['GET /kv/none', '', '', 404],
+  ['GET /kv', '', '', 200],
+  ['PUT /kv/k', '', 'b', 200],
+  ['PUT /kv/k', 'if-match: "7"\r\n', 'b', 412],
+  ['DELETE /kv/k', '', '', 200],
+  ['POST /txn', '', '{', 400],
+  ['GET /kv/k', 'origin: null\r\n', '', 403],
+])('the response to %s %j forbids caching and sniffing, once', async (line, header, body, status) => {
+  const { ask, port } = await serve();
+  await ask('PUT /kv/k', 'a');
+  const headers = `host: localhost\r\nconnection: close\r\ncontent-length: ${body.length}\r\n${header}`;
+  const response = await sendRaw(port, `${line} HTTP/1.1\r\n${headers}\r\n${body}`);
+  expect(response.match(/^HTTP\S+ \d+|^(cache-control|x-content-type-options): \S+/gm)).toEqual([
+    `HTTP/1.1 ${status}`,
+    'cache-control: no-store',
+    'x-content-type-options: nosniff',
+  ]);
+});

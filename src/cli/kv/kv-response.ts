@@ -1,0 +1,43 @@
+// The headers that all responses of `graft kv` have, and the two responses that make up nearly all of its traffic. Those
+// pass their headers in one list: after any `setHeader`, Node.js validates and stores each header twice.
+import type { ServerResponse } from 'node:http';
+import type { MapEntry } from '../../replica/map/map-state.js';
+import { JSON_TYPE } from '../../transport/http/protocol.js';
+
+/** What a response says about a key. */
+interface KeyState {
+  readonly key: string;
+  readonly version: number | undefined;
+  readonly expiresAtMs?: number | undefined;
+}
+
+/** Call it before any response that this module does not write. */
+export function setCommonHeaders(response: ServerResponse): ServerResponse {
+  return response.setHeader('cache-control', 'no-store').setHeader('x-content-type-options', 'nosniff');
+}
+
+/** For an error or a 304. */
+export function setKeyHeaders(response: ServerResponse, { version, expiresAtMs }: Omit<KeyState, 'key'>): void {
+  if (version !== undefined) response.setHeader('etag', `"${version}"`);
+  if (expiresAtMs !== undefined) response.setHeader('graft-expires-at-ms', expiresAtMs);
+}
+
+export function answerValue(response: ServerResponse, { value, version, expiresAtMs }: MapEntry<string>): void {
+  const headers = headersFor('text/plain; charset=utf-8', value, version);
+  if (expiresAtMs !== undefined) headers.push('graft-expires-at-ms', `${expiresAtMs}`);
+  // Node.js joins a string to the headers, and writes a Buffer as a piece of its own.
+  response.writeHead(200, headers).end(value);
+}
+
+export function answerChanged(response: ServerResponse, state: KeyState): void {
+  const body = `${JSON.stringify(state)}\n`;
+  response.writeHead(200, headersFor(JSON_TYPE, body, state.version)).end(body);
+}
+
+/** Returns names and values in turn. */
+function headersFor(type: string, body: string, version: number | undefined): string[] {
+  const headers = ['cache-control', 'no-store', 'x-content-type-options', 'nosniff'];
+  if (version !== undefined) headers.push('etag', `"${version}"`);
+  headers.push('content-type', type, 'content-length', `${Buffer.byteLength(body)}`);
+  return headers;
+}
