@@ -32,6 +32,7 @@ interface Derived {
   readonly peers: readonly NodeId[];
   readonly otherVoters: readonly NodeId[];
   readonly ownMember: RosterMember | undefined;
+  readonly isListedAsVoter: boolean;
 }
 
 /**
@@ -49,6 +50,7 @@ export class Configuration {
   #saved: SeatList | undefined;
   #savedBy: WriteNumber = 0;
   #written: SeatList | undefined;
+  #isStoredAsVoter = false;
   #derived: Derived;
 
   constructor({ electorate, own, written, inLog, knownFormat, address }: ConfigurationOptions) {
@@ -58,7 +60,7 @@ export class Configuration {
     this.address = address;
     this.#inLog = inLog;
     this.#saved = written;
-    this.#written = written;
+    this.#setWritten(written);
     this.#derived = this.#derive(this.newest);
   }
 
@@ -78,6 +80,7 @@ export class Configuration {
    */
   get newest(): SeatList | undefined {
     const committed = this.#saved?.isInForce ? this.#saved : undefined;
+    if (this.#inLog.length === 0) return committed;
     const appended = this.#inLog.at(-1)?.voters;
     return appended !== undefined && appended.version > (committed?.version ?? 0) ? appended : committed;
   }
@@ -125,16 +128,12 @@ export class Configuration {
    * its configuration is committed. Until then, the previous voters may be needed to tell what is committed (rule 22).
    */
   get isVoter(): boolean {
-    return this.lists(this.own) && (this.hasRoles || this.#isStoredAsVoter);
+    return this.#derived.isListedAsVoter && (this.hasRoles || this.#isStoredAsVoter);
   }
 
   /** Whether a leader or candidate whose configuration has format 1 may count this replica (rule 22, lost disk). */
   get isSeated(): boolean {
     return this.isVoter && (!this.hasRoles || this.#isStoredAsVoter);
-  }
-
-  get #isStoredAsVoter(): boolean {
-    return this.#written?.isInForce === true && hasMember(this.#written, this.own);
   }
 
   /** Whether the configuration in effect has this id with this storage id as a voter. */
@@ -174,7 +173,12 @@ export class Configuration {
   }
 
   onWritten(upTo: WriteNumber): void {
-    if (this.#savedBy <= upTo) this.#written = this.#saved;
+    if (this.#savedBy <= upTo && this.#written !== this.#saved) this.#setWritten(this.#saved);
+  }
+
+  #setWritten(list: SeatList | undefined): void {
+    this.#written = list;
+    this.#isStoredAsVoter = list?.isInForce === true && hasMember(list, this.own);
   }
 
   #refresh(): void {
@@ -191,7 +195,8 @@ export class Configuration {
     const isOther = (id: NodeId): boolean => id !== this.own.voter;
     const otherVoters = (electorate.voters ?? []).filter(isOther);
     const peers = list?.roster?.members.map(({ id }) => id).filter(isOther) ?? otherVoters;
-    return { list, electorate, peers, otherVoters, ownMember: list && memberAt(list, this.own) };
+    const ownMember = list && memberAt(list, this.own);
+    return { list, electorate, peers, otherVoters, ownMember, isListedAsVoter: this.lists(this.own) };
   }
 }
 

@@ -160,43 +160,45 @@ export class RaftGroup {
   handle(input: RaftInput): RaftOutcome {
     const state = this.#state;
     const before = stateBefore(state);
+    // Inputs have many shapes, and every part that read the time from them would miss V8's inline caches.
+    const at: Instant = { nowMs: input.nowMs, wallMs: input.wallMs };
     this.#rest?.before(input);
-    this.#dispatch(input);
+    this.#dispatch(input, at);
     // Each half may have changed something that the other one depends on.
-    state.syncConfiguration(input);
-    this.#membership.advance(input);
+    state.syncConfiguration(at);
+    this.#membership.advance(at);
     // A follower that has just rejected a candidate may still believe in the leader that the candidate has lost.
-    if (input.kind !== 'message') this.#leadership.reviewNeed(input);
-    this.#leadership.advance(input);
-    state.finishPersist(input);
-    this.#rest?.advance(input);
+    if (input.kind !== 'message') this.#leadership.reviewNeed(at);
+    this.#leadership.advance(at);
+    state.finishPersist(at);
+    this.#rest?.advance(at);
     assertInvariants(before, state);
     const nextDeadlineMs = Math.min(
       state.nextDeadlineMs,
-      this.#leadership.nextDeadlineMs(input),
+      this.#leadership.nextDeadlineMs(at),
       this.#membership.nextDeadlineMs,
     );
     return { effects: state.takeEffects(), nextDeadlineMs };
   }
 
-  #dispatch(input: RaftInput): void {
+  #dispatch(input: RaftInput, at: Instant): void {
     const state = this.#state;
-    const { nowMs, wallMs } = input;
+    const { nowMs, wallMs } = at;
     switch (input.kind) {
       case 'message':
-        this.#onElectionMessage(input.message, input);
+        this.#onElectionMessage(input.message, at);
         return;
       case 'logMessage':
-        this.#onLogMessage(input);
+        this.#onLogMessage(input, at);
         return;
       case 'foreignMessage':
-        this.#membership.onForeign(input.message, input);
+        this.#membership.onForeign(input.message, at);
         return;
       case 'changeRequest':
-        this.#membership.onRequest(input.request, input);
+        this.#membership.onRequest(input.request, at);
         return;
       case 'start':
-        state.stepReplicator({ kind: 'tick', nowMs }, input);
+        state.stepReplicator({ kind: 'tick', nowMs }, at);
         state.stepElector(input);
         return;
       case 'deadline':
@@ -207,13 +209,13 @@ export class RaftGroup {
         state.stepElector(input);
         return;
       case 'transfer':
-        this.#leadership.transfer(input.to, input);
+        this.#leadership.transfer(input.to, at);
         return;
       case 'stepDown':
         this.#leadership.stepDown(input);
         return;
       case 'canLead':
-        this.#leadership.setCanWork(input.canLead, input);
+        this.#leadership.setCanWork(input.canLead, at);
         return;
       case 'close':
         if (this.isTransferring) state.stepElector({ kind: 'stepDown', nowMs, wallMs });
@@ -225,10 +227,10 @@ export class RaftGroup {
         state.closeLog();
         return;
       case 'logReopened':
-        state.reopenLog(input.log, input);
+        state.reopenLog(input.log, at);
         return;
       default:
-        state.stepReplicator(input, input);
+        state.stepReplicator(input, at);
     }
   }
 
@@ -244,15 +246,15 @@ export class RaftGroup {
     this.#state.stepElector({ kind: 'message', message, grantVote, nowMs: at.nowMs, wallMs: at.wallMs });
   }
 
-  #onLogMessage(input: Extract<RaftInput, { readonly kind: 'logMessage' }>): void {
+  #onLogMessage(input: Extract<RaftInput, { readonly kind: 'logMessage' }>, at: Instant): void {
     const { message } = input;
-    if (!this.admits(message)) this.#membership.onForeign(message, input);
+    if (!this.admits(message)) this.#membership.onForeign(message, at);
     // The groups of a host follow its catalogue, which alone decides whether the host's directory was replaced.
     else if (this.#rest === undefined && interceptReplaced(message, this.#state)) return;
-    else if (message.kind === 'seatNotice') this.#membership.onNotice(message, input);
+    else if (message.kind === 'seatNotice') this.#membership.onNotice(message, at);
     else {
-      this.#membership.onLogMessage(message, input);
-      this.#state.stepReplicator(input, input);
+      this.#membership.onLogMessage(message, at);
+      this.#state.stepReplicator(input, at);
     }
   }
 }

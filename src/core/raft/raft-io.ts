@@ -37,6 +37,15 @@ export type RaftInput = Instant &
 export type PostedRaftInput = WithoutInstant<RaftInput>;
 type WithoutInstant<T> = T extends RaftInput ? Omit<T, keyof Instant> : never;
 
+/** Adds the time. A spread is a call into V8's runtime, so the three inputs of a commit list their fields. */
+export function atInstant(posted: PostedRaftInput, { nowMs, wallMs }: Instant): RaftInput {
+  const { kind } = posted;
+  if (kind === 'logMessage') return { nowMs, wallMs, kind, message: posted.message };
+  if (kind === 'propose') return { nowMs, wallMs, kind, payloads: posted.payloads };
+  if (kind === 'written') return { nowMs, wallMs, kind, write: posted.write, applied: posted.applied ?? 0 };
+  return { nowMs, wallMs, ...posted };
+}
+
 /** What the runtime has to do after an input, in this order. Every message in the list may be sent at once. */
 export type RaftEffect =
   | Exclude<Effect, Persist>

@@ -1,6 +1,6 @@
 import type { Instant } from '../../base/instants.js';
 import type { WriteNumber } from '../../base/messages.js';
-import { isNodeId } from '../../base/names.js';
+import { isNodeId, type NodeId } from '../../base/names.js';
 import { type Sending, supersedes } from '../election/effects.js';
 import type { ElectorOptions } from '../election/election-state.js';
 import { Elector, type ElectorParts } from '../election/elector.js';
@@ -51,6 +51,8 @@ export class RaftState {
   #replicator: Replicator | undefined;
   #configuration: Configuration;
   #leadsSinceMs: number | undefined;
+  /** The elector's vote, kept so that it is not validated for every input. */
+  #votedFor: NodeId | undefined;
   #isReplaced = false;
   #electionDeadlineMs = Number.POSITIVE_INFINITY;
   #logDeadlineMs = Number.POSITIVE_INFINITY;
@@ -105,20 +107,21 @@ export class RaftState {
 
   stepElector(input: Input): void {
     const { elector } = this;
-    const { kind, nowMs } = input;
+    const { kind, nowMs, wallMs } = input;
+    const at: Instant = { nowMs, wallMs };
     const asks = elector.needsPosition(kind, kind === 'message' ? input.message : undefined, nowMs);
     const { effects, nextDeadlineMs } = elector.handle(asks ? { ...input, position: this.#encodePosition() } : input);
     this.#electionDeadlineMs = nextDeadlineMs;
     for (const effect of effects) {
       if (effect.kind === 'persist') {
         this.#persisting = effect.write;
-        this.stepReplicator({ kind: 'saveHardState', nowMs }, input);
+        this.stepReplicator({ kind: 'saveHardState', nowMs }, at);
       } else if (effect.kind !== 'send' && effect.kind !== 'broadcast') this.emit([effect]);
       else if (effect.after !== 0) this.hold(this.#stamp(effect));
       else this.emit([this.#stamp(effect)]);
     }
     const wasLeader = this.#leadsSinceMs !== undefined;
-    if (elector.isLeader(input) !== wasLeader) this.stepReplicator({ kind: 'tick', nowMs }, input);
+    if (elector.isLeader(at) !== wasLeader) this.stepReplicator({ kind: 'tick', nowMs }, at);
   }
 
   stepReplicator(input: ReplicatorInput, at: Instant): void {
@@ -127,7 +130,8 @@ export class RaftState {
     this.#leadsSinceMs = leads ? (this.#leadsSinceMs ?? at.nowMs) : undefined;
     if (this.#replicator === undefined) return;
     const covered = this.elector.heartbeats?.sleep?.covered;
-    const election = { term, votedFor: isNodeId(votedFor) ? votedFor : undefined, leads, covered };
+    if (votedFor !== this.#votedFor) this.#votedFor = isNodeId(votedFor) ? votedFor : undefined;
+    const election = { term, votedFor: this.#votedFor, leads, covered };
     const { effects, nextDeadlineMs } = this.#replicator.handle(input, election);
     this.#logDeadlineMs = nextDeadlineMs;
     this.emit(effects);

@@ -30,6 +30,7 @@ export function interceptReplaced(message: LogMessage, state: RaftState): boolea
   const { configuration } = state;
   const { saved, own } = configuration;
   if (message.kind === 'appendRequest' || !saved?.isInForce || state.replicator === undefined) return false;
+  if (message.kind !== 'seatNotice' && !isReplacedIn(saved, message)) return false;
   const { voters, hello, address } = message.kind === 'seatNotice' ? message : {};
   if (voters?.isInForce && voters.version >= saved.version && isReplacedIn(voters, own)) {
     // The stored configuration makes the next start fail before it disturbs the replacement as a duplicate id.

@@ -274,10 +274,11 @@ export class EntrySender {
     return !this.state.configuration.isChanging && this.state.commitIndex >= this.firstIndex;
   }
 
-  /** Returns the newest entry that a quorum has. */
+  /** Returns the newest entry that a quorum has, or the commit index if that is higher. */
   protected quorumIndex(): LogIndex {
     const own = this.ownIndex();
-    let newest = this.#isOnQuorum(own) ? own : 0;
+    const { commitIndex } = this.state;
+    let newest = own > commitIndex && this.#isOnQuorum(own) ? own : commitIndex;
     for (const { matchIndex } of this.#followers) {
       if (matchIndex > newest && this.#isOnQuorum(matchIndex)) newest = matchIndex;
     }

@@ -54,7 +54,7 @@ export class LogView {
   /** Undefined for an entry that is beyond the end of the log, or before its base. */
   termOf(index: LogIndex): Term | undefined {
     if (index < this.#base.index || index > this.#last.index) return undefined;
-    return this.#runs[this.#runAt(index)]?.term;
+    return index === this.#last.index ? this.#last.term : this.#runs[this.#runAt(index)]?.term;
   }
 
   /** The index of the first entry with the same term as the entry `index`. */

@@ -90,9 +90,8 @@ export class FlushedEntries {
   }
 
   written(upTo: WriteNumber): void {
-    const left = this.#pending.findIndex(({ write }) => write > upTo);
-    for (const { last } of this.#pending.splice(0, left < 0 ? this.#pending.length : left)) {
-      this.#last = Math.max(this.#last, last);
+    while ((this.#pending[0]?.write ?? Infinity) <= upTo) {
+      this.#last = Math.max(this.#last, this.#pending.shift()?.last ?? 0);
     }
   }
 }
@@ -177,8 +176,11 @@ export class ReplicationState {
     this.log.append(entries);
     for (const entry of entries) {
       const { index, term, payload, voters } = entry;
-      records.push({ kind: 'entry', index, term, payload, ...(voters && { voters }) });
-      if (voters !== undefined) this.configuration.append({ index, voters });
+      if (voters === undefined) records.push({ kind: 'entry', index, term, payload });
+      else {
+        records.push({ kind: 'entry', index, term, payload, voters });
+        this.configuration.append({ index, voters });
+      }
     }
     this.#write(records);
   }
@@ -228,7 +230,11 @@ export class ReplicationState {
       this.#hardStateWrite = this.#newestWrite;
     }
     this.flushed.begin(this.#newestWrite, this.log.last.index);
-    this.#effects.push({ kind: 'write', write: this.#newestWrite, records: [...state, ...records] });
+    this.#effects.push({
+      kind: 'write',
+      write: this.#newestWrite,
+      records: state.length > 0 ? [...state, ...records] : records,
+    });
   }
 
   written(upTo: WriteNumber): void {

@@ -17,6 +17,7 @@ export function encodeReplicaMessage(message: ReplicaMessage, sender: FromCluste
   const { clusterId = 0 } = sender;
   const writer = new WireWriter();
   if (message.kind === 'appendRequest') writer.reserve(roomFor(message.entries));
+  else if (message.kind === 'proposal') writer.reserve(bytesOf(message.batch.commands) + 2 * FIELDS_BYTES);
   return wire.writeEnvelope(wire.writeReplicaMessage(writer, toWire(message)), { clusterId }).payload();
 }
 
@@ -28,7 +29,8 @@ export function decodeReplicaMessage(payload: Uint8Array): ReplicaMessage {
   const what = 'replica message';
   const message = fromWire(wire.checkReplicaMessage(what, readPayload(what, payload, wire.readReplicaMessage)));
   const { clusterId } = wire.checkEnvelope(what, readPayload(what, payload, wire.readEnvelope));
-  return clusterId === 0 ? message : Object.assign(message, { clusterId });
+  if (clusterId !== 0) (message as { clusterId?: number }).clusterId = clusterId;
+  return message;
 }
 
 function fromWire(message: ReturnType<typeof wire.checkReplicaMessage>): ReplicaMessage {
