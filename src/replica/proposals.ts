@@ -6,7 +6,7 @@ import { SHORTAGE } from '../core/replication/disk-budget.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { CommandBatch, Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
 import { ProposalQueue } from '../core/replication/proposal-queue.js';
-import { instantOf, type Timer } from '../runtime/clock.js';
+import { instantOf } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
 import { Callers } from './callers.js';
@@ -16,6 +16,7 @@ import type { ReplicaSpace } from './disk-space.js';
 import { LeaderDate, type LogTime } from './leader-date.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 import { hasBudget, heapFull, type ReplicaLimits } from './limits.js';
+import { ProposalPacer } from './proposal-pacer.js';
 import type { Reads } from './reads.js';
 import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
 
@@ -61,13 +62,12 @@ const SMALL_COMMAND_BYTES = 256;
  * batches). Retrying, writing, sending and deduplicating an entry cost far more than applying a small command.
  */
 export class Proposals<Result> implements Backlog {
+  readonly pacer: ProposalPacer;
   readonly #deps: ProposalDeps;
   readonly #requests: LeaderRequests<OwnProposal<Result>, ProposalOutcome<Result>>;
   readonly #appender: ProposalAppender;
   /** The batches that wait for {@link #flush}, in order. The last one is open. */
   #unsent: Batch<Result>[] = [];
-  #isFlushQueued = false;
-  #turn: Timer | undefined;
   #pendingBytes = 0;
   /** The same count for all groups of the host. */
   readonly #allPending: { bytes: number };
@@ -75,6 +75,7 @@ export class Proposals<Result> implements Backlog {
 
   constructor(deps: ProposalDeps) {
     this.#deps = deps;
+    this.pacer = new ProposalPacer(deps, () => this.#flush());
     this.#allPending = deps.limits.pending;
     this.#appender = new ProposalAppender(deps);
     this.#requests = new LeaderRequests(deps, {
@@ -124,7 +125,7 @@ export class Proposals<Result> implements Backlog {
     batch.pendingBytes += command.length + PENDING_COMMAND_BYTES;
     this.#pendingBytes += command.length + PENDING_COMMAND_BYTES;
     this.#allPending.bytes += command.length + PENDING_COMMAND_BYTES;
-    if (batch.commands.length === MAX_BATCH_COMMANDS) this.#scheduleFlush({ isUrgent: true });
+    if (batch.commands.length === MAX_BATCH_COMMANDS) this.pacer.hurry();
     return batch.callers.add(signal);
   }
 
@@ -152,7 +153,7 @@ export class Proposals<Result> implements Backlog {
 
   /** Appends the proposals that have waited for a compaction (rule 51, disk space). */
   resume(): void {
-    this.#scheduleFlush({ isUrgent: true });
+    this.pacer.hurry();
   }
 
   /** Called after each entry, whatever it holds. */
@@ -169,7 +170,7 @@ export class Proposals<Result> implements Backlog {
 
   close(): void {
     this.#isClosed = true;
-    this.#flush();
+    this.pacer.run();
     this.#requests.close();
     this.#appender.unapplied.release(Number.POSITIVE_INFINITY);
   }
@@ -197,36 +198,22 @@ export class Proposals<Result> implements Backlog {
     this.#deps.space?.guard.watch?.(this);
     const freeBytes = Math.min(MAX_BATCH_BYTES, this.#deps.channel.maxDataBytes);
     const batch = { commands: [], callers: new Callers<Result>(), freeBytes, pendingBytes: 0 };
-    this.#scheduleFlush({ isUrgent: this.#requests.isIdle || this.#unsent.length > 0 });
+    if (this.#unsent.length > 0 || this.#isClosed) this.pacer.hurry();
+    else this.pacer.schedule({ isAlone: this.#requests.isIdle });
     this.#unsent.push(batch);
     return batch;
   }
 
-  /**
-   * An idle replica flushes in a microtask, so nothing delays a single command. A busy one waits for the end of this turn
-   * of the event loop: the requests of a server's clients each arrive in a callback of their own, and would share nothing.
-   */
-  #scheduleFlush({ isUrgent }: { readonly isUrgent: boolean }): void {
-    if (this.#isFlushQueued) return;
-    if (isUrgent || this.#isClosed) {
-      this.#isFlushQueued = true;
-      void Promise.resolve().then(this.#flush);
-    } else this.#turn ??= this.#deps.clock.afterPendingInput(this.#flush);
-  }
-
   /** Proposes the batches, and on the leader appends them together with those that others have forwarded. */
-  readonly #flush = (): void => {
-    this.#turn?.cancel();
-    this.#turn = undefined;
-    this.#isFlushQueued = true;
+  #flush(): void {
     const batches = this.#unsent;
     this.#unsent = [];
     for (const batch of batches) void this.#settle(batch);
-    this.#isFlushQueued = false;
+    this.pacer.flushed();
     // Appending may apply entries, and the user's code may have proposed since the batches were taken.
-    if (this.#unsent.length > 0) this.#scheduleFlush({ isUrgent: true });
+    if (this.#unsent.length > 0) this.pacer.hurry();
     if (!this.#isClosed) this.#appender.flush();
-  };
+  }
 
   /** Proposes a batch, and settles its callers. Never rejects. */
   async #settle(batch: Batch<Result>): Promise<void> {
@@ -291,8 +278,7 @@ export class Proposals<Result> implements Backlog {
     if (length > channel.maxDataBytes) return tooLarge(length, channel.maxDataBytes);
     if (group.elector.isLeader(instantOf(clock))) {
       const delivery = this.#appender.accept(proposal);
-      const { position, commitIndex } = group.replicator ?? {};
-      if (delivery === 'sent') this.#scheduleFlush({ isUrgent: position?.index === commitIndex });
+      if (delivery === 'sent' && !this.#isClosed) this.pacer.schedule({ isAlone: true });
       return delivery;
     }
     if (this.#deps.forward) return forwardToLeader(this.#deps, proposal);

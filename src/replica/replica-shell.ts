@@ -5,7 +5,7 @@ import { diagnose } from '../base/remedies.js';
 import { isReplacedIn } from '../core/membership/former-members.js';
 import type { Quarantine } from '../core/membership/seats.js';
 import { RaftGroup } from '../core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect, RaftOutcome } from '../core/raft/raft-io.js';
+import { atInstant, type PostedRaftInput, type RaftEffect, type RaftOutcome } from '../core/raft/raft-io.js';
 import { replacedDirectory } from '../core/raft/replaced-directories.js';
 import { REPLACED } from '../core/raft/succession.js';
 import type { LogIndex, LogRecord } from '../core/replication/log.js';
@@ -315,6 +315,12 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     return { ...super.status(), voters, size, replica, ...this.environment.status() };
   }
 
+  /** The commands that wait for the round in flight go first, so that a leader commits them before it steps down. */
+  override close(): Promise<void> {
+    if (this.elector.state === 'LEADER') this.proposals.pacer.hurry();
+    return super.close();
+  }
+
   /** See `Replica.leave`. */
   async leave(): Promise<void> {
     this.#isLeaving = true;
@@ -392,6 +398,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
 
   logWritten(write: WriteNumber): void {
     while ((this.#hardStateWrites[0]?.write ?? Infinity) <= write) this.#hardStateWrites.shift()?.finish(undefined);
+    this.proposals.pacer.beforeWritten();
     this.loop.post({ kind: 'written', write, applied: this.queue.applied });
   }
 
@@ -417,9 +424,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   protected step(posted: PostedRaftInput): RaftOutcome {
-    const { nowMs, wallMs } = this.now();
-    // The spread comes last, since V8 is slow to add properties after one.
-    const input = { nowMs, wallMs, ...posted };
+    const input = atInstant(posted, this.now());
     if (input.kind === 'deadline') this.observe(input);
     else if (input.kind === 'message') this.observe({ grantVote: this.group.grantsVote(input.message), ...input });
     const outcome = this.group.handle(input);
@@ -505,6 +510,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   protected override afterStep(): void {
     super.afterStep();
     this.#channel.flush();
+    this.proposals.pacer.afterStep();
     this.reads.afterStep();
     this.space.guard.afterStep?.();
     this.#comparison.resume();

@@ -1,8 +1,10 @@
 // Rule 32, batches: calls with different signals share a request, and a signal cancels only its own call.
+
 import { getEventListeners } from 'node:events';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
 import { Callers } from '../../../src/replica/callers.js';
+import { MAX_LINGER_MS } from '../../../src/replica/proposal-pacer.js';
 import { Reads } from '../../../src/replica/reads.js';
 import { ReplicaChannel } from '../../../src/replica/replica-channel.js';
 import { type SimulatedReplica, SimulatedReplicas } from './simulated-replicas.js';
@@ -118,6 +120,51 @@ test('while a proposal is pending, the commands of one turn of the event loop sh
   }
   expect(await world.settled(Promise.all(calls))).toEqual([2, 3, 4, 5, 6]);
   expect(sent('proposal').map(([, { batch }]) => batch.commands.length)).toEqual([1, 4]);
+});
+
+/** Leaves one entry uncommitted, since no follower can write it. */
+async function startWithRoundInFlight() {
+  const started = await start();
+  const { world, leader, follower } = started;
+  await world.settled(leader.replica.propose('second'));
+  const setHanging = (isHanging) => {
+    for (const machine of world.replicas) if (machine !== leader) machine.isDiskHanging = isHanging;
+  };
+  const inFlight = lastIndexOf(leader) + 1;
+  setHanging(true);
+  const first = leader.replica.propose('x');
+  await world.until(() => lastIndexOf(follower) === inFlight);
+  return { ...started, inFlight, first, resume: () => setHanging(false) };
+}
+
+test.each(['leader', 'follower'])(
+  'a %s gathers commands during a round, but does not wait for a stalled one',
+  async (role) => {
+    const { world, leader, sent, inFlight, first, resume, ...others } = await startWithRoundInFlight();
+    const { replica } = { leader, ...others }[role];
+    const flushes = () => (role === 'leader' ? lastIndexOf(leader) - inFlight : sent('proposal').length);
+    const calls = [first];
+    for (let ms = 1; ms < MAX_LINGER_MS; ms++) {
+      calls.push(replica.propose('x'));
+      await world.clock.advance(1);
+    }
+    expect(flushes()).toBe(0);
+    await world.clock.advance(1);
+    expect(flushes()).toBe(1);
+    resume();
+    expect(await world.settled(Promise.all(calls))).toEqual([3, 4, 5, 6, 7]);
+    expect(lastIndexOf(leader)).toBe(inFlight + 1);
+  },
+);
+
+test('a leader that closes commits the commands that wait for the round in flight', async () => {
+  const { world, leader, follower, first, resume } = await startWithRoundInFlight();
+  const calls = Promise.all([first, leader.replica.propose('x')]);
+  const closed = leader.replica.close();
+  resume();
+  expect(await world.settled(calls)).toEqual([3, 4]);
+  await world.settled(closed);
+  expect(await world.settled(follower.replica.read(({ commands }) => commands))).toBe(4);
 });
 
 test('a replica that closes rejects the commands and reads that wait for the end of the turn', async () => {
