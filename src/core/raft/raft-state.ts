@@ -176,7 +176,8 @@ export class RaftState {
     if (this.#membership === undefined) return sending;
     const { clusterId, hasRoles } = this.#configuration;
     const format = sending.message.kind === 'heartbeat' && { format: hasRoles ? 2 : 1 };
-    return { ...sending, message: { ...sending.message, ...(clusterId !== 0 && { clusterId }), ...format } };
+    // With a spread, Node.js 20 would create a hidden class for each message.
+    return { ...sending, message: Object.assign({}, sending.message, clusterId !== 0 && { clusterId }, format) };
   }
 
   // ---------------------------------------------------------------- closing and reopening the log

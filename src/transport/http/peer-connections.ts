@@ -172,9 +172,9 @@ function postOf(
   common: HttpRequestLike['headers'],
   { type, body }: NonNullable<PeerRequest['content']>,
 ): HttpRequestLike {
-  const headers = { ...common, 'content-type': type };
+  const headers = { 'content-type': type, ...common };
   if (typeof body === 'string' || ArrayBuffer.isView(body)) return { method: 'POST', path, headers, body };
-  const request: HttpRequestLike = { method: 'POST', path, headers: { ...headers, [STREAM_HEADER]: STREAM_OFFER } };
+  const request: HttpRequestLike = { method: 'POST', path, headers: { [STREAM_HEADER]: STREAM_OFFER, ...headers } };
   // undici takes an async iterable, but its types lack that. Ours have to match them, since users pass the module in.
   Object.assign(request, { body });
   return request;

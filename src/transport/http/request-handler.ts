@@ -103,7 +103,7 @@ export class RequestHandler {
     }
     this.#inFlight.set(key, inFlight + 1);
     try {
-      const rejection = await this.#serve(route, { ...served, request, response });
+      const rejection = await this.#serve(route, { request, response, ...served });
       if (rejection !== undefined) this.#reject(response, rejection);
     } finally {
       const left = (this.#inFlight.get(key) ?? 1) - 1;
