@@ -1,7 +1,6 @@
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { buildGoProgram } from './go/build.mjs';
-import { GoClient, NodeClient } from './kv/clients.mjs';
+import { builtEtcd } from './go/build.mjs';
+import { startClient } from './kv/clients.mjs';
 import { BareServers, Etcd, KvOverHttp, KvOverNats } from './kv/systems.mjs';
 import { median } from './statistics.mjs';
 
@@ -22,9 +21,8 @@ export const kv = {
     '3 nodes of graft kv beside etcd, a Go client on all three, values of 256 bytes: writes and linearizable reads',
   async run({ library, tiny, progress }) {
     const main = join(library.folder, 'cli/main.js');
-    const { program, why: whyNoGo } = tiny ? { why: 'too little is measured' } : buildGoProgram('replicas/client');
-    const whyNoEtcd = whyNoGo ?? (spawnSync('etcd', ['--version']).error && 'it is not installed');
-    const client = program === undefined ? new NodeClient() : new GoClient(program);
+    const { client, why: whyNoGo, note } = startClient(tiny);
+    const whyNoEtcd = whyNoGo ?? builtEtcd().why;
     const systems = {
       'over NATS': new KvOverNats(main),
       'over HTTP': new KvOverHttp(main),
@@ -34,10 +32,7 @@ export const kv = {
     try {
       for (const system of Object.values(systems)) await system.start();
       const rows = await measure(systems, client, { ...(tiny ? TINY : FULL), progress });
-      const notes = [
-        whyNoGo && `the client is written in Node.js, which lowers all rates: ${whyNoGo}`,
-        whyNoEtcd && `etcd is left out: ${whyNoEtcd}`,
-      ];
+      const notes = [note, whyNoEtcd && `etcd is left out: ${whyNoEtcd}`];
       return { rows, notes: notes.filter(Boolean) };
     } finally {
       await client.close();
@@ -81,7 +76,7 @@ function rowsOf(name, runs, { title, ratio }) {
   const [ours, etcd] = [runs[name], runs.etcd].map((turns) => turns && summaryOf(turns));
   const row = (suffix, key, unit, aim) => ({
     ...{ figure: `${title}, ${name}${suffix}`, value: ours[key], unit, samples: runs[name].length },
-    ...(etcd && { beside: { name: 'etcd', value: etcd[key] } }),
+    ...(etcd && { beside: { name: builtEtcd().title, value: etcd[key] } }),
     ...(etcd && aim && name !== FLOOR && { aim }),
   });
   return [

@@ -1,21 +1,48 @@
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
+const ETCD_PACKAGES = {
+  etcd: 'go.etcd.io/etcd/server/v3',
+  etcdctl: 'go.etcd.io/etcd/etcdctl/v3',
+  etcdutl: 'go.etcd.io/etcd/etcdutl/v3',
+};
+
+const pathOf = (relative) => fileURLToPath(new URL(relative, import.meta.url));
+
 /**
- * Builds the Go program in the folder `name` beside this file.
+ * Builds a program of the Go module in the folder `module` beside this file. The binary stays in .cache/bench/go until it
+ * is removed, and Go links it again only if its sources have changed.
  * @returns `{ program: { binary, remove } }`, or `{ why }` if it cannot be built.
  */
-export function buildGoProgram(name) {
+export function buildGoProgram(module, { name = module, mainPackage = '.' } = {}) {
   if (spawnSync('go', ['version']).status !== 0) return { why: 'there is no Go toolchain' };
-  const scratch = mkdtempSync(join(tmpdir(), 'graft-bench-go-'));
-  const remove = () => rmSync(scratch, { recursive: true, force: true });
-  const binary = join(scratch, name);
-  const cwd = fileURLToPath(new URL(name, import.meta.url));
-  const { status, stderr } = spawnSync('go', ['build', '-o', binary, '.'], { cwd });
-  if (status === 0) return { program: { binary, remove } };
-  remove();
+  const binary = pathOf(`../../.cache/bench/go/${name}`);
+  // A version control stamp would outdate the binary with every commit.
+  const args = ['build', '-buildvcs=false', '-o', binary, mainPackage];
+  const { status, stderr } = spawnSync('go', args, { cwd: pathOf(module) });
+  if (status === 0) return { program: { binary, remove: () => rmSync(binary, { force: true }) } };
   return { why: `go build failed: ${stderr.toString().trim().split('\n').at(-1)}` };
+}
+
+let etcd;
+
+/**
+ * Builds the release of etcd that etcd/go.mod names, once in a run.
+ * @returns `{ binaries: { etcd, etcdctl, etcdutl }, title }`, where the title has the version, or `{ why }`.
+ */
+export function builtEtcd() {
+  etcd ??= buildEtcd();
+  return etcd;
+}
+
+function buildEtcd() {
+  const binaries = {};
+  for (const [name, mainPackage] of Object.entries(ETCD_PACKAGES)) {
+    const { program, why } = buildGoProgram('etcd', { name, mainPackage });
+    if (program === undefined) return { why };
+    binaries[name] = program.binary;
+  }
+  const [, version] = /etcd Version: (\S+)/.exec(execFileSync(binaries.etcd, ['--version'], { encoding: 'utf8' }));
+  return { binaries, title: `etcd ${version}` };
 }

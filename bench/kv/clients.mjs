@@ -1,20 +1,27 @@
-// The clients of the benchmark `kv`. `load(order)` takes and returns what ../go/replicas/client/main.go describes.
+// The clients of the benchmark `kv`. `load(order)` takes and returns what ../go/etcd/client/main.go describes.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import { buildGoProgram } from '../go/build.mjs';
 import { KvStore } from '../membership/load.mjs';
 import { percentile } from '../statistics.mjs';
 
+/** Starts the Go client, or else the one in Node.js, with a `note` that says why. */
+export function startClient(tiny) {
+  const { program, why } = tiny
+    ? { why: 'too little is measured' }
+    : buildGoProgram('etcd', { name: 'client', mainPackage: './client' });
+  if (program !== undefined) return { client: new GoClient(program) };
+  return { client: new NodeClient(), why, note: `the client is written in Node.js, which lowers all rates: ${why}` };
+}
+
 /** net/http for `graft kv`, and etcd's own gRPC client. */
-export class GoClient {
-  #program;
+class GoClient {
   #child;
   #lines;
   #exit;
 
-  /** @param program the result of `buildGoProgram`. It is removed by `close`. */
   constructor(program) {
-    this.#program = program;
     this.#child = spawn(program.binary, { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
     this.#exit = once(this.#child, 'exit');
@@ -31,12 +38,11 @@ export class GoClient {
   async close() {
     this.#child.stdin.end();
     await this.#exit;
-    this.#program.remove();
   }
 }
 
 /** Stands in where the Go client is not built. It speaks only HTTP, and takes as much processor time as the servers. */
-export class NodeClient {
+class NodeClient {
   #store = new KvStore();
 
   async load({ ports, operation, outstanding, ms, keys, valueBytes }) {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { NatsServer } from '../../scripts/demo/nats-server.mjs';
 import { ensureNatsServer } from '../../scripts/ensure-nats-server.mjs';
+import { builtEtcd } from '../go/build.mjs';
 import { Cluster, EtcdStore, eventually, urlOf } from '../membership/clusters.mjs';
 import { KvStore } from '../membership/load.mjs';
 
@@ -88,7 +89,7 @@ export class Etcd extends Servers {
       ...['--listen-peer-urls', urlOf(peerPort), '--initial-advertise-peer-urls', urlOf(peerPort)],
       ...['--listen-client-urls', urlOf(port), '--advertise-client-urls', urlOf(port)],
     ];
-    return ['etcd', args];
+    return [builtEtcd().binaries.etcd, args];
   }
 }
 

@@ -1,5 +1,5 @@
 // Clusters of `graft kv` and of etcd on this machine, operated as their manuals say, behind the same methods.
-import { execFile, spawn, spawnSync } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { freePort } from '../../scripts/free-port.mjs';
+import { builtEtcd } from '../go/build.mjs';
 import { HttpClient, KvStore } from './load.mjs';
 
 const POLL_MS = 20;
@@ -33,9 +34,7 @@ export const urlOf = (port) => `http://127.0.0.1:${port}`;
 
 /** Why etcd is left out of a run; undefined if it takes part. */
 export function reasonAgainstEtcd(tiny) {
-  if (tiny) return 'too little is measured to compare';
-  const isMissing = ['etcd', 'etcdctl'].some((program) => spawnSync(program, ['--help']).error !== undefined);
-  return isMissing ? 'install etcd and etcdctl (apt-get install etcd-server etcd-client)' : undefined;
+  return tiny ? 'too little is measured to compare' : builtEtcd().why;
 }
 
 /** Returns a function that makes a row from one figure of our run, beside that of etcd's if there was one. */
@@ -43,7 +42,7 @@ export function rowsBeside(ours, etcd) {
   return (figure, key, unit, atMost) => ({
     ...{ figure, value: ours[key], unit },
     ...(atMost !== undefined && { aim: { atMost } }),
-    ...(etcd !== undefined && { beside: { name: 'etcd', value: etcd[key] } }),
+    ...(etcd !== undefined && { beside: { name: builtEtcd().title, value: etcd[key] } }),
   });
 }
 
@@ -240,6 +239,7 @@ function memberFlags({ id, directory, peerPort }, peers) {
 
 export class EtcdCluster extends Cluster {
   store = new EtcdStore();
+  #binaries = builtEtcd().binaries;
 
   async start(id) {
     const member = await this.newMember(id);
@@ -271,13 +271,14 @@ export class EtcdCluster extends Cluster {
   }
 
   save() {
-    return run('etcdctl', ['--endpoints', urlOf(this.portsWithout()[0]), 'snapshot', 'save', this.backupFile]);
+    const endpoint = urlOf(this.portsWithout()[0]);
+    return run(this.#binaries.etcdctl, ['--endpoints', endpoint, 'snapshot', 'save', this.backupFile]);
   }
 
   /** etcd restores on every member. */
   restore() {
     const restoreOn = (member) =>
-      run('etcdctl', ['snapshot', 'restore', this.backupFile, ...memberFlags(member, this.peers)]);
+      run(this.#binaries.etcdutl, ['snapshot', 'restore', this.backupFile, ...memberFlags(member, this.peers)]);
     return Promise.all([...this.members.values()].map(restoreOn));
   }
 
@@ -297,7 +298,7 @@ export class EtcdCluster extends Cluster {
 
   #spawn(member, peers, state) {
     const clientUrl = urlOf(member.port);
-    this.spawn(member, 'etcd', [
+    this.spawn(member, this.#binaries.etcd, [
       ...[
         ...memberFlags(member, peers),
         '--initial-cluster-state',
