@@ -14,12 +14,33 @@ const TICK_MS = 10;
 class Servers extends Cluster {
   /** What the client speaks. */
   protocol = 'http';
+  operations = ['writes', 'reads'];
   store = new KvStore();
+  #preload;
+
+  /** @param preload the URL of a module that each server imports first. It gets an IPC channel to this process. */
+  constructor({ preload } = {}) {
+    super();
+    this.#preload = preload;
+  }
+
+  async start() {
+    await this.launch();
+    await this.untilWritable();
+  }
+
+  async launch() {
+    for (const id of IDS) this.members.set(id, await this.newMember(id));
+    for (const member of this.members.values()) {
+      const [program, args] = this.commandOf(member);
+      if (this.#preload === undefined) this.spawn(member, program, args);
+      else
+        this.spawn(member, program, ['--import', this.#preload.href, ...args], ['ignore', 'ignore', 'ignore', 'ipc']);
+    }
+  }
 
   /** Resolves when every server accepts writes. */
-  async start() {
-    for (const id of IDS) this.members.set(id, await this.newMember(id));
-    for (const member of this.members.values()) this.spawn(member, ...this.commandOf(member));
+  async untilWritable() {
     for (const port of this.portsWithout()) await eventually(() => this.store.put(port, 'up', 'up').then(() => true));
   }
 
@@ -28,26 +49,31 @@ class Servers extends Cluster {
   }
 
   /** The processor time of all its processes so far; NaN outside Linux. */
-  cpuMs() {
-    if (process.platform !== 'linux') return Number.NaN;
-    return this.pids.reduce((sum, pid) => {
-      const [user, system] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ').slice(11, 13);
-      return sum + (Number(user) + Number(system)) * TICK_MS;
-    }, 0);
+  cpuTime() {
+    if (process.platform !== 'linux') return { userMs: Number.NaN, kernelMs: Number.NaN };
+    const total = { userMs: 0, kernelMs: 0 };
+    for (const pid of this.pids) {
+      const [user, kernel] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ').slice(11, 13);
+      total.userMs += Number(user) * TICK_MS;
+      total.kernelMs += Number(kernel) * TICK_MS;
+    }
+    return total;
   }
 }
 
 export class KvOverHttp extends Servers {
   #main;
+  #flags;
 
   /** @param main the path of the `graft` command. */
-  constructor(main) {
-    super();
+  constructor(main, { preload, flags = [] } = {}) {
+    super({ preload });
+    this.#flags = flags;
     this.#main = main;
   }
 
   commandOf({ id, port, directory }) {
-    const node = ['--cluster', 'bench', '--voters', IDS.join(), '--id', id, '--dir', directory];
+    const node = ['--cluster', 'bench', '--voters', IDS.join(), '--id', id, '--dir', directory, ...this.#flags];
     return [process.execPath, [this.#main, 'kv', ...node, '--serve', String(port), ...this.transportFlags]];
   }
 
@@ -59,10 +85,10 @@ export class KvOverHttp extends Servers {
 export class KvOverNats extends KvOverHttp {
   #nats;
 
-  async start() {
+  async launch() {
     this.#nats = new NatsServer((await ensureNatsServer()).path);
     await this.#nats.start();
-    await super.start();
+    await super.launch();
   }
 
   get transportFlags() {
@@ -90,6 +116,25 @@ export class Etcd extends Servers {
       ...['--listen-client-urls', urlOf(port), '--advertise-client-urls', urlOf(port)],
     ];
     return [builtEtcd().binaries.etcd, args];
+  }
+}
+
+export class FloorServers extends Servers {
+  operations = ['writes'];
+  #script;
+  #config;
+
+  /** @param script replaces floor-server.mjs. It gets the same configuration, and `config` as well. */
+  constructor({ tiny, preload, script = new URL('floor-server.mjs', import.meta.url), config }) {
+    super({ preload });
+    this.#script = fileURLToPath(script);
+    this.#config = { ...config, ids: IDS, fileBytes: (tiny ? 1 : 64) * 1_048_576 };
+  }
+
+  commandOf({ id, port, directory }) {
+    const peerPorts = [...this.members.values()].map(({ peerPort }) => peerPort);
+    const config = { ...this.#config, place: IDS.indexOf(id), directory, port, peerPorts };
+    return [process.execPath, [this.#script, JSON.stringify(config)]];
   }
 }
 
