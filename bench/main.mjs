@@ -20,7 +20,7 @@ Runs the benchmarks NAME, or all, prints a table for each and writes all figures
   --seed N          where everything random comes from (default 1)
   --json FILE       where the figures go (default .cache/bench/latest.json)
   --compare FILE    an earlier run to compare with (default bench/kept-run.json)
-  --beside FOLDER   the dist/ of another build, for the benchmark "pairs"
+  --beside FOLDER   the dist/ of another build, for the benchmarks "pairs", "kv" and "layers"
   --help
 
 For the benchmark "groups":

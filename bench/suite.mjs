@@ -9,6 +9,7 @@ import { groups } from './groups.mjs';
 import { idle } from './idle.mjs';
 import { jetstream } from './jetstream.mjs';
 import { kv } from './kv.mjs';
+import { layers } from './layers.mjs';
 import { membership } from './membership.mjs';
 import { model } from './model.mjs';
 import { pairs } from './pairs.mjs';
@@ -42,6 +43,7 @@ export const BENCHMARKS = [
   shards,
   balance,
   kv,
+  layers,
   replicas,
   replicaPairs,
   replicaRestart,
