@@ -122,7 +122,9 @@ func call(n node, operation, key, value string) error {
 
 func connect(protocol, address string) node {
 	if protocol == "http" {
-		return httpNode{"http://" + address + "/kv/", &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256}}}
+		// The servers close a connection after 30 s of rest, which would race with the first request of a turn.
+		transport := &http.Transport{MaxIdleConnsPerHost: 256, IdleConnTimeout: 25 * time.Second}
+		return httpNode{"http://" + address + "/kv/", &http.Client{Transport: transport}}
 	}
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{address}, Logger: zap.NewNop()})
 	if err != nil {
