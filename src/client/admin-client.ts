@@ -1,12 +1,13 @@
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
 import { type ClusterName, describe, type NodeId, parseNodeId } from '../base/names.js';
 import { checkValue, milliseconds } from '../base/options.js';
-import { Attempt, pause } from '../runtime/timeouts.js';
+import { Attempt } from '../runtime/timeouts.js';
 import { type AdminMessage, adminOff, decodeAdminResponse, encodeAdminRequest } from '../transport/control/admin.js';
 import type { Inquirer } from '../transport/control/inquirer.js';
 import { type NodeReport, sanitizeRemoteText } from '../transport/control/node-report.js';
 import type { ClusterStatus } from './cluster-status.js';
 import { withoutHeld } from './problems.js';
+import { StreamDownload, type StreamPeer } from './stream-download.js';
 
 export interface AdminCall {
   readonly op: string;
@@ -35,11 +36,6 @@ export interface StatusSource {
   status(limit: Partial<Pick<AdminCall, 'signal'> & { readonly limitMs: number | undefined }>): Promise<ClusterStatus>;
 }
 
-/** A part of a stream is requested again after this long, since NATS loses messages during a reconnect. */
-const PART_TIMEOUT_MS = 5_000;
-const RETRY_DELAY_MS = 100;
-const CLOSE_TIMEOUT_MS = 1_000;
-
 /** The client's side of transport/control/admin.ts. */
 export class AdminClient {
   readonly #cluster: ClusterName;
@@ -60,8 +56,13 @@ export class AdminClient {
     const { op, args = {}, limitMs, signal } = call;
     checkValue('limitMs', limitMs, milliseconds(1));
     const id = await this.#choose(call);
-    const { result, stream } = this.#unwrap(id, await this.#exchange(id, op, args, limitMs, signal)).fields;
-    return { id, result, stream: typeof stream === 'string' ? this.#pull(id, stream, call) : undefined };
+    const peer: StreamPeer = {
+      exchange: (...request) => this.#exchange(id, ...request),
+      unwrap: (payload) => this.#unwrap(id, payload),
+    };
+    const { result, stream, window } = peer.unwrap(await peer.exchange(op, args, limitMs, signal)).fields;
+    if (typeof stream !== 'string') return { id, result, stream: undefined };
+    return { id, result, stream: new StreamDownload(peer, { stream, window, limitMs, signal }).parts() };
   }
 
   async #choose({ from, avoid = [], choose, signal }: AdminCall): Promise<NodeId> {
@@ -81,34 +82,6 @@ export class AdminClient {
     const best = choose?.(allowing) ?? allowing[0];
     if (best === undefined) throw adminOff(who);
     return best.id;
-  }
-
-  async *#pull(id: NodeId, stream: string, call: AdminCall): AsyncGenerator<Uint8Array, void> {
-    try {
-      for (let offset = 0; ; ) {
-        const { fields, bytes } = this.#unwrap(id, await this.#readPart(id, { stream, offset }, call));
-        if (fields['isDone'] === true) return;
-        offset += bytes.length;
-        yield bytes;
-      }
-    } finally {
-      // If this is lost, the stream expires.
-      await this.#exchange(id, 'stream.close', { stream }, CLOSE_TIMEOUT_MS, undefined).catch(() => undefined);
-    }
-  }
-
-  /** Retries until `limitMs` has passed. Each attempt may take twice as long as the one before, for slow links. */
-  async #readPart(id: NodeId, args: object, { limitMs, signal }: AdminCall): Promise<Uint8Array> {
-    const endsAtMs = performance.now() + limitMs;
-    for (let timeoutMs = PART_TIMEOUT_MS; ; timeoutMs *= 2) {
-      try {
-        const leftMs = Math.max(1, Math.round(endsAtMs - performance.now()));
-        return await this.#exchange(id, 'stream.read', args, Math.min(leftMs, timeoutMs), signal);
-      } catch (error) {
-        if (signal?.aborted || performance.now() + RETRY_DELAY_MS >= endsAtMs) throw error;
-        await pause(RETRY_DELAY_MS, signal);
-      }
-    }
   }
 
   async #exchange(to: NodeId, op: string, args: object, limitMs: number, signal: AbortSignal | undefined) {

@@ -3,15 +3,14 @@
 //   request   {"v":1,"op":"members.remove","args":{"ids":["d"]}}
 //   response  one line of JSON, with `result` or with `error`, `code` and `message`, and then any bytes
 //
-// A long reply is a stream that the client pulls with `stream.read`, one part at a time. So a transport only has to
-// carry a request and a response, a slow client holds no more than one part in memory, and a lost part can be re-read.
+// A long reply is a stream that the client pulls with `stream.read`, a few parts at a time. So a transport only has to
+// carry a request and a response, a slow client holds at most one window in memory, and a lost part can be re-read.
 import { randomUUID } from 'node:crypto';
 import { causeText, GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import { TimeLimit } from '../../runtime/timeouts.js';
 import { isRecord, type JsonObject, parseJsonObject } from '../json.js';
 import type { AdminReply, DriverContext } from '../rpc-driver.js';
 import { CONTROL_VERSION } from './protocol.js';
+import { ReplyStream, STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from './reply-stream.js';
 
 /** Enough to name every member. */
 export const MAX_ADMIN_REQUEST_BYTES = 8_192;
@@ -21,8 +20,9 @@ const MAX_PART_BYTES = 512 * 1_024;
 export const MAX_ADMIN_RESPONSE_BYTES = HEADER_BYTES + MAX_PART_BYTES;
 export const MAX_PENDING_REQUESTS = 8;
 export const MAX_STREAMS = 4;
-/** A stream that is not read for this long has lost its client. */
-export const STREAM_IDLE_MS = 30_000;
+/** Reads are counted apart, so that backups never crowd out a change of members. This leaves room for their retries. */
+export const MAX_PENDING_READS = 2 * MAX_STREAMS * STREAM_WINDOW_PARTS;
+const LIMITS = { requests: MAX_PENDING_REQUESTS, streams: MAX_STREAMS, reads: MAX_PENDING_READS } as const;
 
 export type AdminFailure = 'adminOff' | 'malformed' | 'failed';
 
@@ -57,8 +57,9 @@ export function adminOff(who: string): GraftError {
 export class AdminServer {
   readonly #context: DriverContext;
   readonly #isAllowed: boolean;
-  readonly #streams = new Map<string, OutgoingStream>();
+  readonly #streams = new Map<string, ReplyStream>();
   readonly #pending = new Set<AbortController>();
+  #pendingReads = 0;
 
   constructor(context: DriverContext, { allowAdmin }: { readonly allowAdmin: boolean }) {
     this.#context = context;
@@ -85,16 +86,11 @@ export class AdminServer {
       const text = `give {"v":${CONTROL_VERSION},"op":"members.remove","args":{"ids":["d"]}}, in at most ${MAX_ADMIN_REQUEST_BYTES} bytes`;
       return this.#failure('malformed', new GraftError('MALFORMED_MESSAGE', text));
     }
-    if (this.#pending.size >= MAX_PENDING_REQUESTS) return this.#failure('failed', this.#busy('requests'));
-    const abort = new AbortController();
-    this.#pending.add(abort);
     try {
-      const { fields, bytes } = await this.#perform(op, args, abort, maxBytes);
-      return { payload: this.#encode(fields, bytes), error: undefined };
+      const payload = await (op === 'stream.read' ? this.#read(args, maxBytes) : this.#perform(op, args));
+      return { payload, error: undefined };
     } catch (cause) {
       return this.#failure('failed', cause);
-    } finally {
-      this.#pending.delete(abort);
     }
   }
 
@@ -104,27 +100,47 @@ export class AdminServer {
     for (const token of this.#streams.keys()) this.#endStream(token);
   }
 
-  async #perform(op: string, args: JsonObject, abort: AbortController, maxBytes: number): Promise<AdminMessage> {
-    const token = String(args['stream']);
-    if (op === 'stream.close') {
-      this.#endStream(token);
-      return { fields: {}, bytes: new Uint8Array(0) };
-    }
-    if (op === 'stream.read') {
-      const stream = this.#streams.get(token);
+  async #read(args: JsonObject, maxBytes: number): Promise<Uint8Array> {
+    const stream = this.#streams.get(String(args['stream']));
+    if (stream === undefined) {
       const why = `it was closed, its replica has restarted, or it was not read for ${STREAM_IDLE_MS} ms`;
-      if (stream === undefined) throw new GraftError('NO_ANSWER', `the stream is gone: ${why}; start again`);
-      const bytes = await stream.read(args['offset'], Math.max(1, Math.min(MAX_PART_BYTES, maxBytes - HEADER_BYTES)));
-      return { fields: { isDone: bytes.length === 0 }, bytes };
+      throw new GraftError('NO_ANSWER', `the stream is gone: ${why}; start again`);
     }
-    const { result, stream }: AdminReply = (await this.#context.node?.admin?.(op, args, abort.signal)) ?? {};
-    return { fields: { result, stream: stream && this.#addStream(stream, abort) }, bytes: new Uint8Array(0) };
+    if (this.#pendingReads >= MAX_PENDING_READS) throw this.#busy('reads');
+    this.#pendingReads += 1;
+    try {
+      return await stream.read(args, Math.max(1, Math.min(MAX_PART_BYTES, maxBytes - HEADER_BYTES)));
+    } finally {
+      this.#pendingReads -= 1;
+    }
+  }
+
+  async #perform(op: string, args: JsonObject): Promise<Uint8Array> {
+    if (this.#pending.size >= MAX_PENDING_REQUESTS) throw this.#busy('requests');
+    if (op === 'stream.close') {
+      this.#endStream(String(args['stream']));
+      return this.#encode({});
+    }
+    const abort = new AbortController();
+    this.#pending.add(abort);
+    try {
+      const { result, stream }: AdminReply = (await this.#context.node?.admin?.(op, args, abort.signal)) ?? {};
+      if (stream === undefined) return this.#encode({ result });
+      return this.#encode({ result, stream: this.#addStream(stream, abort), window: STREAM_WINDOW_PARTS });
+    } finally {
+      this.#pending.delete(abort);
+    }
   }
 
   #addStream(source: AsyncIterable<Uint8Array>, abort: AbortController): string {
     const token = randomUUID();
     const isFull = this.#streams.size >= MAX_STREAMS;
-    this.#streams.set(token, new OutgoingStream(source, abort, () => this.#endStream(token)));
+    const stream = new ReplyStream(source, {
+      abort,
+      expired: () => this.#endStream(token),
+      encodeHeader: (fields) => this.#encode(fields),
+    });
+    this.#streams.set(token, stream);
     if (!isFull && !abort.signal.aborted) return token;
     const error = isFull ? this.#busy('streams') : abort.signal.reason;
     this.#endStream(token);
@@ -136,75 +152,18 @@ export class AdminServer {
     this.#streams.delete(token);
   }
 
-  #busy(what: 'requests' | 'streams'): GraftError {
-    const limit = what === 'requests' ? MAX_PENDING_REQUESTS : MAX_STREAMS;
+  #busy(what: keyof typeof LIMITS): GraftError {
+    const limit = LIMITS[what];
     return new GraftError('BUSY', `replica ${this.#context.id} is serving ${limit} ${what} already: try again later`);
   }
 
   #failure(error: AdminFailure, cause: unknown): AdminResponse {
     const code = cause instanceof GraftError ? cause.code : 'INTERNAL';
-    return { payload: this.#encode({ error, code, message: causeText(cause) }, new Uint8Array(0)), error };
+    return { payload: this.#encode({ error, code, message: causeText(cause) }), error };
   }
 
-  #encode(fields: JsonObject, bytes: Uint8Array): Uint8Array {
+  #encode(fields: JsonObject): Uint8Array {
     const { id, cluster } = this.#context;
-    return Buffer.concat([Buffer.from(`${JSON.stringify({ v: CONTROL_VERSION, id, cluster, ...fields })}\n`), bytes]);
-  }
-}
-
-/** Cuts a source into parts, and keeps the last one for a client that did not get it. */
-class OutgoingStream {
-  readonly #source: AsyncIterator<Uint8Array>;
-  readonly #abort: AbortController;
-  readonly #expired: () => void;
-  #idle: TimeLimit;
-  #rest: Uint8Array = new Uint8Array(0);
-  #last: { readonly offset: number; readonly part: Promise<Uint8Array> } | undefined;
-  /** The offset of the next part; `undefined` while one is being read, and after a failure. */
-  #nextOffset: number | undefined = 0;
-
-  constructor(source: AsyncIterable<Uint8Array>, abort: AbortController, expired: () => void) {
-    this.#source = source[Symbol.asyncIterator]();
-    this.#abort = abort;
-    this.#expired = expired;
-    this.#idle = new TimeLimit(STREAM_IDLE_MS, expired);
-  }
-
-  /** Resolves with no bytes at the end. */
-  read(offset: unknown, maxBytes: number): Promise<Uint8Array> {
-    this.#idle.end();
-    this.#idle = new TimeLimit(STREAM_IDLE_MS, this.#expired);
-    if (this.#last !== undefined && offset === this.#last.offset) return this.#last.part;
-    if (typeof offset !== 'number' || offset !== this.#nextOffset) {
-      throw new GraftError('INVALID_OPTION', `offset is ${describe(offset)}: read a stream in order, from 0`);
-    }
-    this.#nextOffset = undefined;
-    this.#last = { offset, part: this.#next(offset, maxBytes) };
-    return this.#last.part;
-  }
-
-  end(): void {
-    this.#idle.end();
-    this.#abort.abort(new GraftError('NO_ANSWER', 'the stream was closed'));
-    // Nobody is left to tell if the source fails while it closes.
-    this.#source.return?.().catch(() => undefined);
-  }
-
-  async #next(offset: number, maxBytes: number): Promise<Uint8Array> {
-    const part = Buffer.allocUnsafe(maxBytes);
-    let length = 0;
-    while (length < maxBytes) {
-      if (this.#rest.length === 0) {
-        const { done, value } = await this.#source.next();
-        if (done) break;
-        this.#rest = value;
-      }
-      const taken = this.#rest.subarray(0, maxBytes - length);
-      part.set(taken, length);
-      length += taken.length;
-      this.#rest = this.#rest.subarray(taken.length);
-    }
-    this.#nextOffset = offset + length;
-    return part.subarray(0, length);
+    return Buffer.from(`${JSON.stringify({ v: CONTROL_VERSION, id, cluster, ...fields })}\n`);
   }
 }

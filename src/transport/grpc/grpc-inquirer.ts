@@ -4,6 +4,7 @@ import { describe, printable } from '../../base/names.js';
 import { onAbort } from '../../runtime/timeouts.js';
 import { type RawReport, readReport, writeAdminRequest, writeStepDownRequest } from '../../wire/peer/peer.pb.js';
 import { readPayload } from '../../wire/protobuf.js';
+import { STREAM_WINDOW_PARTS } from '../control/reply-stream.js';
 import { parseJsonObject } from '../json.js';
 import { GRPC, parseUrl } from '../peers/addresses.js';
 import type { CredentialOptions } from '../peers/credentials.js';
@@ -42,13 +43,13 @@ export class GrpcInquirer extends PeerInquirer {
   }
 }
 
-/** Each request has a connection to itself, so that a timeout can end it. One is kept for the next request. */
+/** Each request has a connection to itself, so that a timeout can end it. Enough for a backup's window are kept. */
 class NodeConnections implements ControlConnection {
   readonly #address: URL;
   readonly #identity: object | undefined;
   readonly #lookup: LookupFunction;
   readonly #busy = new Set<GrpcConnection>();
-  #idle: GrpcConnection | undefined;
+  readonly #idle: GrpcConnection[] = [];
 
   constructor(address: URL, identity: object | undefined, lookup: LookupFunction) {
     this.#address = address;
@@ -59,11 +60,9 @@ class NodeConnections implements ControlConnection {
   async request(request: ControlRequest): Promise<ControlReply> {
     const { headers, secureContext, signal } = request;
     if (signal.aborted) return { cause: signal.reason, mayBeTaken: false };
-    const connection = this.#idle?.isUsable
-      ? this.#idle
-      : new GrpcConnection(this.#address, { ...this.#identity, secureContext }, this.#lookup);
-    if (connection !== this.#idle) this.#idle?.destroy();
-    this.#idle = undefined;
+    while (this.#idle.at(-1)?.isUsable === false) this.#idle.pop()?.destroy();
+    const connection =
+      this.#idle.pop() ?? new GrpcConnection(this.#address, { ...this.#identity, secureContext }, this.#lookup);
     this.#busy.add(connection);
     connection.socket.ref();
     const stopListening = onAbort(signal, () => connection.destroy(signal.reason));
@@ -74,7 +73,8 @@ class NodeConnections implements ControlConnection {
     try {
       return replyOf(await connection.call({ ...encodeRequest(request), headers, onMessage }), report);
     } catch (cause) {
-      connection.destroy();
+      // After a network failure the idle connections are dead too, and each would cost another timeout.
+      for (const suspect of [connection, ...this.#idle.splice(0)]) suspect.destroy();
       return { cause, mayBeTaken: connection.hasConnected };
     } finally {
       stopListening();
@@ -83,13 +83,12 @@ class NodeConnections implements ControlConnection {
   }
 
   destroy(): void {
-    for (const connection of [this.#idle, ...this.#busy]) connection?.destroy();
+    for (const connection of [...this.#idle, ...this.#busy]) connection.destroy();
   }
 
   #keep(connection: GrpcConnection): void {
     this.#busy.delete(connection);
-    this.#idle?.destroy();
-    this.#idle = connection;
+    if (this.#idle.push(connection) > STREAM_WINDOW_PARTS) this.#idle.shift()?.destroy();
     connection.socket.unref();
   }
 }

@@ -7,10 +7,11 @@ import {
   AdminServer,
   decodeAdminResponse,
   encodeAdminRequest,
+  MAX_PENDING_READS,
   MAX_PENDING_REQUESTS,
   MAX_STREAMS,
-  STREAM_IDLE_MS,
 } from '../../../src/transport/control/admin.js';
+import { STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from '../../../src/transport/control/reply-stream.js';
 import type { NodeControls } from '../../../src/transport/rpc-driver.js';
 import { recorder } from '../nats/recorder.js';
 
@@ -101,4 +102,40 @@ test('pending requests are bounded, and end when the driver closes', async () =>
 
 test.each(['', '[]', '{"op":1}', '{"op":"x","args":[]}', '{"v":2,"op":"x"}'])('%j is malformed', async (body) => {
   expect((await connected(vi.fn()).server.serve(Buffer.from(body))).error).toBe('malformed');
+});
+
+test('only the parts of one window can be read', async () => {
+  const { send } = connected(async () => ({ stream: partsOf(randomBytes(1)) }));
+  const { stream } = (await send('snapshot')) ?? {};
+  const read = (part: unknown) => send('stream.read', { stream, part });
+  for (const part of [STREAM_WINDOW_PARTS, -1, 0.5, '0', undefined]) {
+    expect(await read(part)).toMatchObject({ code: 'INVALID_OPTION' });
+  }
+  expect(await read(STREAM_WINDOW_PARTS - 1)).toMatchObject({ isDone: true });
+  expect(await read(0)).toMatchObject({ isDone: false });
+  await read(STREAM_WINDOW_PARTS);
+  expect(await read(0)).toMatchObject({ code: 'INVALID_OPTION' });
+});
+
+test('a read by offset can be repeated', async () => {
+  const { send } = connected(async () => ({ stream: partsOf(randomBytes(5)) }));
+  const { stream } = (await send('snapshot')) ?? {};
+  for (const offset of [0, 0, 5, 5]) {
+    expect(await send('stream.read', { stream, offset })).toMatchObject({ isDone: offset === 5 });
+  }
+});
+
+test('the parts after a failed one fail too', async () => {
+  const { send } = connected(async () => ({ stream: partsOf(new GraftError('LOG_READ_FAILED', 'the disk')) }));
+  const { stream } = (await send('snapshot')) ?? {};
+  expect(await send('stream.read', { stream, part: 3 })).toMatchObject({ code: 'LOG_READ_FAILED' });
+});
+
+test('pending reads are bounded, and keep out no other request', async () => {
+  const stuck = { [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => undefined) }) };
+  const { send } = connected(async (op) => (op === 'snapshot' ? { stream: stuck } : { result: op }));
+  const { stream } = (await send('snapshot')) ?? {};
+  for (let count = 0; count < MAX_PENDING_READS; count++) void send('stream.read', { stream, part: 0 });
+  expect(await send('stream.read', { stream, part: 0 })).toMatchObject({ code: 'BUSY' });
+  expect(await send('echo')).toMatchObject({ result: 'echo' });
 });
