@@ -12,7 +12,7 @@ import { decodeStateHeader, encodeStateHeader, formatOf, type StateHeader } from
 import { ByteQueue } from '../wire/replica/state-chunks.js';
 import type { Reads } from './reads.js';
 import { type CapturedSnapshot, captureSnapshot, type SnapshotDeps } from './snapshots.js';
-import { encodeState } from './state-stream.js';
+import { encodeStateViews } from './state-stream.js';
 
 /** The options of `Replica.snapshot`. */
 export interface SnapshotOptions extends Waiting {
@@ -105,7 +105,7 @@ export class Backups {
     const founding = this.#replicator?.configuration.saved;
     const unappliedEntries = stale === true ? Math.max(0, (this.#replicator?.position.index ?? 0) - index) : 0;
     const state = new BackupState(captured.chunks, founding);
-    const encode = (): AsyncIterable<Uint8Array> => encodeState(clock, state, PART_BYTES);
+    const encode = (): AsyncIterable<Uint8Array> => encodeStateViews(clock, state, PART_BYTES);
     // The file begins with the length and the checksum of the state, so all of it is encoded before the first byte is sent.
     const digest = new StateDigest();
     const kept: Uint8Array[] | undefined = this.#deps.state.isCaptureRepeatable ? undefined : [];

@@ -8,6 +8,13 @@ type Snapshotting = Pick<StateMachine<unknown, unknown>, 'snapshot' | 'restore' 
 
 const SNAPSHOT_ADVICE = 'No snapshot was written, and the log grows until one is';
 
+const OWN_BUFFERS = Symbol('ownBuffers');
+
+/** Marks an iterator that never touches a chunk after yielding it, so that its chunks need no defensive copy. */
+export function withOwnBuffers<Chunks extends Iterator<Uint8Array>>(chunks: Chunks): Chunks {
+  return Object.assign(chunks, { [OWN_BUFFERS]: true });
+}
+
 /** The chunks of a captured state. A state machine may hold a cursor or a lock until its iterator is closed. */
 export interface Capture extends Iterable<Uint8Array> {
   /** Closes the iterator that was begun for the first iteration, unless an iteration has taken it over. Never throws. */
@@ -125,7 +132,7 @@ function nextChunk(chunks: Iterator<unknown>): Uint8Array | undefined {
   const { done, value } = inSnapshot(() => chunks.next());
   if (done) return undefined;
   const bytes = toBytes(value);
-  if (bytes !== undefined) return new Uint8Array(bytes);
+  if (bytes !== undefined) return OWN_BUFFERS in chunks ? bytes : new Uint8Array(bytes);
   throw unusable(`gave ${describeRefused(value)} as a chunk: give a Uint8Array, for example from TextEncoder`);
 }
 

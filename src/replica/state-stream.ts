@@ -1,5 +1,5 @@
 import type { Clock } from '../runtime/clock.js';
-import { ByteQueue, ChunkSplitter, lengthPrefixOf } from '../wire/replica/state-chunks.js';
+import { ByteQueue, ChunkSplitter, joinViews, lengthPrefixOf } from '../wire/replica/state-chunks.js';
 
 // Converts between the chunks of a state machine and the pieces that disk and network carry. Encoding and restoring a large
 // state takes seconds, so the event loop gets turns in between (docs/internals/replication.md, rule 28, snapshots).
@@ -10,6 +10,8 @@ type TurnClock = Pick<Clock, 'nowMs' | 'afterPendingInput'>;
 const TURN_MS = 5;
 /** Bounds the list of pieces that one step copies. A state machine may yield millions of tiny chunks. */
 const MAX_GATHERED_CHUNKS = 4_096;
+/** More views than this are cheaper to join than to handle one by one. */
+const MAX_VIEWS = 16;
 
 class Turns {
   readonly #clock: TurnClock;
@@ -31,10 +33,28 @@ class Turns {
 }
 
 /** Frames chunks, which are encoded lazily, and yields them in pieces of up to `pieceBytes`. */
-export async function* encodeState(
+export function encodeState(
   clock: TurnClock,
   chunks: Iterable<Uint8Array>,
   pieceBytes: number,
+): AsyncGenerator<Uint8Array> {
+  return frameChunks(clock, chunks, pieceBytes, 0);
+}
+
+/** Like {@link encodeState}, but yields views of large chunks instead of copies, so some pieces are only a few bytes. */
+export function encodeStateViews(
+  clock: TurnClock,
+  chunks: Iterable<Uint8Array>,
+  pieceBytes: number,
+): AsyncGenerator<Uint8Array> {
+  return frameChunks(clock, chunks, pieceBytes, MAX_VIEWS);
+}
+
+async function* frameChunks(
+  clock: TurnClock,
+  chunks: Iterable<Uint8Array>,
+  pieceBytes: number,
+  maxViews: number,
 ): AsyncGenerator<Uint8Array> {
   const turns = new Turns(clock);
   const queue = new ByteQueue();
@@ -45,7 +65,8 @@ export async function* encodeState(
     gathered += 1;
     while (queue.length >= pieceBytes || gathered >= MAX_GATHERED_CHUNKS) {
       gathered = 0;
-      yield queue.take(pieceBytes);
+      const views = queue.takeViews(pieceBytes);
+      for (const piece of views.length > maxViews ? [joinViews(views)] : views) yield piece;
       if (turns.isOver) await turns.next();
     }
     if (turns.isOver) await turns.next();

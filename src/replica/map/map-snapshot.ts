@@ -1,6 +1,7 @@
 // The chunks of a map's snapshot (docs/reference/formats.md). Each is a JSON array of rows. Release 03c27d7 reads the first
 // three fields of a row and ignores the others. The object before them is written only at machine version 2.
 import { stringifyData } from '../json-codec.js';
+import { withOwnBuffers } from '../machine-snapshots.js';
 import { type ChangeRecord, removalOf } from './change-history.js';
 import type { ExpiryClockState } from './expiry.js';
 import { MapState, type MapView, type StoredEntry, storedEntry } from './map-state.js';
@@ -10,25 +11,80 @@ type Row<Value> = readonly [key: string, value: Value, version: number, created?
 
 // Heartbeats wait while a chunk is encoded or decoded (rule 28, snapshots).
 const MAX_CHUNK_ROWS = 1_000;
-/** In characters, and in the size of the entries, which is larger for values with many parts. */
-const MAX_CHUNK_SIZE = 256 * 1_024;
+/**
+ * In characters, and in the size of the entries, which is larger for values with many parts. V8 maps fresh pages for each
+ * string above 128 KiB, so longer chunks decode more slowly.
+ */
+const MAX_CHUNK_SIZE = 64 * 1_024;
 
-export function* chunksOf<Value>(view: MapView<Value>, clock: ExpiryClockState | undefined): Generator<Uint8Array> {
-  const encoder = new TextEncoder();
-  if (clock !== undefined) yield encoder.encode(JSON.stringify({ clock }));
-  const rows: string[] = [];
-  let size = 0;
+/** From this length, searching a string for each of {@link ESCAPED} is faster than `JSON.stringify`. */
+const MIN_VERBATIM_LENGTH = 2_048;
+/** The ASCII characters that JSON escapes. */
+const ESCAPED: readonly string[] = ['"', '\\', ...Array.from({ length: 32 }, (_, code) => String.fromCharCode(code))];
+
+export function chunksOf<Value>(view: MapView<Value>, clock: ExpiryClockState | undefined): Generator<Uint8Array> {
+  return withOwnBuffers(encodeChunks(view, clock));
+}
+
+function* encodeChunks<Value>(view: MapView<Value>, clock: ExpiryClockState | undefined): Generator<Uint8Array> {
+  if (clock !== undefined) yield new TextEncoder().encode(JSON.stringify({ clock }));
+  let chunk = new ChunkEncoder();
   for (const { key, value, version: own, created, deadline, bytes } of view.stored()) {
     const version = Math.max(own, view.minVersion);
-    const row: Row<Value> =
-      deadline === undefined ? [key, value, version, created] : [key, value, version, created, deadline];
-    const json = stringifyData(row);
-    size += Math.max(json.length, bytes);
-    if (rows.push(json) < MAX_CHUNK_ROWS && size < MAX_CHUNK_SIZE) continue;
-    yield encoder.encode(`[${rows.splice(0).join()}]`);
-    size = 0;
+    chunk.add(
+      deadline === undefined ? [key, value, version, created] : [key, value, version, created, deadline],
+      bytes,
+    );
+    if (!chunk.isFull) continue;
+    yield chunk.finish();
+    chunk = new ChunkEncoder();
   }
-  if (rows.length > 0) yield encoder.encode(`[${rows.join()}]`);
+  if (!chunk.isEmpty) yield chunk.finish();
+}
+
+/** Produces the same bytes as `JSON.stringify` of the rows, but copies long strings straight into the chunk. */
+class ChunkEncoder {
+  /** Long strings, and the JSON before each. Joining them would copy them once more. */
+  readonly #texts: string[] = [];
+  #tail = '';
+  #rows = 0;
+  #size = 0;
+
+  get isEmpty(): boolean {
+    return this.#rows === 0;
+  }
+
+  get isFull(): boolean {
+    return this.#rows >= MAX_CHUNK_ROWS || this.#size >= MAX_CHUNK_SIZE;
+  }
+
+  add(row: Row<unknown>, entryBytes: number): void {
+    const value = row[1];
+    this.#tail += this.#rows++ === 0 ? '[' : ',';
+    if (isVerbatim(value)) {
+      this.#texts.push(`${this.#tail}[${JSON.stringify(row[0])},"`, value);
+      this.#tail = `",${JSON.stringify(row.slice(2)).slice(1)}`;
+      this.#size += entryBytes;
+    } else {
+      const json = stringifyData(row);
+      this.#tail += json;
+      this.#size += Math.max(json.length, entryBytes);
+    }
+  }
+
+  finish(): Uint8Array {
+    const texts = [...this.#texts, `${this.#tail}]`];
+    const chunk = Buffer.allocUnsafeSlow(texts.reduce((bytes, text) => bytes + Buffer.byteLength(text), 0));
+    let filled = 0;
+    for (const text of texts) filled += chunk.write(text, filled);
+    return new Uint8Array(chunk.buffer, 0, filled);
+  }
+}
+
+/** Whether a value is a long Latin-1 string that needs no escaping. `includes` is vectorized, unlike a regular expression. */
+function isVerbatim(value: unknown): value is string {
+  if (typeof value !== 'string' || value.length < MIN_VERBATIM_LENGTH || /[\u0100-\uffff]/.test(value)) return false;
+  return !ESCAPED.some((character) => value.includes(character));
 }
 
 /** Readers of changes are told of at most this many keys that differ after a snapshot. */

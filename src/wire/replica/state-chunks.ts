@@ -5,6 +5,8 @@ import type { SeatList } from '../../core/membership/seats.js';
 import { decodeStateHeader } from './codec.js';
 
 const LENGTH_BYTES = 4;
+/** Small arrays are allocated faster with zeros. */
+const MIN_UNZEROED_BYTES = 4_096;
 
 /** Returns the bytes that precede a chunk. */
 export function lengthPrefixOf(chunk: Uint8Array): Uint8Array {
@@ -29,23 +31,40 @@ export class ByteQueue {
 
   /** Removes the first `maxBytes`, or all if there are fewer, and returns them in a buffer of their own. */
   take(maxBytes: number): Uint8Array {
-    const bytes = new Uint8Array(Math.min(maxBytes, this.#length));
-    let [filled, used] = [0, 0];
-    for (const piece of this.#pieces) {
-      const room = bytes.length - filled;
-      if (piece.length > room) {
-        bytes.set(piece.subarray(0, room), filled);
-        this.#pieces[used] = piece.subarray(room);
-        break;
-      }
-      bytes.set(piece, filled);
-      filled += piece.length;
-      used += 1;
-    }
-    this.#pieces.splice(0, used);
-    this.#length -= bytes.length;
-    return bytes;
+    return joinViews(this.takeViews(maxBytes));
   }
+
+  /** Like {@link take}, without copying. */
+  takeViews(maxBytes: number): Uint8Array[] {
+    let room = Math.min(maxBytes, this.#length);
+    this.#length -= room;
+    let whole = 0;
+    for (const piece of this.#pieces) {
+      if (piece.length > room) break;
+      room -= piece.length;
+      whole += 1;
+    }
+    const views = this.#pieces.splice(0, whole);
+    const split = this.#pieces[0];
+    if (split !== undefined && room > 0) {
+      views.push(split.subarray(0, room));
+      this.#pieces[0] = split.subarray(room);
+    }
+    return views;
+  }
+}
+
+/** Copies views into a buffer of their own. */
+export function joinViews(views: readonly Uint8Array[]): Uint8Array {
+  const length = views.reduce((sum, view) => sum + view.length, 0);
+  const bytes =
+    length < MIN_UNZEROED_BYTES ? new Uint8Array(length) : new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
+  let filled = 0;
+  for (const view of views) {
+    bytes.set(view, filled);
+    filled += view.length;
+  }
+  return bytes;
 }
 
 /** Finds the chunks in the pieces of a state. */

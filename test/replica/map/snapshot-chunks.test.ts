@@ -16,3 +16,16 @@ test.each([
   expect(copy.size).toBe(count);
   expect([...copy.view().stored()]).toEqual([...map.view().stored()]);
 });
+
+test('a long string has the bytes of JSON.stringify, whichever character it contains', () => {
+  const long = 'x'.repeat(3_000);
+  const characters = [...Array.from({ length: 257 }, (_, code) => String.fromCharCode(code)), '\ud800', '\u2028', '😀'];
+  for (const character of characters) {
+    const map = new MapMachine<unknown>();
+    const values = [character + long, long + character, { character }, long];
+    for (const [at, value] of values.entries()) map.apply({ key: at + character, value }, { index: at + 1, timeMs: 0 });
+    const rows = [...map.view().stored()].map(({ key, value, version, created }) => [key, value, version, created]);
+    expect(rows).toHaveLength(values.length);
+    expect(Buffer.concat([...map.snapshot()]).toString()).toBe(JSON.stringify(rows));
+  }
+});
