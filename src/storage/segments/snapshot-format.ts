@@ -198,10 +198,24 @@ async function verifyPayload(source: SnapshotSource, batch: OnlyBatch): Promise<
 /** Yields the payload after its first `skipped` bytes. The last piece is held back unless the checksum is right. */
 async function* readPayload(source: SnapshotSource, batch: OnlyBatch, skipped: number): AsyncGenerator<Uint8Array> {
   let checksum = batch.headerChecksum;
+  // Page faults make a fresh buffer cost more than its checksum, so a pass that yields nothing alternates between two.
+  const isReusing = skipped === batch.length && skipped > 2 * READ_BYTES;
+  const buffers = isReusing ? [Buffer.allocUnsafeSlow(READ_BYTES), Buffer.allocUnsafeSlow(READ_BYTES)] : [];
+  const lengthAt = (at: number): number => Math.min(READ_BYTES, batch.length - at);
+  const read = (at: number): Promise<Uint8Array> => {
+    const range = { position: HEADER_BYTES + at, length: lengthAt(at), scratch: buffers[(at / READ_BYTES) % 2] };
+    return source.readAt(range);
+  };
   let at = 0;
+  let reading = read(at);
   do {
-    const length = Math.min(READ_BYTES, batch.length - at);
-    const piece = await source.readAt({ position: HEADER_BYTES + at, length });
+    const length = lengthAt(at);
+    const piece = await reading;
+    if (at + length < batch.length) {
+      // The next piece is read while this one is processed. A consumer that stops early never awaits it.
+      reading = read(at + length);
+      reading.catch(() => undefined);
+    }
     checksum = continueChecksum(checksum, piece);
     if (piece.length < length || (at + length === batch.length && checksum !== batch.checksum)) {
       throw source.errorFor({ kind: 'corrupt', reason: 'its checksum does not match' });
