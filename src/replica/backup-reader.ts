@@ -59,6 +59,18 @@ export async function inspectBackup(input: BackupInput, signal?: AbortSignal): P
   }
 }
 
+/** Returns what the start of an uncompressed file claims, without verifying it. Undefined if that cannot be read. */
+export async function peekBackup(path: string): Promise<BackupSummary | undefined> {
+  try {
+    await using file = await open(path, 'r');
+    const { size, readAt } = fileSource(path, file, (await file.stat()).size);
+    const snapshot = await SnapshotFile.open({ size, readAt, errorFor: (defect) => defectiveBackup(path, defect) });
+    return { ...(await summarize(path, snapshot, upTo(MAX_STATE_HEADER_BYTES, snapshot.read()))), bytes: size };
+  } catch {
+    return undefined;
+  }
+}
+
 /** @throws GraftError as {@link inspectBackup}; `LOG_WRITE_FAILED` if there is no room for the copy of a pipe. */
 export async function openBackup(input: BackupInput, { directory, signal }: OpenOptions = {}): Promise<OpenBackup> {
   const what = nameOf(input);
@@ -176,6 +188,15 @@ async function spool(what: string, pieces: Pieces, directory = tmpdir()): Promis
 
 async function* inOrder({ size, readAt }: SeekableSource): Pieces {
   for (let position = 0; position < size; position += PIECE_BYTES) yield readAt({ position, length: PIECE_BYTES });
+}
+
+async function* upTo(maxBytes: number, pieces: Pieces): Pieces {
+  let bytes = 0;
+  for await (const piece of pieces) {
+    yield piece;
+    bytes += piece.length;
+    if (bytes >= maxBytes) return;
+  }
 }
 
 async function* each(pieces: readonly Uint8Array[]): Pieces {

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { copyFile, type FileHandle, link, lstat, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { GraftError } from '../../base/errors.js';
-import { type BackupSummary, inspectBackup } from '../../replica/backup-reader.js';
+import { type BackupSummary, inspectBackup, peekBackup } from '../../replica/backup-reader.js';
 import type { Pieces } from '../../replica/backup-stream.js';
 import { errnoOf, unlessMissing } from '../../storage/files/file-system.js';
 import { isSameFile, type NamedFile } from '../../storage/files/named-files.js';
@@ -37,9 +37,9 @@ export class FileTarget implements BackupTarget {
     const { path, stats } = this.#target;
     const { file, signal, warn } = this.#options;
     for await (const part of backup) await this.#handle.writeFile(part);
-    await this.#handle.sync();
+    const [summary] = await Promise.all([inspectBackup(this.#temporary), this.#handle.sync()]);
     await this.#handle.close();
-    await this.#protectPrevious(await inspectBackup(this.#temporary));
+    await this.#protectPrevious(summary);
     signal.throwIfAborted();
     await rename(this.#temporary, path);
     await syncDirectory(dirname(path));
@@ -62,7 +62,7 @@ export class FileTarget implements BackupTarget {
     const { file, isStale, isGroup, signal } = this.#options;
     let stats = await unlessMissing(lstat(path));
     while (stats?.isFile() && !signal.aborted) {
-      const previous = await inspectBackup(path).catch(() => undefined);
+      const previous = await inspectUnlessSuperseded(path, next);
       const isConcurrent = !isSameFile(stats, atStart) || stats.mtimeMs !== atStart?.mtimeMs;
       if (previous?.name === next.name) {
         const isKeptAnyway = !isGroup && isOtherCluster(previous, next);
@@ -97,6 +97,13 @@ export class FileTarget implements BackupTarget {
     await syncDirectory(dirname(path));
     this.#options.warn(`cluster ${name} was founded or recovered since the previous backup, which is kept as ${kept}`);
   }
+}
+
+/** An earlier backup of the same history is replaced whether it is intact or not, so only its start is read. */
+async function inspectUnlessSuperseded(path: string, next: BackupSummary): Promise<BackupSummary | undefined> {
+  const claimed = await peekBackup(path);
+  if (claimed !== undefined && !isNewer(claimed, next) && !isOtherHistory(claimed, next)) return undefined;
+  return await inspectBackup(path).catch(() => undefined);
 }
 
 function isNewer({ place: one }: BackupSummary, { place: other }: BackupSummary): boolean {

@@ -173,3 +173,13 @@ test('a stale backup comes from the member that has applied most, and with a war
     expect.stringMatching(/^group "tenant" on a is still being filled/),
   ]);
 });
+
+test('a newer backup that is corrupt beyond its header does not keep out a stale one', async () => {
+  const { path, map, backup } = await servedMap(12);
+  const old = await backup();
+  await map.set('colour', 'blue');
+  await writeFile(path('x'), (await backup()).fill(0, 1_100_000, 1_100_001));
+  await using target = await FileTarget.open(await resolveFile(path('x')), { ...OPTIONS, isStale: true });
+  await target.write(streamOf([old]));
+  expect([old.equals(await readFile(path('x'))), await readdir(path('.'))]).toEqual([true, ['a', 'x']]);
+});
