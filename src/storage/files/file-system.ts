@@ -51,6 +51,8 @@ export interface LogFileHandle extends BasicFileHandle {
 export interface ByteRange {
   readonly position: number;
   readonly length: number;
+  /** A buffer of at least `length` bytes, which the read may fill instead of allocating one. */
+  readonly scratch?: Uint8Array | undefined;
 }
 
 /** Identifies the file behind a path or a handle, and gives its length. */

@@ -114,8 +114,9 @@ export function nodeFileSystem(
   };
 }
 
-export async function readRange(file: Pick<NodeFile, 'read'>, { position, length }: ByteRange): Promise<Uint8Array> {
-  const bytes = Buffer.alloc(length);
+export async function readRange(file: Pick<NodeFile, 'read'>, range: ByteRange): Promise<Uint8Array> {
+  const { position, length, scratch } = range;
+  const bytes = scratch ?? Buffer.alloc(length);
   let filled = 0;
   while (filled < length) {
     const { bytesRead } = await file.read(bytes, filled, length - filled, position + filled);

@@ -3,7 +3,7 @@ import { causeText, GraftError } from '../../base/errors.js';
 import { type Message, type MessageKind, senderOf } from '../../base/messages.js';
 import { describe, isNodeId, type NodeId } from '../../base/names.js';
 import { decodeMessage, MAX_PAYLOAD_BYTES } from '../../wire/election/codec.js';
-import { MAX_ADMIN_REQUEST_BYTES } from '../control/admin.js';
+import { MAX_ADMIN_REQUEST_BYTES, MAX_PENDING_READS } from '../control/admin.js';
 import { MAX_QUESTION_BYTES, respond } from '../control/protocol.js';
 import {
   FROM_HEADER,
@@ -96,7 +96,7 @@ export class RequestHandler {
     // Without a limit, one connection could leave any number of requests waiting for a body or a step-down.
     const key = `${this.#quotaOf(route)} ${from ?? ''}`;
     const inFlight = this.#inFlight.get(key) ?? 0;
-    if (inFlight >= MAX_IN_FLIGHT_PER_SENDER) {
+    if (inFlight >= MAX_IN_FLIGHT_PER_SENDER + (route.use === 'admin' ? MAX_PENDING_READS : 0)) {
       const message = `${inFlight} requests of this sender are in flight`;
       return this.#reject(response, { rejection: 'tooManyAtOnce', message });
     }
