@@ -135,14 +135,13 @@ function checkMethod({ method = '' }: IncomingMessage, allowed: readonly string[
 
 /** The parameters of a query, with their values as they were sent. */
 type Query = ReadonlyMap<string, string>;
-const NO_QUERY: Query = new Map();
 
 /**
  * Rejects unknown parameters. A client that sends `?version=3` expects a precondition, and must not overwrite a newer
  * value.
  */
 function readQuery(search: string, known: readonly string[]): Query {
-  if (search === '') return NO_QUERY;
+  if (search === '') return new Map();
   const decoded = new URLSearchParams(search);
   const query = new Map<string, string>();
   // With the values encoded a second time, the parser returns them as they were sent.
