@@ -67,6 +67,8 @@ export class OpenLog {
   readonly #memory = new ReusedMemory();
   /** The changes that have not been reported as durable. The groups bound them, by the limits on their proposals. */
   readonly #queue: QueuedChange[] = [];
+  /** The queue by group, from a call of {@link queued} until the next batch is durable. Cleaning asks about thousands of groups. */
+  #byGroup: Map<GroupNumber, QueuedChange[]> | undefined;
   #nextIndex: LogIndex;
   /** Whether a batch is being written, or about to be. */
   #isBusy = false;
@@ -164,7 +166,9 @@ export class OpenLog {
   submit(change: Change, settle?: Settle): void {
     if (this.#failure !== undefined) settle?.(this.#failure);
     else {
-      this.#queue.push({ index: this.#nextIndex++, change, settle });
+      const queued = { index: this.#nextIndex++, change, settle };
+      this.#queue.push(queued);
+      if (this.#byGroup !== undefined) addByGroup(this.#byGroup, queued);
       if (isOfGroup(change)) this.submittedBytes += sizeOf(change);
       this.#streak = change.group === this.#lastGroup ? this.#streak + 1 : 0;
       this.#lastGroup = change.group;
@@ -195,8 +199,12 @@ export class OpenLog {
   queued(group: GroupNumber): QueuedCopy | undefined {
     let state = this.index.copies.get(group)?.state;
     let unchangedBelow = Number.POSITIVE_INFINITY;
-    for (const { index, change } of this.#queue) {
-      if (change.group !== group || index <= this.index.lastIndex) continue;
+    if (this.#byGroup === undefined) {
+      this.#byGroup = new Map();
+      for (const queued of this.#queue) addByGroup(this.#byGroup, queued);
+    }
+    for (const { index, change } of this.#byGroup.get(group) ?? []) {
+      if (index <= this.index.lastIndex) continue;
       state = change.isRemoved ? undefined : stateAfter(state ?? BLANK, change);
       for (const record of change.records) {
         if (record.kind === 'truncate') unchangedBelow = Math.min(unchangedBelow, record.from);
@@ -258,11 +266,14 @@ export class OpenLog {
     const entries = encodeChanges(changes, this.#memory).map(
       (payload, at): LogRecord => ({ kind: 'entry', index: first + at, term: 0, payload }),
     );
+    this.index.writing = { first, changes };
     this.#segments.write(first + entries.length - 1, entries);
   }
 
   #onWritten(upTo: LogIndex): void {
     const done = this.#queue.splice(0, upTo + 1 - (this.#queue[0]?.index ?? 0));
+    this.#byGroup = undefined;
+    this.index.writing = undefined;
     const newest = this.index.segments.at(-1);
     if (newest !== this.#marked) this.#marker.advance(upTo);
     this.#marked = newest;
@@ -274,10 +285,18 @@ export class OpenLog {
 
   #onFailed(error: GraftError): void {
     const lost = this.#queue.splice(0);
+    this.#byGroup = undefined;
+    this.index.writing = undefined;
     this.#failure = error;
     this.#ports.failed(error);
     for (const { settle } of lost) settle?.(error);
   }
+}
+
+function addByGroup(byGroup: Map<GroupNumber, QueuedChange[]>, queued: QueuedChange): void {
+  const earlier = byGroup.get(queued.change.group);
+  if (earlier === undefined) byGroup.set(queued.change.group, [queued]);
+  else earlier.push(queued);
 }
 
 function isOfGroup({ isMoved, cleanedUpTo }: Change): boolean {

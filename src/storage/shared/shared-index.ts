@@ -28,8 +28,8 @@ export interface Evidence {
 }
 
 /**
- * The durable content of a shared log. It is built from the bytes on disk, by the same code while the log is read and
- * after each write, so a restart finds the same state.
+ * The durable content of a shared log. It is built by the same code while the log is read and after each write, and takes
+ * every new state from the bytes on disk, so a restart finds the same content.
  */
 export class SharedIndex implements EntryObserver {
   readonly copies = new Map<GroupNumber, Copy>();
@@ -42,6 +42,8 @@ export class SharedIndex implements EntryObserver {
   lastRemoval: LogIndex = 0;
   /** The last entry of the segments that were removed since the log was opened. */
   droppedUpTo: LogIndex = 0;
+  /** The changes of the batch that is being written, and the index of the first. */
+  writing: { readonly first: LogIndex; readonly changes: readonly Change[] } | undefined;
   #entryBytes = 0;
   readonly #directory: string;
   readonly #durableIndex: LogIndex;
@@ -57,7 +59,7 @@ export class SharedIndex implements EntryObserver {
   }
 
   placed({ index, payload }: LogEntry, path: string, position: number): void {
-    const change = this.#decode(payload, path);
+    const change = this.#knownChange(index) ?? this.#decode(payload, path);
     let segment = this.segments.at(-1);
     if (segment?.path !== path) {
       const start = segment?.end ?? 0;
@@ -133,6 +135,13 @@ export class SharedIndex implements EntryObserver {
       this.copies.set(group, copy);
     }
     return copy;
+  }
+
+  /** Returns a change that need not be decoded, because it has only entries, and at most repeats its copy's state. */
+  #knownChange(index: LogIndex): Change | undefined {
+    const change = this.writing?.changes[index - this.writing.first];
+    if (change === undefined || change.records.some(({ kind }) => kind !== 'entry')) return undefined;
+    return change.state === undefined || change.state === this.copies.get(change.group)?.state ? change : undefined;
   }
 
   #decode(payload: Uint8Array, path: string): Change {
