@@ -23,28 +23,33 @@ export interface BundleLaneOptions extends Pick<ChannelContext, 'id' | 'report' 
   readonly clock: Pick<Clock, 'afterPendingInput'>;
   /** The id of the catalogue's cluster; 0 while it is unknown. */
   readonly clusterId: () => number;
-  /** The frames share memory with the transport's buffer, so they are valid only during the call. */
+  /** The frames share memory with the transport's buffer: see {@link BundleLane.payloadsMayBeKept}. */
   readonly receive: (bundle: Bundle) => void;
 }
 
 /** The frames that wait for one peer. */
 interface OpenBundle {
   readonly frames: GroupFrame[];
-  bytes: number;
+  freeBytes: number;
 }
 
 /** As for the entries in one message of a replica. A longer frame travels alone. */
 const BUNDLE_BYTES = 40 * 1_024;
 const ALONE_AFTER_FRAMES = 8;
-const CODEC: Codec<Bundle> = { encode: encodeBundle, decode: decodeBundle };
+/** Covers the bundles of one request with entries, all of which go to one follower before the next gets any. */
+const MAX_ENCODED = 8;
 const NO_FRAMES: readonly GroupFrame[] = Object.freeze([]);
 
 /** One channel between the hosts. What all groups have for a peer in one turn of the event loop leaves together (rule G4). */
 export class BundleLane {
+  /** Whether the frames that are being received stay valid afterwards. */
+  payloadsMayBeKept = false;
   readonly #options: BundleLaneOptions;
-  readonly #open = new Map<NodeId, OpenBundle>();
+  #open = new Map<NodeId, OpenBundle>();
   #channel: Pick<TypedChannel<Bundle, NodeId>, 'sendEncoded' | 'close' | 'longestPayload'> | undefined;
   #turn: Timer | undefined;
+  /** The last bundles that were sent in this turn. */
+  #encoded: { readonly frames: readonly GroupFrame[]; readonly payload: Uint8Array }[] = [];
   /** The group of the last frame, and how many frames in a row it had sent before. */
   #lastGroup: GroupNumber = 0;
   #streak = 0;
@@ -56,15 +61,22 @@ export class BundleLane {
   /** Resolves when bundles will arrive. Rejects as the driver does. */
   async open(signal: AbortSignal | undefined): Promise<void> {
     const { driver, name, cluster, id, report, ended } = this.#options;
+    const codec: Codec<Bundle> = {
+      encode: encodeBundle,
+      decode: (payload, mayKeep) => {
+        this.payloadsMayBeKept = mayKeep;
+        return decodeBundle(payload);
+      },
+    };
     if ('openPeerChannel' in driver) {
       const receive = (bundle: Bundle, from: NodeId): void => this.#receive(bundle, from);
-      this.#channel = await TypedChannel.toPeers(driver, { name, codec: CODEC, receive, report });
+      this.#channel = await TypedChannel.toPeers(driver, { name, codec, receive, report });
       return;
     }
     const subjectOf = (host: NodeId): string => `graft.${cluster}.${host}.host.${name}`;
     const receive = (bundle: Bundle): void => this.#receive(bundle, bundle.from);
     const permissions = 'what hosts need is in docs/reference/nats.md, permissions';
-    const context = { id, subjects: [subjectOf(id)], codec: CODEC, receive, report, ended, permissions };
+    const context = { id, subjects: [subjectOf(id)], codec, receive, report, ended, permissions };
     const channel = await TypedChannel.onSubjects(driver, context, signal);
     this.#channel = {
       get longestPayload() {
@@ -87,13 +99,14 @@ export class BundleLane {
     this.#scheduleFlush(group);
     const bytes = payload.length + FRAME_OVERHEAD_BYTES;
     const open = this.#open.get(to);
-    if (open !== undefined && open.bytes + bytes <= Math.min(BUNDLE_BYTES, this.longestPayload ?? BUNDLE_BYTES)) {
+    if (open !== undefined && bytes <= open.freeBytes) {
       open.frames.push({ group, payload });
-      open.bytes += bytes;
+      open.freeBytes -= bytes;
       return;
     }
-    if (open !== undefined) this.sendNow(to, open);
-    this.#open.set(to, { frames: [{ group, payload }], bytes });
+    if (open !== undefined) this.#sendFrames(to, open.frames);
+    const freeBytes = Math.min(BUNDLE_BYTES, this.longestPayload ?? BUNDLE_BYTES) - bytes;
+    this.#open.set(to, { frames: [{ group, payload }], freeBytes });
   }
 
   /** A group that has the lane to itself has nothing to wait for, and would only lose the overlap of sending and writing. */
@@ -123,18 +136,21 @@ export class BundleLane {
   readonly #flush = (): void => {
     this.#turn?.cancel();
     this.#turn = undefined;
-    // A leader's followers mostly get the same frames.
-    let last: { readonly frames: readonly GroupFrame[]; readonly payload: Uint8Array } | undefined;
-    for (const [to, { frames }] of this.#open) {
-      const isSame =
-        last?.frames.length === frames.length &&
-        last.frames.every(({ payload }, at) => payload === frames[at]?.payload);
-      if (last === undefined || !isSame)
-        last = { frames, payload: this.#encode({ frames, beat: undefined, answer: undefined }) };
-      this.#channel?.sendEncoded(to, last.payload);
-    }
-    this.#open.clear();
+    for (const [to, { frames }] of this.#open) this.#sendFrames(to, frames);
+    // `clear()` would leave the frames in a dead table of V8's old generation, so that only a full collection frees them.
+    this.#open = new Map();
+    this.#encoded = [];
   };
+
+  /** A leader's followers mostly get the same frames, which are then encoded once. */
+  #sendFrames(to: NodeId, frames: readonly GroupFrame[]): void {
+    let encoded = this.#encoded.find((other) => areSameFrames(other.frames, frames));
+    if (encoded === undefined) {
+      encoded = { frames, payload: this.#encode({ frames, beat: undefined, answer: undefined }) };
+      if (this.#encoded.push(encoded) > MAX_ENCODED) this.#encoded.shift();
+    }
+    this.#channel?.sendEncoded(to, encoded.payload);
+  }
 
   /** The catalogue reports a second cluster with this name, so its bundles are only dropped. */
   #receive(bundle: Bundle, from: NodeId): void {
@@ -144,4 +160,11 @@ export class BundleLane {
     const { clusterId, receive } = this.#options;
     if (this.#channel !== undefined && bundle.clusterId !== 0 && bundle.clusterId === clusterId()) receive(bundle);
   }
+}
+
+function areSameFrames(one: readonly GroupFrame[], other: readonly GroupFrame[]): boolean {
+  return (
+    one.length === other.length &&
+    one.every(({ group, payload }, at) => payload === other[at]?.payload && group === other[at]?.group)
+  );
 }

@@ -66,6 +66,10 @@ export class GroupDriver extends EnvironmentDriver implements RpcDriver, PeerCha
     return this.#links.lanes.groups.longestPayload;
   }
 
+  get payloadsMayBeKept(): boolean {
+    return this.#links.lanes.groups.payloadsMayBeKept;
+  }
+
   /** A hello goes to the known members anyway. */
   sendToAddress(_address: string, payload: Uint8Array): void {
     for (const host of this.#links.peers) if (!this.#peers.includes(host)) this.#send('groups', host, payload);
