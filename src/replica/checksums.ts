@@ -134,6 +134,11 @@ export class Checksums {
     return index < this.#first ? undefined : (this.#recent.get(index) ?? this.#checkpoints.get(index));
   }
 
+  /** Returns the checksums at those of the indexes that are still kept. */
+  atEach(indexes: readonly LogIndex[]): readonly Checksum[] {
+    return indexes.map((index) => this.at(index)).filter((checksum) => checksum !== undefined);
+  }
+
   /** Returns checksums that are spread over the entries after `verified`, with the last entry and the last checkpoint. */
   samplesAfter(verified: LogIndex): readonly Checksum[] {
     const last = this.#last;
@@ -142,7 +147,7 @@ export class Checksums {
     const indexes = new Set([last, last - (last % CHECKPOINT_ENTRIES)]);
     for (let index = from; index < last; index += step) indexes.add(index);
     const wanted = [...indexes].filter((index) => index > verified || index === last);
-    return wanted.sort((one, other) => one - other).flatMap((index) => this.at(index) ?? []);
+    return this.atEach(wanted.sort((one, other) => one - other));
   }
 
   /** Returns 0 if there is none. A method that fails is not called again. */

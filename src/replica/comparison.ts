@@ -112,7 +112,7 @@ export class ReplicaComparison {
     this.#timer = undefined;
     await queue.replay(index);
     this.#isReplaying = false;
-    const [own, common] = [this.#deps.state.checksums.at(index), this.#describe([])];
+    const [own, common] = [this.#deps.state.checksums.at(index), this.#describe([], { round: 0, isAnswer: false })];
     return own !== undefined && relationOf({ ...common, ...own }, { ...common, ...majority, index }) === 'equal';
   }
 
@@ -132,8 +132,8 @@ export class ReplicaComparison {
   receive(message: Comparison): void {
     const round = this.#round;
     if (!message.isAnswer) {
-      const checksums = message.checksums.flatMap(({ index }) => this.#deps.state.checksums.at(index) ?? []);
-      this.#send(message.from, { ...this.#describe(checksums), round: message.round, isAnswer: true });
+      const checksums = this.#deps.state.checksums.atEach(message.checksums.map(({ index }) => index));
+      this.#send(message.from, this.#describe(checksums, { round: message.round, isAnswer: true }));
       if (checksums.length > 0) this.#noteSince(message);
     } else if (message.round === round?.question.round && !this.#isClosed) {
       round.answers.set(message.from, message);
@@ -192,7 +192,7 @@ export class ReplicaComparison {
     if (this.#round !== undefined) this.#reportDisagreement(this.#round);
     if (!this.#isDue) return;
     const checksums = this.#deps.state.checksums.samplesAfter(this.#verified);
-    const question = { ...this.#describe(checksums), round: (this.#round?.question.round ?? 0) + 1, isAnswer: false };
+    const question = this.#describe(checksums, { round: (this.#round?.question.round ?? 0) + 1, isAnswer: false });
     this.#round = { question, answers: new Map() };
     for (const peer of this.#peers) this.#send(peer, question);
     // A single voter is a majority by itself.
@@ -200,13 +200,15 @@ export class ReplicaComparison {
     this.#schedule();
   }
 
-  #describe(checksums: readonly Checksum[]): Omit<Comparison, 'round' | 'isAnswer'> {
+  #describe(checksums: readonly Checksum[], { round, isAnswer }: Pick<Comparison, 'round' | 'isAnswer'>): Comparison {
     const { group, state } = this.#deps;
     return {
       from: group.elector.settings.id,
       machineVersion: state.codeVersion,
       since: state.checksums.since,
       checksums,
+      round,
+      isAnswer,
     };
   }
 
@@ -222,8 +224,8 @@ export class ReplicaComparison {
 
   #evaluate(round: Round): void {
     this.#versions.raiseIfCommon(round.answers);
-    for (const [own, others] of samplesOf(round)) {
-      if (own.index <= this.#verified) continue;
+    if (!this.#isMajority([round.question, ...round.answers.values()])) return;
+    for (const [own, others] of samplesOf(round, this.#verified)) {
       if (this.#isMajority([own, ...others.filter((other) => relationOf(own, other) === 'equal')])) {
         this.#verified = own.index;
         this.#divergedAt = undefined;
@@ -240,7 +242,7 @@ export class ReplicaComparison {
     }
   }
 
-  #isMajority(samples: readonly Sample[]): boolean {
+  #isMajority(samples: readonly Pick<Sample, 'from'>[]): boolean {
     const voters = this.#deps.group.replicator?.configuration.newest?.seats ?? [];
     return 2 * voters.filter(({ voter }) => samples.some(({ from }) => from === voter)).length > voters.length;
   }
@@ -256,9 +258,9 @@ export class ReplicaComparison {
 
   /** At the end of a round, reports a difference that has not closed this replica. */
   #reportDisagreement(round: Round): void {
-    for (const [own, others] of samplesOf(round)) {
+    for (const [own, others] of samplesOf(round, this.#verified)) {
       const differing = others.filter((other) => differ(own, other));
-      if (this.#divergedAt !== undefined || own.index <= this.#verified || differing.length === 0) continue;
+      if (this.#divergedAt !== undefined || differing.length === 0) continue;
       this.#divergedAt = own.index;
       // The one that differs stays, so the others meet it again in every round in which an agreeing member is behind.
       if (this.#hasReported && !this.#closesOnDivergence) continue;
@@ -283,18 +285,24 @@ export class ReplicaComparison {
   }
 }
 
-/** For each index of the question, returns this replica's sample and those of the members that have answered it. */
-function samplesOf({ question, answers }: Round): readonly (readonly [own: Sample, others: readonly Sample[]])[] {
-  const sample = ({ from, since, machineVersion }: Comparison, checksum: Checksum): Sample => ({
-    ...{ from, since, machineVersion },
-    ...checksum,
+/** For each index of the question after `verified`, returns this replica's sample and those of the members that have answered it. */
+function samplesOf(
+  { question, answers }: Round,
+  verified: LogIndex,
+): readonly (readonly [own: Sample, others: readonly Sample[]])[] {
+  const unverified = question.checksums.filter(({ index }) => index > verified);
+  return unverified.map((own) => {
+    const others: Sample[] = [];
+    for (const answer of answers.values()) {
+      for (const checksum of answer.checksums)
+        if (checksum.index === own.index) others.push(sampleOf(answer, checksum));
+    }
+    return [sampleOf(question, own), others];
   });
-  return question.checksums.map((own) => [
-    sample(question, own),
-    [...answers.values()].flatMap((answer) =>
-      answer.checksums.filter(({ index }) => index === own.index).map((checksum) => sample(answer, checksum)),
-    ),
-  ]);
+}
+
+function sampleOf({ from, since, machineVersion }: Comparison, { index, outcomes, state }: Checksum): Sample {
+  return { from, since, machineVersion, index, outcomes, state };
 }
 
 /** The formula for the state may change with the machine version, so only equal versions compare it. */

@@ -225,12 +225,10 @@ export function parseReplicaOptions<Command, Result>(
   const shell = parseShellOptions({ ...election, id, rpc, drainTimeoutMs, handler, logger, signal, clock, rng });
   const settings = settle(id, election);
   return {
-    ...shell,
     settings,
     voters,
     membership,
     joinAddresses,
-    rpc,
     machine,
     codec,
     storage,
@@ -239,6 +237,9 @@ export function parseReplicaOptions<Command, Result>(
     reads,
     forward: options.forward ?? true,
     compareChecksums: options.compareChecksums,
+    // The spread comes late. Otherwise V8 gives the settings of each replica a hidden class of their own.
+    ...shell,
+    rpc,
   };
 }
 

@@ -197,6 +197,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         environment.applied();
       },
     });
+    // Spread this last. V8 gives `{ ...deps, more }` a new hidden class each time, and with hundreds of replicas every read
+    // of it would miss the inline caches.
     const deps = {
       clock,
       group,
@@ -213,35 +215,35 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     };
     this.group = group;
     this.environment = environment;
-    this.#peers = new ReplicaPeers({ ...deps, rpc, joinAddresses: options.joinAddresses });
+    this.#peers = new ReplicaPeers({ rpc, joinAddresses: options.joinAddresses, ...deps });
     this.#drainTimeoutMs = options.drainTimeoutMs;
-    this.members = new MemberRequests({ ...deps, rpc });
+    this.members = new MemberRequests({ rpc, ...deps });
     this.#log = log;
     this.#channel = channel;
     this.#restoring = deps;
     this.queue = queue;
     this.reads = new Reads(deps, options.reads);
     this.#comparison = new ReplicaComparison(
-      { ...deps, onFailure: (error, verdict) => this.#quarantine(error, verdict) },
+      { onFailure: (error, verdict) => this.#quarantine(error, verdict), ...deps },
       options.compareChecksums,
     );
     this.#snapshotSender = new SnapshotSender(deps, (error) => this.#repair.onUnreadable(error));
     this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes, this.#snapshotSender);
     this.space = environment.createSpace({
-      ...deps,
       taker: this.snapshotTaker,
       snapshotAfterBytes: options.snapshotAfterBytes,
       onChecked: () => this.proposals.resume(),
       handOver: (to) => void this.#handOver(to),
+      ...deps,
     });
     this.proposals = new Proposals({
-      ...deps,
       space: this.space,
       reads: this.reads,
       comparison: this.#comparison,
       forward: options.forward,
+      ...deps,
     });
-    this.backups = new Backups({ ...deps, cluster: membership.name, reads: this.reads });
+    this.backups = new Backups({ cluster: membership.name, reads: this.reads, ...deps });
     this.#snapshotReceiver = new SnapshotReceiver(deps);
     this.#repair = new LogRepair(deps, this.snapshotTaker, onFailure);
     const { proposals, snapshotTaker: taker } = this;

@@ -3,6 +3,8 @@ import type { NodeId } from '../base/names.js';
 export interface PeerChannel {
   /** The current payload limit in bytes, if there is one. */
   readonly longestPayload?: number | undefined;
+  /** @internal Whether the memory of the payload that is being received will never be reused. Default false. */
+  readonly payloadsMayBeKept?: boolean | undefined;
   /** Sends `payload` to one peer, and keeps no part of it. Never throws: a message that cannot be sent is lost. */
   send(to: NodeId, payload: Uint8Array): void;
   /**

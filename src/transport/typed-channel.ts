@@ -71,7 +71,10 @@ export class TypedChannel<Message, Address extends string = string> {
       const text = `cannot open the peer channel "${name}": the driver does not declare namedChannels. Use a driver that does`;
       throw new GraftError('INVALID_OPTION', text);
     }
-    const channel = await driver.openPeerChannel((from, payload) => deliver(options, from, payload, false), name);
+    let channel: PeerChannel | undefined;
+    const receive = (from: NodeId, payload: Uint8Array): void =>
+      deliver(options, from, payload, channel?.payloadsMayBeKept === true);
+    channel = await driver.openPeerChannel(receive, name);
     return new TypedChannel(channel, options);
   }
 

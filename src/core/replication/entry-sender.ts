@@ -16,6 +16,22 @@ const MAX_UNCOMMITTED_BYTES = 16 * 1_048_576;
 const DEPARTURE_MS = 10_000;
 export const NOBODY: readonly NodeId[] = Object.freeze([]);
 
+/**
+ * A class, because V8 allocates an object literal in the old generation once most of its objects have lived long, as the first
+ * entries of a host's groups do. Only full garbage collections would then free the payloads of a busy group.
+ */
+class ProposedEntry implements LogEntry {
+  readonly index: LogIndex;
+  readonly term: Term;
+  readonly payload: Uint8Array;
+
+  constructor(index: LogIndex, term: Term, payload: Uint8Array) {
+    this.index = index;
+    this.term = term;
+    this.payload = payload;
+  }
+}
+
 /** The leader's side of log replication: sends entries and advances the commit index (rules 17, 20 and 21; diss. 3.5). */
 export class EntrySender {
   /** The term that this leader has won. All its entries have it (docs/internals/replication.md, rule 16, one owner). */
@@ -79,7 +95,7 @@ export class EntrySender {
 
   append(payloads: readonly Uint8Array[]): void {
     const next = this.state.log.last.index + 1;
-    this.state.change({ entries: payloads.map((payload, at) => ({ index: next + at, term: this.term, payload })) });
+    this.state.change({ entries: payloads.map((payload, at) => new ProposedEntry(next + at, this.term, payload)) });
     for (const { length } of payloads) {
       this.#uncommitted.push(length);
       this.#uncommittedBytes += length;
