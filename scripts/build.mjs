@@ -60,7 +60,7 @@ await bundle(ENTRIES, {
   exports: 'named',
   strict: true,
   dynamicImportInCjs: false,
-  plugins: [dropIndentation()],
+  plugins: [dropBlanks()],
   codeSplitting: sharedChunks([]),
 });
 write('cjs/package.json', '{ "type": "commonjs" }\n');
@@ -196,12 +196,23 @@ function compactChunkExports() {
 }
 
 /** For the second copy of the code. Lines and names stay, so its stack traces can still be read. */
-function dropIndentation() {
+function dropBlanks() {
+  const squeeze = (code) => code.replace(/\t/g, '').replace(/ ?([=,:;{}()?|&]) ?/g, '$1');
   return {
-    name: 'drop-indentation',
-    generateBundle(_, chunks) {
-      // The source has no tabs, so none of these is part of a template literal.
-      for (const chunk of Object.values(chunks)) chunk.code = chunk.code.replace(/^\t+|\/\* @__PURE__ \*\/ /gm, '');
+    name: 'drop-blanks',
+    async generateBundle(_, chunks) {
+      const { parseSync, Visitor } = await import('rolldown/utils');
+      for (const chunk of Object.values(chunks)) {
+        const code = chunk.code.replaceAll('/* @__PURE__ */ ', '');
+        const { program, comments } = parseSync(chunk.fileName, code);
+        const verbatim = [...comments];
+        const keep = (node) => verbatim.push(node);
+        new Visitor({ Literal: keep, TemplateElement: keep }).visit(program);
+        verbatim.sort((one, other) => one.start - other.start).push({ start: code.length, end: code.length });
+        chunk.code = verbatim
+          .map(({ start, end }, at) => squeeze(code.slice(verbatim[at - 1]?.end ?? 0, start)) + code.slice(start, end))
+          .join('');
+      }
     },
   };
 }
