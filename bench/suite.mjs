@@ -23,7 +23,7 @@ import { size } from './size.mjs';
 import { steady } from './steady.mjs';
 import { thread } from './thread.mjs';
 import { handoverTimeline, timeline } from './timeline.mjs';
-import { grpc, transports } from './transports.mjs';
+import { grpc, snapshot, transports } from './transports.mjs';
 
 /** All benchmarks, in the order in which they run. */
 export const BENCHMARKS = [
@@ -36,6 +36,7 @@ export const BENCHMARKS = [
   rollingRestart,
   transports,
   grpc,
+  snapshot,
   thread,
   pool,
   poolCrowd,

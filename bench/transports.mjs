@@ -105,18 +105,17 @@ const FULL = {
   warmUps: 5,
   loads: 12,
   loadMs: 700,
-  snapshots: 1,
 };
-const TINY = { handovers: 1, crashes: 1, restarts: 1, downMs: 50, warmUps: 0, loads: 1, loadMs: 100, snapshots: 1 };
+const TINY = { handovers: 1, crashes: 1, restarts: 1, downMs: 50, warmUps: 0, loads: 1, loadMs: 100 };
 
 /** Measures nodes and replicas over gRPC and over HTTP. Both clusters are up, and take turns. */
 export const grpc = {
   name: 'grpc',
-  about: 'gRPC beside HTTP: handover, failover, a restarted peer, commits, and a snapshot over a slow link',
+  about: 'gRPC beside HTTP: handover, failover, a restarted peer, and commits',
   async run({ library, tiny, progress }) {
     const turns = new Turns(progress);
-    const plan = { ...(tiny ? TINY : FULL), snapshotBytes: tiny ? 1e6 : 100e6, library: library.folder };
-    const parts = [measureElections, measureReplicas, measureSnapshots];
+    const plan = { ...(tiny ? TINY : FULL), library: library.folder };
+    const parts = [measureElections, measureReplicas];
     if (tiny) await Promise.all(parts.map((part) => part(turns, plan)));
     else for (const part of parts) await part(turns, plan);
     return { rows: turns.rows, notes: ['Medians over gRPC. A restart counts from listening to the first read.'] };
@@ -179,10 +178,37 @@ async function measureReplicas(turns, { restarts, downMs, warmUps, loads, loadMs
   }
 }
 
-async function measureSnapshots(turns, { snapshots, snapshotBytes, library }) {
-  const figure = `a snapshot of ${snapshotBytes / 1e6} MB, 50 ms round trip`;
-  await turns.take({ figure, count: snapshots }, async (index) => {
-    const cluster = new PeerReplicas(PEER_TRANSPORTS[index], library);
-    return await cluster.sendSnapshot({ snapshotBytes, roundTripMs: 50 }).finally(() => cluster.stop());
-  });
-}
+const ROUND_TRIP_MS = 50;
+
+/** Sends a snapshot through a proxy, with and without a delay in turns. */
+export const snapshot = {
+  name: 'snapshot',
+  about: `a snapshot of 100 MB over NATS, HTTP and gRPC, with a round trip of ${ROUND_TRIP_MS} ms and without delay`,
+  async run({ library, tiny, progress }) {
+    const [rounds, snapshotBytes] = tiny ? [1, 1e6] : [3, 100e6];
+    const server = new NatsServer((await ensureNatsServer()).path);
+    await server.start();
+    const send = (name, roundTripMs) => {
+      const cluster = new PeerReplicas(name.toLowerCase(), library.folder);
+      return cluster.sendSnapshot({ snapshotBytes, roundTripMs, natsUrl: server.url }).finally(() => cluster.stop());
+    };
+    const rows = [];
+    try {
+      for (const name of [NATS, HTTP, 'gRPC']) {
+        const [near, far] = [[], []];
+        for (let round = 1; round <= rounds; round += 1) {
+          progress(`${name}, ${round} of ${rounds}`);
+          near.push(await send(name, 0));
+          far.push(await send(name, ROUND_TRIP_MS));
+        }
+        const figure = `${snapshotBytes / 1e6} MB over ${name}, ${ROUND_TRIP_MS} ms round trip`;
+        const beside = { name: 'without delay', value: median(near) };
+        const aim = { atMost: 1.5 * beside.value };
+        rows.push({ figure, value: median(far), unit: 'ms', samples: rounds, aim, beside });
+      }
+    } finally {
+      await server.kill();
+    }
+    return { rows, notes: ['Medians, from when a new learner listens until it has joined and restored the snapshot.'] };
+  },
+};

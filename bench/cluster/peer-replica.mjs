@@ -7,12 +7,12 @@ import { load } from '../replica/orders.mjs';
 const { transport, library, driver, snapshotBytes = 0, ...options } = JSON.parse(process.argv[2]);
 const importFile = (file) => import(pathToFileURL(join(library, file)).href);
 const { Replica } = await importFile('host/index.js');
-const { HttpRpcDriver, GrpcRpcDriver } = await importFile(`transport/${transport}/index.js`);
+const { HttpRpcDriver, GrpcRpcDriver, NatsRpcDriver } = await importFile(`transport/${transport}/index.js`);
 const now = () => Number(process.hrtime.bigint()) / 1e6;
 const CHUNK = randomBytes(100_000);
 
 let listeningAtMs;
-class TimedDriver extends (HttpRpcDriver ?? GrpcRpcDriver) {
+class TimedDriver extends (HttpRpcDriver ?? GrpcRpcDriver ?? NatsRpcDriver) {
   async init(context, signal) {
     await super.init(context, signal);
     listeningAtMs = now();

@@ -11,7 +11,7 @@ import { Members } from './members.mjs';
 const program = fileURLToPath(new URL('peer-replica.mjs', import.meta.url));
 const VOTERS = ['a', 'b', 'c'];
 
-/** Replicas in processes of their own, which reach each other over `http` or `grpc` and have their logs on disk. */
+/** Replicas in processes of their own, with their logs on disk, over `http` or `grpc`. `sendSnapshot` also works over `nats`. */
 export class PeerReplicas {
   #members = new Members();
   #scratch = mkdtempSync(join(tmpdir(), 'graft-bench-'));
@@ -55,8 +55,8 @@ export class PeerReplicas {
    * Founds a cluster of one, and lets a learner join it over a link with a round trip of `roundTripMs`.
    * @returns the milliseconds from when the learner listens until it has restored the snapshot.
    */
-  async sendSnapshot({ snapshotBytes, roundTripMs }) {
-    const [founder, learner] = [await this.#behindProxy(roundTripMs / 2), await this.#behindProxy(roundTripMs / 2)];
+  async sendSnapshot({ snapshotBytes, roundTripMs, natsUrl }) {
+    const [founder, learner] = await this.#distantDrivers(roundTripMs / 2, natsUrl);
     const cluster = { name: 'bench', voters: ['a'] };
     await this.#start({ id: 'a', cluster, driver: founder, snapshotBytes, snapshotAfterBytes: 100_000 });
     while (!this.#hasSnapshot('a', snapshotBytes)) {
@@ -64,7 +64,7 @@ export class PeerReplicas {
       await sleep(100);
     }
     const restored = this.#members.until((message, from) => from === 'b' && message.restoredBytes === snapshotBytes);
-    const joining = { cluster: { name: 'bench' }, join: founder.address, role: 'learner' };
+    const joining = { cluster: { name: 'bench' }, join: founder.address ?? true, role: 'learner' };
     const caughtUp = this.#start({ id: 'b', ...joining, driver: learner });
     const { ms, restoredBytes } = await Promise.race([restored, caughtUp]);
     if (restoredBytes === undefined) throw new Error('the learner has caught up without the snapshot');
@@ -99,21 +99,32 @@ export class PeerReplicas {
     return read;
   }
 
+  /** Returns the options of two drivers whose messages pass one proxy. The NATS server is on the side of the second. */
+  async #distantDrivers(delayMs, natsUrl) {
+    if (this.#transport !== 'nats') return [await this.#behindProxy(delayMs), await this.#behindProxy(delayMs)];
+    return [{ servers: await this.#proxyTo(Number(new URL(natsUrl).port), delayMs) }, { servers: natsUrl }];
+  }
+
   /** Returns the options of a driver whose address is a proxy that delays each direction by `delayMs`. */
   async #behindProxy(delayMs) {
     const port = await freePort();
+    return { address: await this.#proxyTo(port, delayMs), listen: { port } };
+  }
+
+  async #proxyTo(port, delayMs) {
+    const later = delayMs === 0 ? (action) => action() : (action) => setTimeout(action, delayMs);
     const proxy = createServer({ noDelay: true }, (caller) => {
       const target = connect({ port, host: '127.0.0.1', noDelay: true });
       for (const [source, sink] of [
         [caller, target],
         [target, caller],
       ]) {
-        source.on('data', (bytes) => setTimeout(() => sink.write(bytes), delayMs));
-        source.on('error', () => undefined).on('close', () => setTimeout(() => sink.end(), delayMs));
+        source.on('data', (bytes) => later(() => sink.write(bytes)));
+        source.on('error', () => undefined).on('close', () => later(() => sink.end()));
       }
     });
     this.#proxies.push(proxy);
     await once(proxy.listen(0, '127.0.0.1'), 'listening');
-    return { address: this.#at(proxy.address().port), listen: { port } };
+    return this.#at(proxy.address().port);
   }
 }

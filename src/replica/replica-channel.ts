@@ -80,6 +80,11 @@ export class ReplicaChannel {
     this.#channel?.sendHello(encodeReplicaMessage(hello), ids, addresses);
   }
 
+  /** Whether the election's messages share a connection with this channel, as they do on subjects. */
+  get carriesHeartbeats(): boolean {
+    return !('openPeerChannel' in this.#options.driver);
+  }
+
   /** The size limit for a command or a part of a snapshot, so that it fits into one message. */
   get maxDataBytes(): number {
     if (this.#channel === undefined) return 0;

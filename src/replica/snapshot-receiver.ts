@@ -2,6 +2,7 @@ import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { SnapshotPart } from '../core/replication/messages.js';
+import { SnapshotInbox } from '../core/replication/snapshot-inbox.js';
 import { TRANSFER_PATIENCE_MS } from '../core/replication/snapshot-transfer.js';
 import type { Timer } from '../runtime/clock.js';
 import type { SnapshotWriter } from '../storage/segments/log-storage.js';
@@ -29,8 +30,7 @@ export class SnapshotReceiver {
   readonly #deps: SnapshotDeps;
   #incoming: IncomingSnapshot | undefined;
   #isBusy = false;
-  /** The last part that has arrived while another was being written or installed. */
-  #waiting: SnapshotPart | undefined;
+  readonly #inbox = new SnapshotInbox();
   #expiry: Timer | undefined;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
@@ -40,7 +40,7 @@ export class SnapshotReceiver {
   }
 
   async onPart(part: SnapshotPart): Promise<void> {
-    this.#waiting = part;
+    this.#inbox.push(part);
     if (this.#isBusy) return;
     this.#isBusy = true;
     for (let next = this.#takeWaiting(); next !== undefined; next = this.#takeWaiting()) {
@@ -61,14 +61,13 @@ export class SnapshotReceiver {
   }
 
   #takeWaiting(): SnapshotPart | undefined {
-    const part = this.#waiting;
-    this.#waiting = undefined;
+    const part = this.#inbox.shift();
     return this.#isClosed ? undefined : part;
   }
 
   async #accept(part: SnapshotPart): Promise<void> {
     const { clock, group, log } = this.#deps;
-    const { term, last, length, offset, data } = part;
+    const { term, last, length } = part;
     if (term !== group.elector.term || group.elector.state === 'LEADER') return;
     // The term has to be durable first (rule 16, one owner). Otherwise this replica could restart in an older term, and
     // append the entries of an earlier leader to the snapshot. The leader sends the part again.
@@ -77,18 +76,27 @@ export class SnapshotReceiver {
     if (clock.nowMs() < this.#notBeforeMs) return;
     const incoming = this.#incomingFor(part);
     this.#expiry?.cancel();
-    if (offset === incoming.received.bytes && data.length > 0 && offset + data.length <= length) {
-      incoming.writer ??= await log.snapshots.create(last);
-      await incoming.writer.write(data);
-      incoming.received.add(data);
-    }
+    this.#inbox.buffer(part, incoming.received.bytes);
+    await this.#writeBuffered(incoming);
     if (this.#isClosed) return;
     if (incoming.writer !== undefined && incoming.received.bytes === length) {
-      verifyChecksum(part, incoming.received);
       this.#incoming = undefined;
       await this.#install(incoming.writer, incoming.index);
     } else this.#expiry = clock.setTimer(EXPIRY_MS, () => this.#discard());
     this.#respond(part, incoming.received.bytes);
+  }
+
+  /** Writes the buffered parts up to the first gap. */
+  async #writeBuffered(incoming: IncomingSnapshot): Promise<void> {
+    const { received, length } = incoming;
+    while (!this.#isClosed) {
+      const part = this.#inbox.takeAt(received.bytes);
+      if (part === undefined) return;
+      incoming.writer ??= await this.#deps.log.snapshots.create(part.last);
+      await incoming.writer.write(part.data);
+      received.add(part.data);
+      if (received.bytes === length) verifyChecksum(part, received);
+    }
   }
 
   #incomingFor({ term, last: { index }, length }: SnapshotPart): IncomingSnapshot {
@@ -126,12 +134,13 @@ export class SnapshotReceiver {
 
   #discard(): void {
     void this.#incoming?.writer?.abort();
+    this.#inbox.clearBuffer();
     this.#incoming = undefined;
   }
 
-  #respond({ leader, term, last }: SnapshotPart, offset: number): void {
+  #respond({ leader, term, last, serial }: SnapshotPart, offset: number): void {
     const voter = this.#deps.group.elector.settings.id;
-    this.#deps.channel.send(leader, { kind: 'snapshotProgress', term, voter, lastIndex: last.index, offset });
+    this.#deps.channel.send(leader, { kind: 'snapshotProgress', term, voter, lastIndex: last.index, offset, serial });
   }
 }
 

@@ -4,7 +4,8 @@ import type { NodeId } from '../base/names.js';
 import { RESEND_AFTER_MS } from '../core/raft/raft-state.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { SnapshotProgress } from '../core/replication/messages.js';
-import { SnapshotTransfer, type TransferStep } from '../core/replication/snapshot-transfer.js';
+import { type PartToSend, SnapshotTransfer } from '../core/replication/snapshot-transfer.js';
+import { MAX_SNAPSHOT_QUEUE_BYTES, MAX_SNAPSHOT_WINDOW_BYTES } from '../core/replication/snapshot-window.js';
 import type { Timer } from '../runtime/clock.js';
 import type { SnapshotReader } from '../storage/segments/log-storage.js';
 import { StateDigest } from '../storage/segments/snapshot-format.js';
@@ -30,7 +31,8 @@ interface OutgoingSnapshot {
   /** Undefined while the follower is silent. Unless it is held, the transfer is paused, and only probes. */
   permit: TransferPermit | undefined;
   respondedAtMs: number;
-  /** Undefined while a part is being read. */
+  /** Whether parts are being read and sent. No timer runs meanwhile, since a probe must not overtake a part. */
+  isSending: boolean;
   timer: Timer | undefined;
 }
 
@@ -41,7 +43,7 @@ interface Recipient {
   readonly matchIndex?: LogIndex;
 }
 
-/** Sends snapshots in parts that fit into a message. The follower requests each part, so a slow one is never flooded. */
+/** Sends snapshots in parts that fit into a message. The follower acknowledges what it has written, so a slow one is never flooded. */
 export class SnapshotSender implements CatchingUp {
   readonly #deps: SenderDeps;
   /** The transfers that wait for a permit, or for the snapshot to open. */
@@ -76,27 +78,30 @@ export class SnapshotSender implements CatchingUp {
     if (snapshot === undefined) return this.#finish(to, undefined);
     this.#beginning.delete(to);
     const respondedAtMs = clock.nowMs();
-    const transfer = new SnapshotTransfer(snapshot.bytes, RESEND_AFTER_MS, respondedAtMs);
+    const link = { minTimeoutMs: RESEND_AFTER_MS, carriesHeartbeats: this.#carriesHeartbeats };
+    const transfer = new SnapshotTransfer(snapshot.bytes, link, respondedAtMs);
     const parts = new PartReader(snapshot);
-    const outgoing = { to, term, snapshot, parts, transfer, permit, respondedAtMs, timer: undefined };
+    const outgoing = { to, term, snapshot, parts, transfer, permit, respondedAtMs, isSending: false, timer: undefined };
     this.#outgoing.set(to, outgoing);
     // The first part has no data, and only probes whether the follower is reachable.
-    this.#send(outgoing, 0, new Uint8Array());
+    this.#probe(outgoing);
   }
 
-  onProgress({ voter, term, lastIndex, offset }: SnapshotProgress): void {
+  onProgress(progress: SnapshotProgress): void {
+    const { voter, term, lastIndex, offset } = progress;
     const outgoing = this.#outgoing.get(voter);
-    // While a part is being read, all responses are late ones.
-    if (outgoing?.term !== term || outgoing.snapshot.index !== lastIndex || outgoing.timer === undefined) return;
+    if (outgoing?.term !== term || outgoing.snapshot.index !== lastIndex || this.#endIfObsolete(outgoing)) return;
+    if (offset >= outgoing.snapshot.bytes) {
+      this.#finish(voter, lastIndex);
+      return;
+    }
     const { clock, limits } = this.#deps;
     outgoing.respondedAtMs = clock.nowMs();
-    if (offset < outgoing.snapshot.bytes) {
-      outgoing.permit ??= limits.sending.request(voter, 'resuming');
-      // The response to a later probe continues the transfer.
-      if (!outgoing.permit.isHeld) return;
-    }
-    const step = outgoing.transfer.onProgress(offset, clock.nowMs());
-    if (step !== undefined) void this.#perform(outgoing, step);
+    outgoing.permit ??= limits.sending.request(voter, 'resuming');
+    // The response to a later probe continues the transfer.
+    if (!outgoing.permit.isHeld) return;
+    outgoing.transfer.onProgress(progress, clock.nowMs());
+    if (!outgoing.isSending) void this.#fillWindow(outgoing);
   }
 
   /** A recipient counts until it has the entry `newest`, or has made no progress since the last call. */
@@ -128,6 +133,11 @@ export class SnapshotSender implements CatchingUp {
     for (const to of [...this.#beginning.keys(), ...this.#outgoing.keys()]) this.#cancel(to);
   }
 
+  /** A group does not know its host's transport, and the entries of other groups queue behind its parts on any. */
+  get #carriesHeartbeats(): boolean {
+    return this.#deps.channel.carriesHeartbeats || this.#deps.limits.sending.isShared;
+  }
+
   /** Whether this replica still leads, and that member still responds. Each futile transfer would hold a permit for a second. */
   #isAwaitedBy(to: NodeId): boolean {
     const { elector, replicator } = this.#deps.group;
@@ -140,39 +150,64 @@ export class SnapshotSender implements CatchingUp {
     if (!environment.isReachable(outgoing.to) || clock.nowMs() - outgoing.respondedAtMs >= PAUSE_AFTER_MS) {
       outgoing.permit?.release();
       outgoing.permit = undefined;
+      // A host may have any number of paused transfers.
+      outgoing.parts.release();
     }
-    void this.#perform(outgoing, outgoing.transfer.onTimeout(clock.nowMs()));
+    if (!this.#endIfObsolete(outgoing)) this.#probe(outgoing);
   }
 
-  async #perform(outgoing: OutgoingSnapshot, step: TransferStep): Promise<void> {
-    const { channel, group, loop } = this.#deps;
-    const { to, term, snapshot, parts } = outgoing;
+  /** Ends a transfer whose term is over or whose follower is gone, and returns whether it has ended. */
+  #endIfObsolete({ to, term }: OutgoingSnapshot): boolean {
+    const { elector, replicator } = this.#deps.group;
+    if (term !== elector.term) this.#cancel(to);
+    else if (replicator?.progressOf(to) === undefined) this.#finish(to, undefined);
+    else return false;
+    return true;
+  }
+
+  #probe(outgoing: OutgoingSnapshot): void {
+    const probe = outgoing.transfer.probe(this.#deps.clock.nowMs());
+    if (probe === undefined) this.#finish(outgoing.to, undefined);
+    else {
+      this.#startTimer(outgoing);
+      this.#send(outgoing, probe, new Uint8Array());
+    }
+  }
+
+  async #fillWindow(outgoing: OutgoingSnapshot): Promise<void> {
+    const { channel, clock, limits, loop } = this.#deps;
+    const { to, snapshot, parts, transfer } = outgoing;
+    const isCurrent = (): boolean => this.#outgoing.get(to) === outgoing;
+    const maxBytes = this.#carriesHeartbeats ? MAX_SNAPSHOT_QUEUE_BYTES : MAX_SNAPSHOT_WINDOW_BYTES;
+    const next = (): PartToSend | undefined =>
+      transfer.next({ partBytes: channel.maxDataBytes, windowBytes: limits.sending.share * maxBytes }, clock.nowMs());
     outgoing.timer?.cancel();
-    outgoing.timer = undefined;
-    if (term !== group.elector.term) return this.#cancel(to);
-    const isFollower = group.replicator?.progressOf(to) !== undefined;
-    if (step.kind !== 'send' || !isFollower)
-      return this.#finish(to, step.kind === 'installed' ? snapshot.index : undefined);
-    if (step.bytes === 0) return this.#send(outgoing, step.offset, new Uint8Array());
-    const data = await parts.read(step.offset, Math.min(step.bytes, channel.maxDataBytes)).catch((cause) => {
+    outgoing.isSending = true;
+    for (let part = next(); part !== undefined; part = next()) {
+      const bytes = transfer.offset ?? 0;
       // A cancelled transfer has closed its snapshot.
-      return this.#outgoing.get(to) === outgoing ? this.#report(cause) : undefined;
-    });
-    if (this.#outgoing.get(to) !== outgoing) return;
-    if (data === undefined) return this.#finish(to, undefined);
-    this.#send(outgoing, step.offset, data);
-    loop.post({ kind: 'snapshotAdvanced', to, progress: { bytes: step.offset, totalBytes: snapshot.bytes } });
+      const data = await parts.read(part, bytes).catch((cause) => (isCurrent() ? this.#report(cause) : undefined));
+      if (!isCurrent()) return;
+      if (data === undefined) return this.#finish(to, undefined);
+      this.#send(outgoing, part, data);
+      loop.post({ kind: 'snapshotAdvanced', to, progress: { bytes, totalBytes: snapshot.bytes } });
+      if (!isCurrent()) return;
+    }
+    outgoing.isSending = false;
+    this.#startTimer(outgoing);
   }
 
-  #send(outgoing: OutgoingSnapshot, offset: number, data: Uint8Array): void {
-    const { channel, clock, group } = this.#deps;
-    const { to, term, snapshot, parts, transfer } = outgoing;
-    outgoing.timer = clock.setTimer(transfer.timeoutMs, () => this.#onTimeout(outgoing));
+  #startTimer(outgoing: OutgoingSnapshot): void {
+    outgoing.timer = this.#deps.clock.setTimer(outgoing.transfer.timeoutMs, () => this.#onTimeout(outgoing));
+  }
+
+  #send({ to, term, snapshot, parts }: OutgoingSnapshot, { offset, serial }: PartToSend, data: Uint8Array): void {
+    const { channel, group } = this.#deps;
     const last = { term: snapshot.term, index: snapshot.index };
     const leader = group.elector.settings.id;
     const length = snapshot.bytes;
     const checksum = data.length > 0 && offset + data.length === length ? parts.checksum : undefined;
-    channel.send(to, { kind: 'snapshotPart', term, leader, last, length, offset, data, checksum });
+    channel.send(to, { kind: 'snapshotPart', term, leader, last, length, offset, data, checksum, serial });
   }
 
   #finish(to: NodeId, index: LogIndex | undefined): void {
@@ -204,8 +239,8 @@ export class SnapshotSender implements CatchingUp {
 class PartReader {
   readonly #snapshot: SnapshotReader;
   #pieces: AsyncIterator<Uint8Array> | undefined;
-  /** The bytes from the offset `#start` on that have been read. */
-  #held: Uint8Array = new Uint8Array();
+  /** The pieces from the offset `#start` on that have been read. They stay until they are acknowledged, for retransmission. */
+  #held: Uint8Array[] = [];
   #start = 0;
   #digest = new StateDigest();
 
@@ -218,21 +253,35 @@ class PartReader {
     return this.#digest.checksum;
   }
 
-  async read(offset: number, bytes: number): Promise<Uint8Array> {
+  /** Reads a part, and frees the pieces before the offset `acknowledged`. */
+  async read({ offset, bytes }: PartToSend, acknowledged: number): Promise<Uint8Array> {
     if (this.#pieces === undefined || offset < this.#start) {
       this.#pieces = this.#snapshot.read()[Symbol.asyncIterator]();
-      this.#held = new Uint8Array();
+      this.#held = [];
       this.#start = 0;
       this.#digest = new StateDigest();
     }
-    while (this.#start + this.#held.length < offset + bytes) {
+    while (this.#digest.bytes < offset + bytes) {
+      this.release(acknowledged);
       const piece = await this.#pieces.next();
       if (piece.done === true) break;
       this.#digest.add(piece.value);
-      const kept = this.#held.subarray(offset - this.#start);
-      this.#start += this.#held.length - kept.length;
-      this.#held = kept.length === 0 ? piece.value : Buffer.concat([kept, piece.value]);
+      this.#held.push(piece.value);
     }
-    return this.#held.subarray(offset - this.#start, offset - this.#start + bytes);
+    const slices: Uint8Array[] = [];
+    let from = offset - this.#start;
+    for (const piece of this.#held) {
+      if (from < piece.length && from + bytes > 0) slices.push(piece.subarray(Math.max(0, from), from + bytes));
+      from -= piece.length;
+    }
+    return slices.length === 1 && slices[0] !== undefined ? slices[0] : Buffer.concat(slices);
+  }
+
+  /** Frees the pieces before an offset; by default all but the last one. */
+  release(before = this.#digest.bytes - 1): void {
+    while (this.#held[0] !== undefined && this.#start + this.#held[0].length <= before) {
+      this.#start += this.#held[0].length;
+      this.#held.shift();
+    }
   }
 }

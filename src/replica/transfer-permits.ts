@@ -29,6 +29,16 @@ export class TransferPermits {
     this.#limit = limit;
   }
 
+  /** Each transfer's fraction of the limit on unacknowledged bytes. */
+  get share(): number {
+    return 1 / Math.max(1, this.#held);
+  }
+
+  /** Whether these are the permits of a host. A stand-alone replica has no limit. */
+  get isShared(): boolean {
+    return Number.isFinite(this.#limit);
+  }
+
   /** Transfers that are `resuming` go first, since they hold files open on both sides. */
   request(to: NodeId, queue: 'beginning' | 'resuming'): TransferPermit {
     const receiver: Receiver = this.#receivers.get(to) ?? { held: 0, resuming: new Set(), beginning: new Set() };

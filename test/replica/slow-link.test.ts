@@ -95,7 +95,7 @@ describe.each(['snapshot', 'entries'] as const)('a follower that needs 2 MB of %
     Object.assign(link, { bytesPerSecond, latencyMs });
     const elapsedMs = await catchUp();
     expect(link.sentBytes / (2 * MB)).toBeLessThan(1.05);
-    // One part of a snapshot is in flight at a time, so the latency counts for each.
+    // The window takes some round trips to grow.
     expect(elapsedMs).toBeLessThan(1.2 * ((2_000 * MB) / bytesPerSecond) + 20 * latencyMs);
   });
 

@@ -34,6 +34,10 @@ export class LinkEstimate {
     this.#windowBytes = initialBytes;
   }
 
+  get latencyMs(): number {
+    return this.#latencyMs;
+  }
+
   /** `Infinity` while it is unknown. */
   get roundTripMs(): number {
     return this.#recentMs.reduce((least, ms) => Math.min(least, ms));
@@ -66,6 +70,11 @@ export class LinkEstimate {
     const fitting = Math.floor((bytes * targetMs) / Math.max(1, elapsedMs));
     // A few bytes that arrive in time do not show that more would be late.
     this.#windowBytes = Math.max(fitting, elapsedMs <= targetMs ? this.#windowBytes : MIN_WINDOW_BYTES);
+  }
+
+  /** Takes the latency from the recent round trips alone. */
+  forgetLatency(): void {
+    this.#latencyMs = this.roundTripMs;
   }
 
   /** Records that `bytes` turned out lost after `elapsedMs`. A transport gives up on a request that takes too long. */

@@ -181,6 +181,8 @@ export interface SnapshotPart {
   readonly data: Uint8Array;
   /** In the last part, the CRC-32 of the whole snapshot. Release 03c27d7 sends none. */
   readonly checksum?: number | undefined;
+  /** Numbers the messages of one transfer, from 1. Releases up to 413ddf5 send none. */
+  readonly serial?: number | undefined;
 }
 
 /** Requests the next chunk of a snapshot. */
@@ -191,6 +193,8 @@ export interface SnapshotProgress {
   readonly lastIndex: LogIndex;
   /** The offset of that chunk, or the length of the snapshot once it is installed. */
   readonly offset: number;
+  /** That of the part to which this responds. Releases up to 413ddf5 send none. */
+  readonly serial?: number | undefined;
 }
 
 /** All messages between replicas, except those of the election. */

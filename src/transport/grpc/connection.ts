@@ -10,7 +10,7 @@ import { reasonOf } from '../peers/peer-health.js';
 import { type CallEnd, type GrpcMethod, SERVICE, STATUSES } from './protocol.js';
 
 /** Twice what a leader has in flight to a follower, so that flow control never limits a link with a long round trip. */
-const WINDOW_BYTES = 8 * 1_048_576;
+const WINDOW_BYTES = 32 * 1_048_576;
 /** gRPC's usual limit. */
 const MAX_MESSAGE_BYTES = 4 * 1_048_576;
 /** A message follows a compression flag and its length. */

@@ -6,8 +6,9 @@ import { systemClock } from '../../runtime/clock.js';
 import { pause, within } from '../../runtime/timeouts.js';
 import { destinationText, type PeerObserver } from '../peers/peer-health.js';
 import { type ChannelCounts, ChannelQueue } from '../peers/queues.js';
+import { ChannelPipeline } from './channel-pipeline.js';
 import { OutgoingStream, StreamPolicy } from './channel-stream.js';
-import type { PeerConnections, PeerResponse } from './peer-connections.js';
+import type { PeerConnections, PeerRequest, PeerResponse } from './peer-connections.js';
 import { CHANNEL_TYPE, channelFrame, channelPathOf, REJECTION_STATUS } from './protocol.js';
 
 /** The delay after a failed request. Without it, each message to a dead peer would attempt a connection. */
@@ -33,7 +34,7 @@ interface ChannelOptions {
 /**
  * Sends the messages of one peer channel to one peer. It shares neither queue nor connection with the election or another
  * channel, so no heartbeat waits behind a snapshot. One request is in flight at a time, and the next one batches what was
- * queued meanwhile. Short messages join the request in flight, if that is a stream.
+ * queued meanwhile. Short messages join the request in flight, if that is a stream, and bulk data is pipelined behind it.
  */
 export class ChannelLink {
   readonly #connections: PeerConnections;
@@ -42,6 +43,10 @@ export class ChannelLink {
   readonly #queue = new ChannelQueue(channelFrame);
   readonly #reportedStatuses = new Set<number>();
   readonly #policy = new StreamPolicy();
+  readonly #pipeline = new ChannelPipeline(this.#queue, (body) => {
+    this.#stream?.end();
+    return this.#request(body, this.#options.longMs, 'following');
+  });
   readonly #closing = new AbortController();
   /** Set while requests fail. */
   #backoff: BackOff | undefined;
@@ -63,6 +68,7 @@ export class ChannelLink {
   send(payload: Uint8Array): void {
     this.#queue.push(payload);
     this.#stream?.wake();
+    this.#pipeline.wake();
     // Start in a microtask, so that the messages of the current step share a request.
     this.#draining ??= Promise.resolve().then(() => this.#drain());
   }
@@ -79,7 +85,11 @@ export class ChannelLink {
   async #drain(): Promise<void> {
     while (this.#queue.length > 0) {
       const stream = this.#policy.allows(performance.now()) ? this.#newStream() : undefined;
-      if (await (stream?.hasRoom ? this.#postStream(stream) : this.#post(this.#queue.take() ?? Buffer.of()))) continue;
+      const first = stream?.hasRoom ? this.#postStream(stream) : this.#post(this.#queue.take() ?? Buffer.of());
+      if (this.#lastStatus !== undefined && this.#lastStatus < 300) this.#pipeline.open();
+      const isAccepted = await first;
+      const following = this.#pipeline.close(isAccepted);
+      if (following === undefined ? isAccepted : await following) continue;
       this.#failed += 1;
       // The queued entries follow those that were lost, so the peer would reject them.
       this.#queue.clear();
@@ -116,6 +126,7 @@ export class ChannelLink {
   /** As {@link #post}, but reports no rejection: a gateway may refuse only streams, and whole bodies come next. */
   async #postStream(stream: OutgoingStream): Promise<boolean> {
     this.#stream = stream;
+    stream.begin();
     const timeoutMs = Math.min(MAX_TIMER_MS, this.#options.shortMs + stream.limits.durationMs);
     const response = await this.#request(stream, timeoutMs);
     this.#stream = undefined;
@@ -125,10 +136,14 @@ export class ChannelLink {
     return response !== undefined && response.statusCode < 300;
   }
 
-  async #request(body: Buffer | OutgoingStream, timeoutMs: number): Promise<PeerResponse | undefined> {
+  async #request(
+    body: Buffer | OutgoingStream,
+    timeoutMs: number,
+    pipelining: PeerRequest['pipelining'] = 'first',
+  ): Promise<PeerResponse | undefined> {
     const { name } = this.#options;
     const expectedStatuses = name === undefined ? undefined : WITHOUT_NAMED_CHANNEL;
-    const request = { path: channelPathOf(name), content: { type: CHANNEL_TYPE, body }, expectedStatuses };
+    const request = { path: channelPathOf(name), content: { type: CHANNEL_TYPE, body }, expectedStatuses, pipelining };
     const response = await this.#connections.request(request, timeoutMs).catch(() => undefined);
     this.#lastStatus = response?.statusCode;
     if (response !== undefined && response.statusCode < 300) this.#backoff = undefined;

@@ -24,6 +24,7 @@ export class OutgoingStream implements AsyncIterable<Buffer> {
   readonly limits: StreamLimits;
   readonly startMs = performance.now();
   readonly #queue: ChannelQueue;
+  #first: Buffer | undefined;
   #bytes = 0;
   #frames = 0;
   #writtenAtMs = this.startMs;
@@ -48,6 +49,11 @@ export class OutgoingStream implements AsyncIterable<Buffer> {
     return this.#bytes + bytes <= this.limits.bytes && this.#frames + length <= MAX_CHANNEL_FRAMES;
   }
 
+  /** Takes the queued messages at once. If bulk data left the body empty, it would have a length, and look buffered. */
+  begin(): void {
+    this.#first = this.#take();
+  }
+
   /** Call it after a message has been queued. */
   wake(): void {
     this.#wake?.();
@@ -68,11 +74,7 @@ export class OutgoingStream implements AsyncIterable<Buffer> {
   }
 
   async *[Symbol.asyncIterator](): AsyncIterator<Buffer> {
-    while (!this.#isEnded && this.hasRoom) {
-      this.#frames += this.#queue.length;
-      const chunk = this.#queue.take();
-      if (chunk === undefined) break;
-      this.#bytes += chunk.length;
+    for (let chunk = this.#first ?? this.#take(); chunk !== undefined; chunk = this.#take()) {
       this.#writtenAtMs = performance.now();
       if (this.#timer === undefined) this.#endIfDue();
       yield chunk;
@@ -80,6 +82,14 @@ export class OutgoingStream implements AsyncIterable<Buffer> {
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
     this.end();
+  }
+
+  #take(): Buffer | undefined {
+    if (this.#isEnded || !this.hasRoom) return undefined;
+    this.#frames += this.#queue.length;
+    const chunk = this.#queue.take();
+    this.#bytes += chunk?.length ?? 0;
+    return chunk;
   }
 
   /** The timer is set again when it fires, which costs less than resetting it for each message. */

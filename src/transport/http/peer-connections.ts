@@ -10,6 +10,8 @@ import type { HttpSettings } from './options.js';
 import { MAX_HEADER_BYTES, REJECTION_STATUS, STREAM_HEADER, STREAM_OFFER, STREAM_SPAN_HEADER } from './protocol.js';
 
 const MAX_RESPONSE_BYTES = 16_384;
+/** The requests in flight on one connection. Only those that ask for it are pipelined. */
+export const MAX_PIPELINED = 64;
 
 /** What the connections to all peers share. */
 export interface HttpClientDeps {
@@ -34,6 +36,8 @@ export interface PeerRequest {
   readonly content?: { readonly type: string; readonly body: Uint8Array | string | AsyncIterable<Uint8Array> };
   /** Rejections that say nothing about whether the peer's address is right. */
   readonly expectedStatuses?: readonly number[] | undefined;
+  /** Whether other requests may follow this one before its response, and whether it may also follow others. Default: neither. */
+  readonly pipelining?: 'first' | 'following';
 }
 
 export interface PeerResponse {
@@ -96,13 +100,17 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
    * It uses `dispatch`, undici's lowest layer. The promises, streams and signals above that would cost a sixth of the
    * time of a message on loopback, and a leadership transfer needs five messages.
    */
-  request({ path: route, content, expectedStatuses }: PeerRequest, timeoutMs: number): Promise<PeerResponse> {
+  request(
+    { path: route, content, expectedStatuses, pipelining }: PeerRequest,
+    timeoutMs: number,
+  ): Promise<PeerResponse> {
     const { peer } = this;
     const { answers = 0 } = peer;
     const { address, base, pool } = this.#currentEndpoint();
     const path = base.pathname + route;
     const headers = { ...this.#headers, ...authorization(this.#deps.credentials) };
     const request = content ? postOf(path, headers, content) : ({ method: 'GET', path, headers } as const);
+    if (pipelining !== undefined) Object.assign(request, { blocking: false, idempotent: pipelining === 'following' });
     return new Promise((resolve, reject) => {
       let statusCode = 0;
       let stream: unknown;
@@ -119,6 +127,8 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
           // Throwing ends only the request. Aborting would also end the connection that was just made, and a peer whose
           // handshakes take longer than the timeout would never get a message.
           if (timedOut !== undefined) throw timedOut;
+          // undici repeats a pipelined request on the next connection, and the peer could get its messages twice.
+          if (started !== undefined) throw new Error('the connection has ended before the response');
           started = controller;
         },
         // The last status counts, since informational (1xx) responses may precede it.
@@ -155,7 +165,8 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
     const pool = new undici.Pool(address.origin, {
       connect: connectorFor(this.peer, this.#deps),
       connections: this.#connections,
-      pipelining: 1,
+      // A pool with pipelining would queue a request behind a slow one, instead of using another connection.
+      pipelining: this.#connections === 1 ? MAX_PIPELINED : 1,
       // Each request has its own timeout, which is shorter and covers all of it.
       headersTimeout: 0,
       bodyTimeout: 0,

@@ -18,6 +18,8 @@ export function encodeReplicaMessage(message: ReplicaMessage, sender: FromCluste
   const writer = new WireWriter();
   if (message.kind === 'appendRequest') writer.reserve(roomFor(message.entries));
   else if (message.kind === 'proposal') writer.reserve(bytesOf(message.batch.commands) + 2 * FIELDS_BYTES);
+  else if (message.kind === 'snapshotPart')
+    writer.reserve(message.data.length + message.leader.length + 4 * FIELDS_BYTES);
   return wire.writeEnvelope(wire.writeReplicaMessage(writer, toWire(message)), { clusterId }).payload();
 }
 

@@ -1448,11 +1448,11 @@ export function checkChecksum(what: string, m: RawChecksum) {
 
 export interface SnapshotPart {
   term: number; leader: string; lastTerm: number; lastIndex: number; length: number; offset: number; data: Uint8Array;
-  checksum?: number | undefined;
+  checksum?: number | undefined; serial?: number | undefined;
 }
 export interface RawSnapshotPart {
   term: WireInteger; leader: string; lastTerm: WireInteger; lastIndex: WireInteger; length: WireInteger;
-  offset: WireInteger; data: Uint8Array | undefined; checksum: number;
+  offset: WireInteger; data: Uint8Array | undefined; checksum: number; serial: WireInteger;
 }
 export function writeSnapshotPart(w: WireWriter, m: SnapshotPart): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
@@ -1463,10 +1463,13 @@ export function writeSnapshotPart(w: WireWriter, m: SnapshotPart): WireWriter {
   if (m.offset) w.tag(48).integer(m.offset);
   if (m.data?.length) w.tag(58).bytes(m.data);
   if (m.checksum) w.tag(64).uint32(m.checksum);
+  if (m.serial) w.tag(72).integer(m.serial);
   return w;
 }
 export function readSnapshotPart(r: WireReader, m?: RawSnapshotPart): RawSnapshotPart {
-  m ??= { term: 0, leader: '', lastTerm: 0, lastIndex: 0, length: 0, offset: 0, data: undefined, checksum: 0 };
+  m ??= {
+    term: 0, leader: '', lastTerm: 0, lastIndex: 0, length: 0, offset: 0, data: undefined, checksum: 0, serial: 0,
+  };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.term = r.integer();
@@ -1477,6 +1480,7 @@ export function readSnapshotPart(r: WireReader, m?: RawSnapshotPart): RawSnapsho
     else if (tag === 48) m.offset = r.integer();
     else if (tag === 58) m.data = r.bytes();
     else if (tag === 64) m.checksum = r.uint32();
+    else if (tag === 72) m.serial = r.integer();
     else r.skipField(tag);
   }
   return m;
@@ -1487,26 +1491,33 @@ export function checkSnapshotPart(what: string, m: RawSnapshotPart) {
     lastTerm: readPositive(what, 'LastTerm', m.lastTerm), lastIndex: readInteger(what, 'LastIndex', m.lastIndex),
     length: readInteger(what, 'Length', m.length), offset: readInteger(what, 'Offset', m.offset),
     data: m.data ?? new Uint8Array(), ...(m.checksum ? { checksum: m.checksum } : undefined),
+    ...(m.serial ? { serial: readInteger(what, 'Serial', m.serial) } : undefined),
   };
 }
 
-export interface SnapshotProgress { term: number; voter: string; lastIndex: number; offset: number }
-export interface RawSnapshotProgress { term: WireInteger; voter: string; lastIndex: WireInteger; offset: WireInteger }
+export interface SnapshotProgress {
+  term: number; voter: string; lastIndex: number; offset: number; serial?: number | undefined;
+}
+export interface RawSnapshotProgress {
+  term: WireInteger; voter: string; lastIndex: WireInteger; offset: WireInteger; serial: WireInteger;
+}
 export function writeSnapshotProgress(w: WireWriter, m: SnapshotProgress): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
   if (m.voter) w.tag(18).string(m.voter);
   if (m.lastIndex) w.tag(24).integer(m.lastIndex);
   if (m.offset) w.tag(32).integer(m.offset);
+  if (m.serial) w.tag(40).integer(m.serial);
   return w;
 }
 export function readSnapshotProgress(r: WireReader, m?: RawSnapshotProgress): RawSnapshotProgress {
-  m ??= { term: 0, voter: '', lastIndex: 0, offset: 0 };
+  m ??= { term: 0, voter: '', lastIndex: 0, offset: 0, serial: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.term = r.integer();
     else if (tag === 18) m.voter = r.text();
     else if (tag === 24) m.lastIndex = r.integer();
     else if (tag === 32) m.offset = r.integer();
+    else if (tag === 40) m.serial = r.integer();
     else r.skipField(tag);
   }
   return m;
@@ -1515,6 +1526,7 @@ export function checkSnapshotProgress(what: string, m: RawSnapshotProgress) {
   return {
     kind: 'snapshotProgress' as const, term: readPositive(what, 'Term', m.term), voter: readId(what, 'Voter', m.voter),
     lastIndex: readInteger(what, 'LastIndex', m.lastIndex), offset: readInteger(what, 'Offset', m.offset),
+    ...(m.serial ? { serial: readInteger(what, 'Serial', m.serial) } : undefined),
   };
 }
 

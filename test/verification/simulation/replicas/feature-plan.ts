@@ -45,6 +45,12 @@ export function withSlowLink(plan: MemberPlan): MemberPlan {
   return { ...plan, slowLink };
 }
 
+/** Leaves 128 bytes for data in the messages of some worlds, so that their snapshots take many parts. Transactions would not fit. */
+export function withShortMessages(plan: MemberPlan): MemberPlan {
+  const isChosen = plan.seed % 11 < 5 && plan.story !== 'upgrade' && plan.features === undefined;
+  return isChosen ? { ...plan, longestPayload: 1_024 + 128 } : plan;
+}
+
 /** Clocks jump only forward: a lease needs a wall clock that is not set back during a suspension. */
 function drawClockFaults({ machines, founders, quietAtMs }: MemberPlan, random: PlanRandom): MemberPlan['schedule'] {
   const skews = machines

@@ -1,5 +1,5 @@
 import type { Rng } from '../../../../src/base/random.js';
-import type { AppendRequest } from '../../../../src/core/replication/messages.js';
+import type { AppendRequest, SnapshotPart } from '../../../../src/core/replication/messages.js';
 import { ReplicatedMap } from '../../../../src/replica/map/replicated-map.js';
 import type { ReplicationOptions } from '../../../../src/replica/options.js';
 import type { LogStorage } from '../../../../src/storage/segments/log-storage.js';
@@ -18,8 +18,8 @@ export const KEYS = ['x', 'y'] as const;
 const UNIQUE_KEY_SHARE = 0.15;
 /** The share of operations that use expiry, transactions and listing, in the worlds that have them. */
 const FEATURE_SHARE = 0.75;
-/** The first bytes of an `AppendRequest` and of an `Acknowledgement` (proto/replica.proto). */
-const WATCHED_WHEN_SENT: readonly number[] = [0x0a, 0x12];
+/** The first bytes of an `AppendRequest`, an `Acknowledgement` and a `SnapshotPart` (proto/replica.proto). */
+const WATCHED_WHEN_SENT: readonly number[] = [0x0a, 0x12, 0x42];
 /** The first byte of a `SnapshotProgress`. */
 const WATCHED_WHEN_DELIVERED: readonly number[] = [0x4a];
 
@@ -30,7 +30,7 @@ export type StringMap = ReplicatedMap<string>;
  * writes and messages, which finds most bugs long before a client would.
  */
 export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
-  declare readonly plan: ReplicaPlan & Pick<MemberPlan, 'features' | 'slowLink'>;
+  declare readonly plan: ReplicaPlan & Pick<MemberPlan, 'features' | 'slowLink' | 'longestPayload'>;
   protected readonly features = this.plan.features && new FeatureClients(this);
   protected readonly logs = new LogWatch((invariant, text) => this.violate(invariant, text));
   /** The keys that all clients share. */
@@ -42,6 +42,8 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
   /** The machine that has led each term. */
   protected readonly leaders = new Map<number, string>();
   readonly #history: RegisterOperation[] = [];
+  /** The last part with data of each snapshot, by its term and index. */
+  readonly #lastParts = new Map<string, { part: SnapshotPart; atMs: number }>();
   #values = 0;
   #hasSeenBatch = false;
 
@@ -60,6 +62,11 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
   }
 
   async startReplica(options: ReplicationOptions & { readonly storage: LogStorage }): Promise<StringMap> {
+    const { longestPayload } = this.plan;
+    if (longestPayload !== undefined) {
+      const openChannel = options.rpc.openChannel.bind(options.rpc);
+      options.rpc.openChannel = async (...args) => ({ ...(await openChannel(...args)), longestPayload });
+    }
     const storage = this.logs.watching(options.id, options.storage);
     const release = this.releaseOf(options.id);
     const limits = release === ReplicatedMap ? this.plan.features?.limits : undefined;
@@ -190,10 +197,22 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
     } else if (message.kind === 'acknowledgement') {
       this.logs.onAcknowledgement(message);
       if (message.isSeated) this.learners.delete(message.voter);
-    } else if (message.kind === 'snapshotProgress' && message.offset > 0) {
+    } else if (message.kind === 'snapshotPart' && message.data.length > 0) {
+      this.#notePart(message);
+    } else if (message.kind === 'snapshotProgress') {
+      if (message.offset !== this.#lastParts.get(`${message.term} ${message.lastIndex}`)?.part.length) return;
       this.note('a follower installs a snapshot of the leader');
       if (message.voter === this.plan.slowLink?.to) this.note('a snapshot crosses a slow link');
     }
+  }
+
+  #notePart(part: SnapshotPart): void {
+    const key = `${part.term} ${part.last.index}`;
+    const last = this.#lastParts.get(key);
+    this.#lastParts.set(key, { part, atMs: this.nowMs });
+    if (last === undefined || part.offset === 0 || !(part.serial > last.part.serial)) return;
+    if (part.offset < last.part.offset) this.note('a part from the middle of a snapshot is sent again');
+    else if (last.atMs === this.nowMs) this.note('a snapshot has several parts in flight');
   }
 
   #noteBatch({ entries }: AppendRequest): void {

@@ -62,6 +62,8 @@ export interface MemberPlan extends Omit<ReplicaPlan, 'schedule'> {
   readonly founders: readonly string[];
   readonly features?: FeaturePlan;
   readonly slowLink?: SlowLink;
+  /** The size limit of the messages between replicas. Default: none. */
+  readonly longestPayload?: number;
   readonly schedule: readonly ((ReplicaFault | Operation) & { readonly atMs: number })[];
 }
 

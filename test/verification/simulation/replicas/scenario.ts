@@ -1,6 +1,6 @@
 import { noted } from '../../../../src/testing/engine/coverage.js';
 import { replicaScenario } from '../../../../src/testing/replicas/world.js';
-import { describeFeatures, withFeatures, withSlowLink } from './feature-plan.js';
+import { describeFeatures, withFeatures, withShortMessages, withSlowLink } from './feature-plan.js';
 import { MapWorld } from './map-world.js';
 import { describeMemberFault, describeMemberPlan, drawMemberPlan, type MemberPlan } from './member-plan.js';
 import { MemberWorld, PREVIOUS_RELEASE_PATH } from './member-world.js';
@@ -59,6 +59,8 @@ const RARE_COVERAGE = [
   noted('a member is rolled back', 'rule 45'),
   noted('a request fails with UPGRADE_NEEDED', 'rule 45'),
   noted('a snapshot crosses a slow link', 'rule 28'),
+  noted('a snapshot has several parts in flight', 'rule 28'),
+  noted('a part from the middle of a snapshot is sent again', 'rule 28'),
   noted('a transaction fails'),
   noted('a renew succeeds'),
   noted('a renew fails'),
@@ -79,7 +81,8 @@ function describePlan(plan: MemberPlan): string {
   const release = PREVIOUS_RELEASE_PATH ? 'release 03c27d7' : 'a stand-in for release 03c27d7';
   const features = plan.features === undefined ? '' : `; ${describeFeatures(plan.features)}`;
   const link = plan.slowLink ? `; ${plan.slowLink.bytesPerSecond} bytes/s to ${plan.slowLink.to}` : '';
-  return describeMemberPlan(plan) + features + link + (plan.story === 'upgrade' ? `; with ${release}` : '');
+  const limit = plan.longestPayload ? `; messages of up to ${plan.longestPayload} bytes` : '';
+  return describeMemberPlan(plan) + features + link + limit + (plan.story === 'upgrade' ? `; with ${release}` : '');
 }
 
 /** Replicas of a map. The seed decides the story: see `storyOf`. */
@@ -88,7 +91,7 @@ export const MAP_SCENARIO = {
     (plan: MemberPlan, observers) => new (plan.story === 'fixed' ? MapWorld : MemberWorld)(plan, observers),
     [...COMMON_COVERAGE, ...RARE_COVERAGE],
   ),
-  drawPlan: (seed: number) => withSlowLink(withFeatures(drawMemberPlan(seed))),
+  drawPlan: (seed: number) => withShortMessages(withSlowLink(withFeatures(drawMemberPlan(seed)))),
   describePlan,
   describeFault: describeMemberFault,
 };
