@@ -52,9 +52,14 @@ export class ProposalPacer {
     void Promise.resolve().then(this.run);
   }
 
+  /** Ends the wait for the round in flight, if there is one. */
+  stopLingering(): void {
+    if (this.#linger !== undefined) this.hurry();
+  }
+
   /** Call it before the core learns of a finished write, so that the flush comes before the driver sends the acknowledgement. */
   beforeWritten(): void {
-    if (this.#linger !== undefined && this.#group.elector.state !== 'LEADER') this.hurry();
+    if (this.#group.elector.state !== 'LEADER') this.stopLingering();
   }
 
   afterStep(): void {

@@ -1,5 +1,5 @@
 import { GraftError } from '../base/errors.js';
-import type { WriteNumber } from '../base/messages.js';
+import type { Term, WriteNumber } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import { diagnose } from '../base/remedies.js';
 import { isReplacedIn } from '../core/membership/former-members.js';
@@ -317,9 +317,19 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     return { ...super.status(), voters, size, replica, ...this.environment.status() };
   }
 
-  /** The commands that wait for the round in flight go first, so that a leader commits them before it steps down. */
+  /** A leader accepts no commands during a transfer, so those that are waiting go first. */
+  override transfer(term: Term, to: NodeId | undefined): Promise<NodeId> {
+    this.proposals.pacer.hurry();
+    return super.transfer(term, to);
+  }
+
+  override stepDown(term: Term): Promise<void> {
+    this.proposals.pacer.hurry();
+    return super.stepDown(term);
+  }
+
   override close(): Promise<void> {
-    if (this.elector.state === 'LEADER') this.proposals.pacer.hurry();
+    this.proposals.pacer.stopLingering();
     return super.close();
   }
 

@@ -3,6 +3,7 @@
 import { getEventListeners } from 'node:events';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
+import type { ReplicationOptions } from '../../../src/host/index.js';
 import { Callers } from '../../../src/replica/callers.js';
 import { MAX_LINGER_MS } from '../../../src/replica/proposal-pacer.js';
 import { Reads } from '../../../src/replica/reads.js';
@@ -14,12 +15,12 @@ afterEach(() => void vi.restoreAllMocks());
 const REASON = new Error('no longer needed');
 
 /** Starts replicas that have applied one command. `sent` lists the messages of one kind from then on. */
-async function start() {
-  const world = await SimulatedReplicas.start();
+async function start(options: Partial<ReplicationOptions> = {}) {
+  const world = await SimulatedReplicas.start(options);
   const { leader } = world;
   const follower = world.replicas.find((machine) => machine !== leader);
   if (leader === undefined || follower === undefined) throw new Error('nobody leads');
-  await world.settled(follower.replica.propose('first'));
+  await world.settled((options.forward === false ? leader : follower).replica.propose('first'));
   const send = vi.spyOn(ReplicaChannel.prototype, 'send');
   const sent = (kind: ReplicaMessage['kind']) => send.mock.calls.filter(([, message]) => message.kind === kind);
   return { world, leader, follower, sent };
@@ -123,8 +124,8 @@ test('while a proposal is pending, the commands of one turn of the event loop sh
 });
 
 /** Leaves one entry uncommitted, since no follower can write it. */
-async function startWithRoundInFlight() {
-  const started = await start();
+async function startWithRoundInFlight(options: Partial<ReplicationOptions> = {}) {
+  const started = await start(options);
   const { world, leader, follower } = started;
   await world.settled(leader.replica.propose('second'));
   const setHanging = (isHanging) => {
@@ -165,6 +166,30 @@ test('a leader that closes commits the commands that wait for the round in fligh
   expect(await world.settled(calls)).toEqual([3, 4]);
   await world.settled(closed);
   expect(await world.settled(follower.replica.read(({ commands }) => commands))).toBe(4);
+});
+
+test.each(['stepDown', 'transfer'] as const)(
+  'a leader that does not forward commits the commands that were proposed before %s()',
+  async (call) => {
+    const { world, leader, first, resume } = await startWithRoundInFlight({ forward: false });
+    const calls = Promise.all([first, leader.replica.propose('x').catch(({ code }) => code)]);
+    await world.clock.advance(1);
+    const handedOver = leader.replica.election[call]();
+    resume();
+    expect(await world.settled(calls)).toEqual([3, 4]);
+    await world.settled(handedOver);
+  },
+);
+
+test('a follower that closes sends the command that waits for its disk', async () => {
+  const { world, leader, follower, first, resume } = await startWithRoundInFlight();
+  const outcome = follower.replica.propose('x').catch(({ code }) => code);
+  await world.clock.advance(1);
+  const closed = follower.replica.close();
+  resume();
+  await world.settled(Promise.all([first, closed]));
+  expect(await outcome).toBe('OUTCOME_UNKNOWN');
+  await world.until(() => leader.tally.commands === 4);
 });
 
 test('a replica that closes rejects the commands and reads that wait for the end of the turn', async () => {
