@@ -209,7 +209,7 @@ async function readText(request: IncomingMessage, what: 'value' | 'transaction',
     throw badRequest(`Content-Range is not supported: send the whole ${what}`);
   // Lets Node.js parse the rest of the packet that had the headers.
   await Promise.resolve();
-  const body = takeArrivedBody(request, limits) ?? (await readBody(request, limits));
+  const body = await (takeArrivedBody(request, limits) ?? readBody(request, limits));
   if ('bytes' in body) {
     if (isUtf8(body.bytes)) return body.bytes.toString('utf8');
     throw badRequest(explainInvalidText(request, what, body.bytes));
@@ -220,12 +220,17 @@ async function readText(request: IncomingMessage, what: 'value' | 'transaction',
   throw new KvError('SLOW_BODY', `the ${what} was not received completely within ${limits.timeoutMs} ms`);
 }
 
-/** Returns the body if all of it is buffered already. It then needs no timer and no listeners. */
-function takeArrivedBody(request: IncomingMessage, { maxBytes }: BodyLimits): Body | undefined {
-  if (request.destroyed) return { rejection: 'cutBody' };
+/** Reads the body if all of it is buffered already. It then needs no timer. */
+function takeArrivedBody(request: IncomingMessage, { maxBytes }: BodyLimits): Promise<Body> | undefined {
+  if (request.destroyed) return Promise.resolve({ rejection: 'cutBody' });
   const length = request.readableLength;
-  const isWhole = length > 0 && length <= maxBytes && length === Number(request.headers['content-length']);
-  return isWhole ? { bytes: request.read() } : undefined;
+  if (length === 0 || length > maxBytes || length !== Number(request.headers['content-length'])) return undefined;
+  const bytes: Buffer = request.read(length);
+  // The parser has yet to complete the request. It drops the connection if the body goes on beyond its Content-Length.
+  return new Promise((resolve) => {
+    const end = (): void => resolve(request.socket.destroyed ? { rejection: 'cutBody' } : { bytes });
+    request.on('end', end).on('close', end).resume();
+  });
 }
 
 /** `Content-Encoding` alone rejects nothing: some clients put a charset there, and release 03c27d7 stored their text. */

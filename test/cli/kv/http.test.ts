@@ -1,4 +1,5 @@
 // Requests to graft kv as HTTP libraries and gateways send them. nginx.long.test.ts has a real gateway.
+import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -300,4 +301,25 @@ test.each([
     'cache-control: no-store',
     'x-content-type-options: nosniff',
   ]);
+});
+
+describe('a body that arrives with its headers', () => {
+  test('is not stored if it is longer than its Content-Length', async () => {
+    const { ask, port } = await serve();
+    const value = 'grüße!!';
+    await sendRaw(port, `PUT /kv/k HTTP/1.1\r\nhost: localhost\r\ncontent-length: ${value.length}\r\n\r\n${value}`);
+    expect(await ask('GET /kv/k')).toMatch(/^404/);
+  });
+
+  test.each([
+    ['POST /txn', '', 400],
+    ['PUT /kv/k', 'if-match: "7", "8"\r\n', 412],
+  ])('leaves the connection open when %s is rejected', async (line, header, status) => {
+    const { port } = await serve();
+    const socket = connect(port, '127.0.0.1').setEncoding('utf8');
+    socket.write(`${line} HTTP/1.1\r\nhost: localhost\r\ncontent-length: 1\r\n${header}\r\n{`);
+    const [response] = await once(socket, 'data');
+    socket.destroy();
+    expect(response.match(/^HTTP\S+ \d+|^Connection: \S+/gm)).toEqual([`HTTP/1.1 ${status}`, 'Connection: keep-alive']);
+  });
 });
