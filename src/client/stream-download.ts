@@ -29,7 +29,7 @@ interface PartRequest {
 const PART_TIMEOUT_MS = 5_000;
 const RETRY_DELAY_MS = 100;
 const CLOSE_TIMEOUT_MS = 1_000;
-/** How much longer than an empty response a part may take. Over NATS, heartbeats queue behind the parts in flight. */
+/** How much longer than an empty response a part may take. More means that parts are queueing on the link. */
 const TARGET_DELAY_MS = 50;
 
 /**

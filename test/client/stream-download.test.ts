@@ -1,8 +1,10 @@
 // Rule 42, backups: the window of a download, between the real client and server on a simulated link.
 import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { DEFAULT_TIMINGS } from '../../src/base/timings.js';
 import { AdminClient } from '../../src/client/admin-client.js';
 import { AdminServer } from '../../src/transport/control/admin.js';
+import { ControlServer } from '../../src/transport/control/control-server.js';
 import { STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from '../../src/transport/control/reply-stream.js';
 import { recorder } from '../transport/nats/recorder.js';
 
@@ -19,12 +21,13 @@ async function download({
   consumeMs = (_at: number): number => 0,
   isLost = (_at: number): boolean => false,
   proxyLimit = Infinity,
+  Server = AdminServer as typeof AdminServer | typeof ControlServer,
   signal = undefined as AbortSignal | undefined,
 }) {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
   const received: Uint8Array[] = [];
-  const seen = { inFlight: [] as number[], maxAhead: 0, isClosed: false };
+  const seen = { inFlight: [] as number[], maxAhead: 0, maxQueueMs: 0, isClosed: false };
   async function* source() {
     try {
       for (let at = 0; at < PARTS; at++) {
@@ -36,14 +39,18 @@ async function download({
     }
   }
   const context = { ...recorder(), node: { admin: async () => ({ stream: source() }) } };
-  const server = new AdminServer(context as never, { allowAdmin: true });
+  const server = new Server(context as never, { allowAdmin: true });
   let [inFlight, freeAtMs] = [0, 0];
   const exchange = async (request: { readonly payload: Uint8Array }) => {
     if (inFlight >= proxyLimit) return Buffer.from('503 Service Unavailable');
     const at = seen.inFlight.push(++inFlight);
     await sleep(roundTripMs(at));
-    const { payload } = await server.serve(request.payload, 2 * PART_BYTES);
+    const payload =
+      server instanceof ControlServer
+        ? await server.administer(request.payload, 2 * PART_BYTES)
+        : (await server.serve(request.payload, 2 * PART_BYTES)).payload;
     freeAtMs = Math.max(freeAtMs, performance.now()) + (payload.length > PART_BYTES ? partMs(at) : 0);
+    seen.maxQueueMs = Math.max(seen.maxQueueMs, freeAtMs - performance.now());
     await sleep(freeAtMs - performance.now());
     inFlight -= 1;
     return isLost(at) ? new Promise(() => undefined) : payload;
@@ -83,6 +90,21 @@ test.each([200, 2_000])('the window closes when a part suddenly takes %i ms', as
   const result = await download({ partMs: (at) => (at < 50 ? 1 : ms) });
   expect(result).toMatchObject(WHOLE);
   expect(Math.max(...result.inFlight.slice(70))).toBe(1);
+});
+
+const SUDDENLY_SLOW = { partMs: (at: number) => (at < 50 ? 1 : 200) };
+
+test('heartbeats that share the connection queue behind at most one part when the link slows down', async () => {
+  expect(await download({ ...SUDDENLY_SLOW, Server: ControlServer })).toMatchObject({ ...WHOLE, maxQueueMs: 200 });
+});
+
+test('mutant: with a window on that connection, they queue for longer than any election timeout', async () => {
+  const { maxQueueMs } = await download({ ...SUDDENLY_SLOW, Server: AdminServer });
+  expect(maxQueueMs).toBeGreaterThan(DEFAULT_TIMINGS.electionTimeoutMaxMs);
+});
+
+test('without a window, a lost part is read again', async () => {
+  expect(await download({ isLost: (at) => at % 23 === 0, Server: ControlServer })).toMatchObject(WHOLE);
 });
 
 test('a slow consumer keeps the stream alive, and at most a window is read ahead', async () => {

@@ -57,12 +57,15 @@ export function adminOff(who: string): GraftError {
 export class AdminServer {
   readonly #context: DriverContext;
   readonly #isAllowed: boolean;
+  readonly #window: number;
   readonly #streams = new Map<string, ReplyStream>();
   readonly #pending = new Set<AbortController>();
   #pendingReads = 0;
 
-  constructor(context: DriverContext, { allowAdmin }: { readonly allowAdmin: boolean }) {
+  /** @param window how many parts of a stream a client is invited to request at once. */
+  constructor(context: DriverContext, { allowAdmin }: { readonly allowAdmin: boolean }, window = STREAM_WINDOW_PARTS) {
     this.#context = context;
+    this.#window = window;
     this.#isAllowed = allowAdmin && context.node?.admin !== undefined;
   }
 
@@ -126,7 +129,7 @@ export class AdminServer {
     try {
       const { result, stream }: AdminReply = (await this.#context.node?.admin?.(op, args, abort.signal)) ?? {};
       if (stream === undefined) return this.#encode({ result });
-      return this.#encode({ result, stream: this.#addStream(stream, abort), window: STREAM_WINDOW_PARTS });
+      return this.#encode({ result, stream: this.#addStream(stream, abort), window: this.#window });
     } finally {
       this.#pending.delete(abort);
     }

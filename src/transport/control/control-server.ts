@@ -20,6 +20,12 @@ const GROUP: OptionGroup = {
 };
 
 /**
+ * The driver may send responses and heartbeats over one connection, as that for NATS does. If the link slows down, a
+ * larger window delays the heartbeats beyond the lease (docs/internals/replication.md, rule 42, backups).
+ */
+const SHARED_WINDOW_PARTS = 1;
+
+/**
  * Serves the requests of a `ClusterClient` as bytes, so that a driver only has to authenticate and carry them. Create it
  * in the driver's `init`, and close it in `close`.
  */
@@ -33,7 +39,7 @@ export class ControlServer {
     checkOptions(permissions, GROUP);
     this.#context = context;
     this.#allowStepDown = permissions.allowStepDown ?? false;
-    this.#admin = new AdminServer(context, { allowAdmin: permissions.allowAdmin ?? false });
+    this.#admin = new AdminServer(context, { allowAdmin: permissions.allowAdmin ?? false }, SHARED_WINDOW_PARTS);
   }
 
   /** Whether administrative requests are performed: they are allowed, and the node is a replica. */
