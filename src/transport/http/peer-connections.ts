@@ -70,6 +70,10 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
   readonly #headers: Readonly<Record<string, string>>;
   #endpoint: Endpoint;
   #isDestroyed = false;
+  #respondedAtMs = Number.NEGATIVE_INFINITY;
+  #wasKeptAlive = false;
+  /** How many keep-alive connections the server has ended with a successful response, as nginx does after 1,000 requests. */
+  #retiredConnections = 0;
 
   constructor(peer: Target, connections: number, deps: HttpClientDeps) {
     this.peer = peer;
@@ -95,7 +99,7 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
 
   /**
    * Rejects if there is no response within `timeoutMs`. While the connection is still being made it waits longer, up to
-   * the connect timeout.
+   * the connect timeout. For a pipelined request the time counts from the latest response, since it waits for those before it.
    *
    * It uses `dispatch`, undici's lowest layer. The promises, streams and signals above that would cost a sixth of the
    * time of a message on loopback, and a leadership transfer needs five messages.
@@ -118,21 +122,31 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
       const chunks: Uint8Array[] = [];
       let started: HttpRequestController | undefined;
       let timedOut: Error | undefined;
-      const timer = new TimeLimit(timeoutMs, () => {
-        timedOut = new Error(`no answer within ${timeoutMs} ms`);
-        started?.abort(timedOut);
-      });
+      let retiredAtStart = 0;
+      const abortIfDue = (): void => {
+        const leftMs = pipelining === 'following' ? this.#respondedAtMs + timeoutMs - performance.now() : 0;
+        if (leftMs >= 1) timer = new TimeLimit(Math.floor(leftMs), abortIfDue);
+        else {
+          timedOut = new Error(`no answer within ${timeoutMs} ms`);
+          started?.abort(timedOut);
+        }
+      };
+      let timer = new TimeLimit(timeoutMs, abortIfDue);
       pool.dispatch(request, {
-        onRequestStart(controller) {
+        onRequestStart: (controller) => {
           // Throwing ends only the request. Aborting would also end the connection that was just made, and a peer whose
           // handshakes take longer than the timeout would never get a message.
           if (timedOut !== undefined) throw timedOut;
-          // undici repeats a pipelined request on the next connection, and the peer could get its messages twice.
-          if (started !== undefined) throw new Error('the connection has ended before the response');
+          // undici repeats a pipelined request on the next connection, and the peer could get its messages twice. One repeat
+          // is allowed after `connection: close`, since the server has ignored the later requests (RFC 9112, section 9.6).
+          if (started === undefined) retiredAtStart = this.#retiredConnections;
+          else if (this.#retiredConnections > retiredAtStart) retiredAtStart = Number.POSITIVE_INFINITY;
+          else throw new Error('the connection has ended before the response');
           started = controller;
         },
         // The last status counts, since informational (1xx) responses may precede it.
-        onResponseStart(_controller, code, responseHeaders) {
+        onResponseStart: (_controller, code, responseHeaders) => {
+          if (code >= 200) this.#noteResponse(code, responseHeaders?.['connection']);
           statusCode = code;
           stream = responseHeaders?.[STREAM_HEADER];
           streamSpan = responseHeaders?.[STREAM_SPAN_HEADER];
@@ -151,6 +165,14 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
         },
       });
     });
+  }
+
+  #noteResponse(statusCode: number, connectionHeader: unknown): void {
+    const isKeptAlive = String(connectionHeader).toLowerCase() !== 'close';
+    // Without keep-alive, every pipelined request would be sent twice. They fail instead, which pauses pipelining.
+    if (this.#wasKeptAlive && !isKeptAlive && statusCode < 300) this.#retiredConnections += 1;
+    this.#wasKeptAlive = isKeptAlive;
+    this.#respondedAtMs = performance.now();
   }
 
   #currentEndpoint(): Endpoint {

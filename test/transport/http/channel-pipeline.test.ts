@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
 import { ChannelPipeline } from '../../../src/transport/http/channel-pipeline.js';
 import { OutgoingStream } from '../../../src/transport/http/channel-stream.js';
@@ -14,8 +14,10 @@ const patient = { bodyTimeoutMs: 60_000, connectTimeoutMs: 60_000, requestTimeou
 const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000, interval: 5 });
 const bulk = (byte: number) => new Uint8Array(1_048_576).fill(byte);
 
-test('bulk data arrives in order without responses, and is not repeated when the connection breaks', async () => {
-  await using cluster = await HttpCluster.of(['a', 'b']);
+/** Connects a channel to a server that answers the message 0 at once, and leaves the other responses to the test. */
+async function channelToServer() {
+  const cluster = await HttpCluster.of(['a', 'b']);
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
   const [received, held]: [number[], ServerResponse[]] = [[], []];
   const server = createServer(async (incoming, response) => {
     if (incoming.method !== 'POST') return void response.end();
@@ -24,17 +26,61 @@ test('bulk data arrives in order without responses, and is not repeated when the
     if (byte === 0) response.writeHead(202).end();
     else held.push(response);
   }).listen(await cluster.vacate('b'), '127.0.0.1');
-  using _ = { [Symbol.dispose]: () => server.close().closeAllConnections() };
+  onTestFinished(() => server.close().closeAllConnections());
   await once(server, 'listening');
   const { driver } = await cluster.join('a', patient);
   const channel = driver.openPeerChannel(() => undefined);
-  for (const byte of [0, 1, 2, 3, 4]) channel.send(parseNodeId('b'), bulk(byte));
+  const send = (...bytes: number[]) => {
+    for (const byte of bytes) channel.send(parseNodeId('b'), bulk(byte));
+  };
+  return { received, held, send, counts: () => driver.counts.replicas['b'] };
+}
+
+test('bulk data arrives in order without responses, and is not repeated when the connection breaks', async () => {
+  const { received, held, send, counts } = await channelToServer();
+  send(0, 1, 2, 3, 4);
   await until(() => held.length === 4);
   held[0].destroy();
-  await until(() => driver.counts.replicas['b'].failed === 1);
-  channel.send(parseNodeId('b'), bulk(0));
+  await until(() => counts().failed === 1);
+  send(0);
   await until(() => received.length > 5);
   expect(received).toEqual([0, 1, 2, 3, 4, 0]);
+});
+
+test('the requests that a gateway ignores after "connection: close" are repeated, but only once', async () => {
+  const { received, held, send, counts } = await channelToServer();
+  send(0, 1, 2, 3, 4);
+  await until(() => held.length === 4);
+  held[0].writeHead(202, { connection: 'close' }).end();
+  await until(() => held.length === 7 || counts().failed > 0);
+  expect([received.slice(5), counts().failed]).toEqual([[2, 3, 4], 0]);
+  held[4].writeHead(202).end();
+  held[5].writeHead(202, { connection: 'close' }).end();
+  await until(() => held.length > 7 || counts().failed > 0);
+  expect(held).toHaveLength(7);
+});
+
+test('on a slow link, the timeout of a pipelined request counts from the response before it', async () => {
+  const { held, send, counts } = await channelToServer();
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  using _ = { [Symbol.dispose]: () => vi.useRealTimers() };
+  const timeoutMs = patient.connectTimeoutMs + patient.bodyTimeoutMs;
+  send(0);
+  for (let byte = 1; byte <= 17; byte++) {
+    send(byte);
+    await until(() => held.length === byte);
+  }
+  // The pipeline is full, so each further request shows that a response has arrived.
+  send(18, 19);
+  held[0].writeHead(202).end();
+  for (const index of [1, 2]) {
+    vi.advanceTimersByTime(0.4 * timeoutMs * index);
+    held[index].writeHead(202).end();
+    await until(() => held.length === 17 + index || counts().failed > 0);
+  }
+  expect(counts().failed).toBe(0);
+  vi.advanceTimersByTime(timeoutMs);
+  await until(() => counts().failed === 1);
 });
 
 /** Returns a function that queues messages behind a request, and resolves with how many requests follow that at once. */
