@@ -80,9 +80,10 @@ export class ReplicaChannel {
     this.#channel?.sendHello(encodeReplicaMessage(hello), ids, addresses);
   }
 
-  /** Whether the election's messages share a connection with this channel, as they do on subjects. */
+  /** Whether the election's messages may queue behind those of this channel. Only `namedChannels` promises a separate queue. */
   get carriesHeartbeats(): boolean {
-    return !('openPeerChannel' in this.#options.driver);
+    const { driver } = this.#options;
+    return !('openPeerChannel' in driver && driver.namedChannels === true);
   }
 
   /** The size limit for a command or a part of a snapshot, so that it fits into one message. */

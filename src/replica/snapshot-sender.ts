@@ -5,7 +5,11 @@ import { RESEND_AFTER_MS } from '../core/raft/raft-state.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { SnapshotProgress } from '../core/replication/messages.js';
 import { type PartToSend, SnapshotTransfer } from '../core/replication/snapshot-transfer.js';
-import { MAX_SNAPSHOT_QUEUE_BYTES, MAX_SNAPSHOT_WINDOW_BYTES } from '../core/replication/snapshot-window.js';
+import {
+  MAX_SNAPSHOT_PART_BYTES,
+  MAX_SNAPSHOT_QUEUE_BYTES,
+  MAX_SNAPSHOT_WINDOW_BYTES,
+} from '../core/replication/snapshot-window.js';
 import type { Timer } from '../runtime/clock.js';
 import type { SnapshotReader } from '../storage/segments/log-storage.js';
 import { StateDigest } from '../storage/segments/snapshot-format.js';
@@ -179,8 +183,10 @@ export class SnapshotSender implements CatchingUp {
     const { to, snapshot, parts, transfer } = outgoing;
     const isCurrent = (): boolean => this.#outgoing.get(to) === outgoing;
     const maxBytes = this.#carriesHeartbeats ? MAX_SNAPSHOT_QUEUE_BYTES : MAX_SNAPSHOT_WINDOW_BYTES;
+    const windowBytes = (): number =>
+      channel.carriesHeartbeats ? MAX_SNAPSHOT_PART_BYTES : limits.sending.share * maxBytes;
     const next = (): PartToSend | undefined =>
-      transfer.next({ partBytes: channel.maxDataBytes, windowBytes: limits.sending.share * maxBytes }, clock.nowMs());
+      transfer.next({ partBytes: channel.maxDataBytes, windowBytes: windowBytes() }, clock.nowMs());
     outgoing.timer?.cancel();
     outgoing.isSending = true;
     for (let part = next(); part !== undefined; part = next()) {

@@ -5,6 +5,7 @@ import { SnapshotInbox } from '../../src/core/replication/snapshot-inbox.js';
 import { ownLimits } from '../../src/replica/limits.js';
 import { SnapshotReceiver } from '../../src/replica/snapshot-receiver.js';
 import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
+import { TransferPermits } from '../../src/replica/transfer-permits.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
 import { rounds } from '../support/rounds.js';
 
@@ -13,6 +14,7 @@ const MIB = 1_048_576;
 /** The state repeats one piece. It is here twice, so that any part can be compared with one slice. */
 const PIECES = Buffer.concat(Array(2).fill(randomBytes(MB)));
 const nothing = (): undefined => undefined;
+const hostLimits = () => ({ ...ownLimits(new SimulatedClock()), sending: new TransferPermits(4) });
 
 class Transfer {
   readonly clock = new SimulatedClock();
@@ -104,9 +106,9 @@ class Transfer {
 
 describe.each([
   ['a connection of its own', false],
-  ['the connection of the heartbeats', true],
-])('a snapshot on %s', (_what, carriesHeartbeats) => {
-  const transferWith = (conditions) => new Transfer({ carriesHeartbeats, ...conditions });
+  ['the connection of a host', true],
+])('a snapshot on %s', (_what, isHost) => {
+  const transferWith = (conditions) => new Transfer({ ...(isHost && { limits: hostLimits() }), ...conditions });
 
   test('takes less than 1.5 s for 100 MB at 100 MB a second and 50 ms, and fits into a transport queue', async () => {
     const transfer = transferWith({ queueBytes: 8 * MIB });
@@ -124,7 +126,7 @@ describe.each([
   test('is sent once if the link becomes 100 times slower, and the queue is short again after one window', async () => {
     const transfer = transferWith({ length: 40 * MB });
     transfer.clock.setTimer(400, () => Object.assign(transfer, { bytesPerSecond: MB }));
-    transfer.clock.setTimer(carriesHeartbeats ? 7_500 : 13_000, () => Object.assign(transfer, { longestWaitMs: 0 }));
+    transfer.clock.setTimer(isHost ? 7_500 : 13_000, () => Object.assign(transfer, { longestWaitMs: 0 }));
     expect(await transfer.run()).toBeGreaterThan(15_000);
     expect(transfer.sentBytes).toBe(transfer.length);
     expect(Math.round(transfer.longestWaitMs)).toBeLessThanOrEqual(250);
@@ -142,7 +144,7 @@ describe.each([
     transfer.clock.setTimer(10_000, () => Object.assign(transfer, { diskMs: 0 }));
     expect(await transfer.run()).toBeGreaterThan(10_000);
     expect(transfer.sentBytes).toBe(transfer.length);
-    expect(transfer.mostUnwrittenBytes).toBeLessThanOrEqual((carriesHeartbeats ? 6 : 16) * MIB);
+    expect(transfer.mostUnwrittenBytes).toBeLessThanOrEqual((isHost ? 6 : 16) * MIB);
   });
 
   test('takes at most 1.2 times the bytes through a short queue that drops the rest', async () => {
@@ -178,8 +180,15 @@ test.each([
   expect(transfer.longestWaitMs < 300).toBe(carriesHeartbeats);
 });
 
+test('heartbeats wait for one part at most when a distant link drops from 100 to 1 MB a second', async () => {
+  const transfer = new Transfer({ length: 40 * MB, carriesHeartbeats: true });
+  transfer.clock.setTimer(400, () => Object.assign(transfer, { bytesPerSecond: MB }));
+  await transfer.run();
+  expect(transfer.longestWaitMs).toBeLessThan(265);
+});
+
 test('concurrent transfers share the window', async () => {
-  const transfer = new Transfer({ length: 10 * MB, carriesHeartbeats: true });
+  const transfer = new Transfer({ length: 10 * MB, limits: hostLimits() });
   for (const other of ['c', 'd']) transfer.limits.sending.request(other, 'beginning');
   await transfer.run();
   expect(transfer.mostUnwrittenBytes).toBeLessThanOrEqual(2 * MIB);
