@@ -4,6 +4,7 @@ import { senderNamedIn } from '../core/raft/cluster-filter.js';
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { AppendRequest, ReplicaMessage, SeatNotice } from '../core/replication/messages.js';
+import { BARRIER_INDEX } from '../core/replication/snapshot-barriers.js';
 import type { Clock, Timer } from '../runtime/clock.js';
 import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 import type { PeerChannel, PeerChannelDriver } from '../transport/peer-channel-driver.js';
@@ -86,6 +87,12 @@ export class ReplicaChannel {
     return !('openPeerChannel' in driver && driver.namedChannels === true);
   }
 
+  /** Whether no other election or pool uses the connection. Undefined if the driver does not say. */
+  get hasDedicatedConnection(): boolean | undefined {
+    const { driver } = this.#options;
+    return 'openPeerChannel' in driver ? undefined : driver.hasDedicatedConnection;
+  }
+
   /** The size limit for a command or a part of a snapshot, so that it fits into one message. */
   get maxDataBytes(): number {
     if (this.#channel === undefined) return 0;
@@ -100,7 +107,7 @@ export class ReplicaChannel {
     const mayBeNotice = message.kind === 'appendRequest' || message.kind === 'acknowledgement';
     if (mayBeNotice && this.#notices.hold(to, message)) return;
     if (message.kind === 'appendRequest') this.#gathered.push([to, message]);
-    else this.#channel?.send(to, encodeReplicaMessage(message, this.#options.group));
+    else this.#channel?.send(to, encodeReplicaMessage(this.#limitWindow(message), this.#options.group));
   }
 
   /** {@inheritDoc CommitNotices.expedite} */
@@ -124,6 +131,12 @@ export class ReplicaChannel {
     this.#retry?.cancel();
     this.#closed.abort();
     await Promise.all([channel?.close(), this.#resubscribing]);
+  }
+
+  /** A follower that returns no serial gets one part at a time. That protects the other elections on its connection. */
+  #limitWindow(message: ReplicaMessage): ReplicaMessage {
+    const answersPart = message.kind === 'snapshotProgress' && message.lastIndex !== BARRIER_INDEX;
+    return answersPart && this.hasDedicatedConnection === false ? { ...message, serial: undefined } : message;
   }
 
   #resubscribeIfNeeded(): void {

@@ -1,10 +1,12 @@
 import type { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
+import type { Electorate } from '../core/membership/electorate.js';
 import { RESEND_AFTER_MS } from '../core/raft/raft-state.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { SnapshotProgress } from '../core/replication/messages.js';
-import { type PartToSend, SnapshotTransfer } from '../core/replication/snapshot-transfer.js';
+import { BARRIER_INDEX, SnapshotBarriers } from '../core/replication/snapshot-barriers.js';
+import { type PartToSend, SnapshotTransfer, type TransferLimits } from '../core/replication/snapshot-transfer.js';
 import {
   MAX_SNAPSHOT_PART_BYTES,
   MAX_SNAPSHOT_QUEUE_BYTES,
@@ -24,6 +26,8 @@ export interface SenderDeps extends SnapshotDeps {
 
 /** A transfer gives up its permit after this long without a response. It is over twice the longest interval of probes. */
 const PAUSE_AFTER_MS = 5_000;
+/** Less room than this stays unused, so that parts do not become ever shorter. */
+const MIN_ROOM_BYTES = MAX_SNAPSHOT_PART_BYTES / 4;
 
 /** A snapshot on its way to one follower. */
 interface OutgoingSnapshot {
@@ -54,6 +58,7 @@ export class SnapshotSender implements CatchingUp {
   readonly #beginning = new Map<NodeId, TransferPermit>();
   readonly #outgoing = new Map<NodeId, OutgoingSnapshot>();
   readonly #recipients = new Map<NodeId, Recipient>();
+  readonly #barriers = new SnapshotBarriers();
   readonly #onUnreadable: (error: GraftError) => void;
   #isClosed = false;
 
@@ -93,6 +98,10 @@ export class SnapshotSender implements CatchingUp {
 
   onProgress(progress: SnapshotProgress): void {
     const { voter, term, lastIndex, offset } = progress;
+    if (lastIndex === BARRIER_INDEX) {
+      this.#onBarrierResponse(progress);
+      return;
+    }
     const outgoing = this.#outgoing.get(voter);
     if (outgoing?.term !== term || outgoing.snapshot.index !== lastIndex || this.#endIfObsolete(outgoing)) return;
     if (offset >= outgoing.snapshot.bytes) {
@@ -105,7 +114,7 @@ export class SnapshotSender implements CatchingUp {
     // The response to a later probe continues the transfer.
     if (!outgoing.permit.isHeld) return;
     outgoing.transfer.onProgress(progress, clock.nowMs());
-    if (!outgoing.isSending) void this.#fillWindow(outgoing);
+    if (!outgoing.isSending) void this.#fillWindow(outgoing, { hasResponded: true });
   }
 
   /** A recipient counts until it has the entry `newest`, or has made no progress since the last call. */
@@ -178,29 +187,68 @@ export class SnapshotSender implements CatchingUp {
     }
   }
 
-  async #fillWindow(outgoing: OutgoingSnapshot): Promise<void> {
-    const { channel, clock, limits, loop } = this.#deps;
+  /** Only a response of that follower or a new part restarts its timer. The barriers of other transfers must not delay its probe. */
+  async #fillWindow(outgoing: OutgoingSnapshot, { hasResponded = false } = {}): Promise<void> {
+    const { clock, loop } = this.#deps;
     const { to, snapshot, parts, transfer } = outgoing;
     const isCurrent = (): boolean => this.#outgoing.get(to) === outgoing;
-    const maxBytes = this.#carriesHeartbeats ? MAX_SNAPSHOT_QUEUE_BYTES : MAX_SNAPSHOT_WINDOW_BYTES;
-    const windowBytes = (): number =>
-      channel.carriesHeartbeats ? MAX_SNAPSHOT_PART_BYTES : limits.sending.share * maxBytes;
-    const next = (): PartToSend | undefined =>
-      transfer.next({ partBytes: channel.maxDataBytes, windowBytes: windowBytes() }, clock.nowMs());
+    const next = (): PartToSend | undefined => transfer.next(this.#transferLimits(), clock.nowMs());
+    let part = next();
+    if (part === undefined && !hasResponded) return;
     outgoing.timer?.cancel();
     outgoing.isSending = true;
-    for (let part = next(); part !== undefined; part = next()) {
+    for (; part !== undefined; part = next()) {
       const bytes = transfer.offset ?? 0;
       // A cancelled transfer has closed its snapshot.
       const data = await parts.read(part, bytes).catch((cause) => (isCurrent() ? this.#report(cause) : undefined));
       if (!isCurrent()) return;
       if (data === undefined) return this.#finish(to, undefined);
       this.#send(outgoing, part, data);
+      this.#sendBarrier(outgoing.term, this.#barriers.onSent(data.length));
       loop.post({ kind: 'snapshotAdvanced', to, progress: { bytes, totalBytes: snapshot.bytes } });
       if (!isCurrent()) return;
     }
     outgoing.isSending = false;
     this.#startTimer(outgoing);
+  }
+
+  /** Heartbeats wait behind one part's bytes at most: either no more are in flight, or barriers have shown the rest to be elsewhere. */
+  #transferLimits(): TransferLimits {
+    const { channel, group, limits } = this.#deps;
+    const partBytes = channel.maxDataBytes;
+    const maxBytes = this.#carriesHeartbeats ? MAX_SNAPSHOT_QUEUE_BYTES : MAX_SNAPSHOT_WINDOW_BYTES;
+    const windowBytes = limits.sending.share * maxBytes;
+    if (!channel.carriesHeartbeats) return { partBytes, windowBytes };
+    const electorate = this.#barrierElectorate;
+    const roomBytes = electorate === undefined ? 0 : this.#barriers.roomBytes(group.elector.settings.id, electorate);
+    if (roomBytes >= MIN_ROOM_BYTES) return { partBytes: Math.min(partBytes, roomBytes), windowBytes };
+    return { partBytes, windowBytes: Math.min(windowBytes, MAX_SNAPSHOT_PART_BYTES) };
+  }
+
+  /** Undefined on a shared connection, since barriers prove nothing about the heartbeats of other elections. */
+  get #barrierElectorate(): Electorate | undefined {
+    const { channel, group } = this.#deps;
+    return channel.hasDedicatedConnection ? group.replicator?.configuration.electorate : undefined;
+  }
+
+  /** A voter that is being sent a snapshot gets no barrier, which could displace a probe in its inbox. */
+  #sendBarrier(term: Term, serial: number): void {
+    const { channel, group } = this.#deps;
+    const leader = group.elector.settings.id;
+    const empty = { last: { term, index: BARRIER_INDEX }, length: 0, offset: 0, data: new Uint8Array() };
+    for (const voter of this.#barrierElectorate?.voters ?? []) {
+      if (voter === leader || this.#outgoing.has(voter)) continue;
+      channel.send(voter, { kind: 'snapshotPart', term, leader, ...empty, serial });
+    }
+  }
+
+  #onBarrierResponse({ voter, term, serial }: SnapshotProgress): void {
+    const electorate = this.#barrierElectorate;
+    if (electorate === undefined || serial === undefined || term !== this.#deps.group.elector.term) return;
+    this.#barriers.onResponse(voter, serial, electorate);
+    for (const outgoing of this.#outgoing.values()) {
+      if (outgoing.term === term && outgoing.permit?.isHeld && !outgoing.isSending) void this.#fillWindow(outgoing);
+    }
   }
 
   #startTimer(outgoing: OutgoingSnapshot): void {

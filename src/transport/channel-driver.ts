@@ -36,6 +36,8 @@ export interface Channel {
 
 /** Publish-subscribe for bytes, used by pools and replicas. Messages may be lost, duplicated, reordered and delayed. */
 export interface ChannelDriver {
+  /** @internal Whether one node and one channel have an ordered connection to themselves. Undefined if that is unknown. */
+  readonly hasDedicatedConnection?: boolean | undefined;
   /**
    * Opens one of any number of channels, and resolves when messages published from now on will arrive. If that fails,
    * or if `signal` aborts, it rejects and leaves nothing open.

@@ -1,6 +1,8 @@
 // Rule 28, snapshots: a real sender and receiver, with a link and a disk on a simulated clock.
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test, vi } from 'vitest';
+import { Electorate } from '../../src/core/membership/electorate.js';
+import { SnapshotBarriers } from '../../src/core/replication/snapshot-barriers.js';
 import { SnapshotInbox } from '../../src/core/replication/snapshot-inbox.js';
 import { ownLimits } from '../../src/replica/limits.js';
 import { SnapshotReceiver } from '../../src/replica/snapshot-receiver.js';
@@ -15,6 +17,7 @@ const MIB = 1_048_576;
 const PIECES = Buffer.concat(Array(2).fill(randomBytes(MB)));
 const nothing = (): undefined => undefined;
 const hostLimits = () => ({ ...ownLimits(new SimulatedClock()), sending: new TransferPermits(4) });
+const DEDICATED = { carriesHeartbeats: true, hasDedicatedConnection: true };
 
 class Transfer {
   readonly clock = new SimulatedClock();
@@ -25,6 +28,10 @@ class Transfer {
   diskMs = 0;
   queueBytes = Number.POSITIVE_INFINITY;
   carriesHeartbeats = false;
+  hasDedicatedConnection = false;
+  voters = ['a', 'b', 'c'];
+  /** Where the voter c is. The leader is a, and b gets the snapshot. */
+  third: 'near' | 'behind the link' | 'down' = 'near';
   /** Returns the further delay of each copy of a message that arrives. */
   copies = (): number[] => [0];
 
@@ -46,13 +53,23 @@ class Transfer {
 
   /** Resolves with the time until the snapshot is committed. */
   async run(): Promise<number> {
-    const { length, carriesHeartbeats } = this;
+    const { length, carriesHeartbeats, hasDedicatedConnection } = this;
+    const third = new SnapshotReceiver({
+      ...this.#depsOf('c'),
+      channel: { send: (_to, progress) => this.#sender.onProgress(progress) },
+      log: { durableTerm: 2 },
+    });
+    const send = (to: string, part): void => {
+      const farMs = Math.max(0, this.#freeAtMs - this.clock.nowMs()) + this.roundTripMs;
+      if (to === 'b') this.#sendPart(part);
+      else if (this.third !== 'down') this.clock.setTimer(this.third === 'near' ? 1 : farMs, () => third.onPart(part));
+    };
     async function* read() {
       for (let at = 0; at < length; at += MB) yield PIECES.subarray(0, MB);
     }
     this.#sender = new SnapshotSender({
       ...this.#depsOf('a'),
-      channel: { send: (_to, part) => this.#sendPart(part), maxDataBytes: MB, carriesHeartbeats },
+      channel: { send, maxDataBytes: MB, carriesHeartbeats, hasDedicatedConnection },
       log: { snapshots: { open: async () => ({ term: 1, index: 9, bytes: length, read, close: nothing }) } },
       loop: { post: ({ kind, index }) => kind === 'snapshotSent' && (index ?? this.#sender.begin('b')) },
     });
@@ -72,7 +89,11 @@ class Transfer {
   }
 
   #depsOf(id: string) {
-    const group = { elector: { term: 2, settings: { id } }, replicator: { commitIndex: 0, progressOf: () => ({}) } };
+    const configuration = { electorate: new Electorate({ voters: this.voters, size: this.voters.length }) };
+    const group = {
+      elector: { term: 2, settings: { id } },
+      replicator: { commitIndex: 0, configuration, progressOf: () => ({}) },
+    };
     const reporter = { report: (error) => expect.fail(error.message) };
     return { clock: this.clock, limits: this.limits, environment: { isReachable: () => true }, group, reporter };
   }
@@ -105,10 +126,11 @@ class Transfer {
 }
 
 describe.each([
-  ['a connection of its own', false],
-  ['the connection of a host', true],
-])('a snapshot on %s', (_what, isHost) => {
-  const transferWith = (conditions) => new Transfer({ ...(isHost && { limits: hostLimits() }), ...conditions });
+  ['a connection of its own', false, () => ({})],
+  ['the connection of a host', true, () => ({ limits: hostLimits() })],
+  ['a connection with heartbeats to a near quorum', true, () => DEDICATED],
+])('a snapshot on %s', (_what, isShared, link) => {
+  const transferWith = (conditions) => new Transfer({ ...link(), ...conditions });
 
   test('takes less than 1.5 s for 100 MB at 100 MB a second and 50 ms, and fits into a transport queue', async () => {
     const transfer = transferWith({ queueBytes: 8 * MIB });
@@ -126,7 +148,7 @@ describe.each([
   test('is sent once if the link becomes 100 times slower, and the queue is short again after one window', async () => {
     const transfer = transferWith({ length: 40 * MB });
     transfer.clock.setTimer(400, () => Object.assign(transfer, { bytesPerSecond: MB }));
-    transfer.clock.setTimer(isHost ? 7_500 : 13_000, () => Object.assign(transfer, { longestWaitMs: 0 }));
+    transfer.clock.setTimer(isShared ? 7_500 : 13_000, () => Object.assign(transfer, { longestWaitMs: 0 }));
     expect(await transfer.run()).toBeGreaterThan(15_000);
     expect(transfer.sentBytes).toBe(transfer.length);
     expect(Math.round(transfer.longestWaitMs)).toBeLessThanOrEqual(250);
@@ -144,7 +166,7 @@ describe.each([
     transfer.clock.setTimer(10_000, () => Object.assign(transfer, { diskMs: 0 }));
     expect(await transfer.run()).toBeGreaterThan(10_000);
     expect(transfer.sentBytes).toBe(transfer.length);
-    expect(transfer.mostUnwrittenBytes).toBeLessThanOrEqual((isHost ? 6 : 16) * MIB);
+    expect(transfer.mostUnwrittenBytes).toBeLessThanOrEqual((isShared ? 6 : 16) * MIB);
   });
 
   test('takes at most 1.2 times the bytes through a short queue that drops the rest', async () => {
@@ -180,11 +202,40 @@ test.each([
   expect(transfer.longestWaitMs < 300).toBe(carriesHeartbeats);
 });
 
-test('heartbeats wait for one part at most when a distant link drops from 100 to 1 MB a second', async () => {
-  const transfer = new Transfer({ length: 40 * MB, carriesHeartbeats: true });
-  transfer.clock.setTimer(400, () => Object.assign(transfer, { bytesPerSecond: MB }));
-  await transfer.run();
-  expect(transfer.longestWaitMs).toBeLessThan(265);
+describe('when a distant link drops from 100 to 1 MB a second', () => {
+  async function longestWaitMs(conditions): Promise<number> {
+    const transfer = new Transfer({ length: 40 * MB, ...DEDICATED, ...conditions });
+    transfer.clock.setTimer(400, () => Object.assign(transfer, { bytesPerSecond: MB }));
+    await transfer.run();
+    return transfer.longestWaitMs;
+  }
+
+  test.each([
+    ['other elections may share the connection', { hasDedicatedConnection: false }],
+    ['the quorum is behind that link', { third: 'behind the link' }],
+    ['the third voter is down', { third: 'down' }],
+    ['the follower is one of two voters', { voters: ['a', 'b'] }],
+  ])('heartbeats wait for one part at most if %s', async (_what, conditions) => {
+    expect(await longestWaitMs(conditions)).toBeLessThan(265);
+  });
+
+  test('mutant: they wait for seconds if barriers are ignored', async () => {
+    using roomBytes = vi.spyOn(SnapshotBarriers.prototype, 'roomBytes');
+    roomBytes.mockReturnValue(MB);
+    expect(await longestWaitMs({ third: 'behind the link' })).toBeGreaterThan(5_000);
+  });
+});
+
+test('the window shrinks to one part when the near voter stops responding', async () => {
+  const transfer = new Transfer({ length: 40 * MB, ...DEDICATED });
+  transfer.clock.setTimer(400, () => Object.assign(transfer, { third: 'down' }));
+  transfer.clock.setTimer(410, () => Object.assign(transfer, { mostUnwrittenBytes: 0 }));
+  expect(await transfer.run()).toBeGreaterThan(1_500);
+  expect(transfer.mostUnwrittenBytes).toBeLessThanOrEqual(255 * 1_024);
+});
+
+test('a single voter waits for no barrier', async () => {
+  expect(await new Transfer({ ...DEDICATED, voters: ['a'] }).run()).toBeLessThan(1_500);
 });
 
 test('concurrent transfers share the window', async () => {

@@ -47,6 +47,14 @@ export class NatsLink {
   }
 
   /**
+   * How many channels use the connection. The caller's connection may have any number of users.
+   * @internal
+   */
+  get users(): number {
+    return isNatsConnection(this.#source) ? Number.POSITIVE_INFINITY : this.#users;
+  }
+
+  /**
    * Resolves with the open connection. Call {@link release} once for each call, even if it rejects.
    * @param report told once of each reason why no server accepts. Without it, only one round of dials is made.
    * @throws GraftError `DRIVER_FAILED`; the reason of `attempt`.

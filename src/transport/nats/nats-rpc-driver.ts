@@ -123,6 +123,12 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
     return this.#session?.channel.linked?.connection.info;
   }
 
+  /** @internal */
+  get hasDedicatedConnection(): boolean {
+    // A replica is two users: its node and its channel.
+    return !this.#settings.isShared && this.#link.users <= 2;
+  }
+
   /** {@inheritDoc RpcDriver.shared} */
   get shared(): SharedParts {
     return this.#link.shared;
