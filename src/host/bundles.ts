@@ -87,6 +87,11 @@ export class BundleLane {
     };
   }
 
+  /** A named channel has its own queue. On subjects, the lanes share a connection. */
+  get hasOwnQueue(): boolean {
+    return 'openPeerChannel' in this.#options.driver;
+  }
+
   /** The size limit for the payload of a frame, if there is one. */
   get longestPayload(): number | undefined {
     const limit = this.#channel?.longestPayload;

@@ -66,6 +66,10 @@ export class GroupDriver extends EnvironmentDriver implements RpcDriver, PeerCha
     return this.#links.lanes.groups.longestPayload;
   }
 
+  get hasSeparateQueues(): boolean {
+    return this.#links.lanes.groups.hasOwnQueue;
+  }
+
   get payloadsMayBeKept(): boolean {
     return this.#links.lanes.groups.payloadsMayBeKept;
   }

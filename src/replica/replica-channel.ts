@@ -84,7 +84,7 @@ export class ReplicaChannel {
   /** Whether the election's messages may queue behind those of this channel. Only `namedChannels` promises a separate queue. */
   get carriesHeartbeats(): boolean {
     const { driver } = this.#options;
-    return !('openPeerChannel' in driver && driver.namedChannels === true);
+    return !('openPeerChannel' in driver && (driver.hasSeparateQueues ?? driver.namedChannels) === true);
   }
 
   /** Whether no other election or pool uses the connection. Undefined if the driver does not say. */

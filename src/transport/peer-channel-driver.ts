@@ -29,6 +29,8 @@ export interface PeerChannelDriver {
    * and its own queue to each peer, so that no channel waits behind another.
    */
   readonly namedChannels?: true;
+  /** @internal Whether heartbeats never queue behind the channel's messages. Default: {@link namedChannels}. */
+  readonly hasSeparateQueues?: boolean;
   /**
    * Opens a channel, before or after `init`. It carries messages while the driver serves a node: from `init` to `close`.
    * @param name selects one of several channels. A payload reaches only the peer's channel of the same name, and is lost

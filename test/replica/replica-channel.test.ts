@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { parseClusterName } from '../../src/base/names.js';
 import type { AppendRequest, ReplicaMessage } from '../../src/core/replication/messages.js';
+import { BundleLane } from '../../src/host/bundles.js';
+import { GroupDriver } from '../../src/host/group-driver.js';
 import { ReplicaChannel, type ReplicaChannelOptions } from '../../src/replica/replica-channel.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 import { decodeReplicaMessage, encodeReplicaMessage } from '../../src/wire/replica/codec.js';
@@ -183,4 +185,12 @@ test.each([
   arrive('graft.log.a.replica', buffer.subarray(100, 100 + payload.length));
   buffer.fill(0);
   expect(received).toMatchObject([{ entries: [{ payload: new Uint8Array(1_000).fill(found) }] }]);
+});
+
+test.each([
+  ['subjects', { openChannel: nothing }, true],
+  ['named channels', { openPeerChannel: nothing, namedChannels: true }, false],
+])('a replica and a group know whether heartbeats share a queue on %s', (_what, rpc, isShared) => {
+  const group = new GroupDriver({}, { lanes: { groups: new BundleLane({ driver: rpc }) } }, 1);
+  for (const driver of [rpc, group]) expect(new ReplicaChannel({ driver }).carriesHeartbeats).toBe(isShared);
 });

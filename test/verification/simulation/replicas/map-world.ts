@@ -64,6 +64,7 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
   async startReplica(options: ReplicationOptions & { readonly storage: LogStorage }): Promise<StringMap> {
     const { longestPayload } = this.plan;
     if (longestPayload !== undefined) {
+      options.rpc.hasDedicatedConnection = true;
       const openChannel = options.rpc.openChannel.bind(options.rpc);
       options.rpc.openChannel = async (...args) => ({ ...(await openChannel(...args)), longestPayload });
     }
