@@ -8,7 +8,7 @@ const NAMES = {
   quiescent: 'dragonboat with Quiesce',
 };
 /** The least ratio of a host's commits to those of one replica, by the number of groups that share the load. */
-const SPREAD_AIMS = { 30: 0.4, 300: 0.12 };
+const SPREAD_AIMS = { 30: 0.4, 300: 0.2 };
 
 /** Turns the results of the cases that have run into figures with their aims. */
 export function rowsOf(results, { groups, spreads, turns }) {
