@@ -114,6 +114,7 @@ export class Catalogue {
 
   #onChange(command: CatalogueCommand | undefined): void {
     if (command !== undefined && 'name' in command) this.listener?.changed(command.name);
+    else if (command?.op === 'place') for (const { name } of command.changes) this.listener?.changed(name);
     else this.listener?.allChanged();
     if (command?.op === 'commit' || command?.op === 'publish') this.#requestSnapshot();
   }
@@ -133,7 +134,7 @@ export class Catalogue {
   }
 
   placementOf(placed: Placed): Target {
-    return targetOf({ hosts: this.hosts, catalogue: this.machine }, { voters: placed.voters });
+    return targetOf({ hosts: this.hosts, catalogue: this.machine }, { voters: placed.voters, copies: placed.copies });
   }
 
   /**

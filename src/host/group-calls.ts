@@ -1,8 +1,9 @@
 import { GraftError } from '../base/errors.js';
-import { describe } from '../base/names.js';
+import { describe, type NodeId } from '../base/names.js';
 import type { CheckedPlacement, Listing } from '../core/host/catalogue-records.js';
 import { unknownGroup } from '../core/host/catalogue-state.js';
-import { obstacleOf, refillRefusal, stalledRefill, upgradeRefusal } from '../core/host/refusals.js';
+import { obstacleOf, placementRefusal, refillRefusal, stalledRefill, upgradeRefusal } from '../core/host/refusals.js';
+import { choiceOf } from '../core/host/target.js';
 import { within } from '../runtime/timeouts.js';
 import { type GroupCopy, notReady } from './group-copy.js';
 import {
@@ -20,18 +21,48 @@ import type { WaitLimits } from './reconciler.js';
 /** The calls of a `ReplicaHost` that find, create, remove and refill a group (docs/internals/groups.md, rules G2 and G24). */
 export class GroupCalls<Group> {
   readonly #host: HostParts<Group>;
+  #hasAwaitedHosts = false;
 
   constructor(host: HostParts<Group>) {
     this.#host = host;
   }
 
-  /** @throws GraftError `UNKNOWN_MEMBER` unless all of `voters` are hosts. */
-  async checkHosts(options: MoveOptions): Promise<CheckedPlacement> {
-    const { catalogue } = this.#host;
+  /** @throws GraftError `UNKNOWN_MEMBER` unless all of `voters` are hosts; the reason why the hosts cannot take `copies`. */
+  async checkHosts(name: string, options: MoveOptions): Promise<CheckedPlacement> {
+    const { catalogue, facts, settings } = this.#host;
+    const { signal, copies = settings.copies } = options;
     const voters = parsePlacement(options);
-    if (voters !== undefined || !catalogue.isCurrent) await catalogue.read({ signal: options.signal });
+    if (voters !== undefined || !catalogue.isCurrent) await catalogue.read({ signal });
     catalogue.seatsFor(voters);
-    return { voters, seenIndex: catalogue.machine.index };
+    if (voters !== undefined || copies === undefined) return { voters, seenIndex: catalogue.machine.index };
+    if (!this.#hasAwaitedHosts) await this.#untilRegistered(signal);
+    const check = (): GraftError | undefined =>
+      placementRefusal(facts, catalogue.machine.listings.get(name) ?? { name, number: 0 }, copies);
+    // Only the current catalogue may refuse.
+    if (check() !== undefined) await catalogue.read({ signal });
+    const refusal = await lastingRefusal(this.#host, check, { signal });
+    if (refusal !== undefined) throw refusal;
+    return { choice: choiceOf(facts, copies), seenIndex: catalogue.machine.index };
+  }
+
+  /** The first groups would otherwise all go to the hosts that happen to register or answer first, and then have to move. */
+  async #untilRegistered(signal: AbortSignal | undefined): Promise<void> {
+    const { catalogue, facts, id, reconciler, settings } = this.#host;
+    const { machine } = catalogue;
+    const limits = { signal, timeoutMs: settlingMs(settings) };
+    if (!(await reconciler.until(undefined, () => facts.isUpgraded, limits))) return;
+    // The first registration asks all hosts for theirs.
+    const own = { id, zone: settings.zone, limit: settings.maxGroups, seenIndex: machine.index };
+    if (machine.profiles.size === 0) await catalogue.propose({ op: 'register', ...own }, { signal });
+    const isReady = (host: NodeId): boolean => machine.profiles.has(host) && facts.isReachable(host);
+    await reconciler.until(undefined, () => [...catalogue.placementOf({}).keys()].every(isReady), limits);
+    this.#hasAwaitedHosts = true;
+  }
+
+  /** See `ReplicaHost.move`. */
+  async move(name: string, options: MoveOptions): Promise<void> {
+    const placement = await this.checkHosts(name, options);
+    await this.#host.catalogue.propose({ op: 'move', name, ...placement }, { signal: options.signal });
   }
 
   /** See `ReplicaHost.open`. If a restore or a refill replaces the copy meanwhile, it returns the new one. */
@@ -46,27 +77,33 @@ export class GroupCalls<Group> {
 
   /** Returns this host's copy of the group that has this name now. */
   async find(name: string, options: OpenOptions): Promise<GroupCopy<Group>> {
-    const { catalogue, settings } = this.#host;
+    const { catalogue } = this.#host;
     const { signal, create } = options;
     parsePlacement(options);
     if (!create || !catalogue.isCurrent || catalogue.machine.listings.has(name)) {
       const survivor = await this.#readCatalogue(name, signal);
       if (survivor !== undefined) return survivor;
     }
+    if (create) await this.create(name, options);
+    return await this.#untilCreated(name, signal);
+  }
+
+  /** Creates a group, on whichever hosts, unless this host's catalogue lists it. */
+  async create(name: string, options: MoveOptions): Promise<void> {
+    const { catalogue, disk, limits, settings } = this.#host;
+    const { signal } = options;
     // The command creates nothing while a restore is pending, so it is repeated if that is abandoned.
-    while (create && !catalogue.machine.listings.has(name)) {
-      const placement = await this.checkHosts(options);
-      const heapFull = this.#host.limits.heaps.refusal(`the new group ${describe(name)}`, placement.voters);
-      if (heapFull !== undefined) throw heapFull;
-      const seats = catalogue.seatsFor(placement.voters);
-      const hosts = seats.map(({ voter }) => voter);
-      const noSpace = this.#host.disk.refusal(`the new group ${describe(name)}`, hosts);
-      if (noSpace !== undefined) throw noSpace;
+    while (!catalogue.machine.listings.has(name)) {
+      const placement = await this.checkHosts(name, options);
+      const { choice, voters } = placement;
+      const seats = catalogue.seatsFor(choice?.hosts ?? voters);
+      const [what, hosts] = [`the new group ${describe(name)}`, seats.map(({ voter }) => voter)];
+      const noRoom = choice ? undefined : (limits.heaps.refusal(what, voters) ?? disk.refusal(what, hosts));
+      if (noRoom !== undefined) throw noRoom;
       await catalogue.propose({ op: 'create', name, seats, ...placement, limit: settings.maxGroups }, { signal });
       if (catalogue.machine.pendingOf(name) === undefined) break;
       await this.#until(name, () => catalogue.machine.pendingOf(name) === undefined, signal);
     }
-    return await this.#untilCreated(name, signal);
   }
 
   /** See `ReplicaHost.remove`. */

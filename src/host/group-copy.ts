@@ -240,6 +240,11 @@ export class GroupCopy<Group> implements HostTask, RunListener {
 
   // ---------------------------------------------------------------- RunListener
 
+  get preferredLeader(): NodeId | undefined {
+    const listing = this.#context.catalogue.machine.listings.get(this.name);
+    return listing?.number === this.number ? listing.leader : undefined;
+  }
+
   admits(id: NodeId): boolean {
     return this.#context.reconciler.core.admits(this.name, this.number, id);
   }

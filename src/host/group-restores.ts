@@ -57,7 +57,7 @@ export class GroupRestores<Group> {
   async restore(name: string, file: string | Uint8Array, options: RestoreGroupOptions): Promise<void> {
     const { replace = false, signal } = options;
     parseGroupName(name);
-    const placement = await this.#host.calls.checkHosts(options);
+    const placement = await this.#host.calls.checkHosts(name, options);
     await using backup = await openBackup(file);
     const failure = await this.#restore({ name, file: backup, bytes: backup.bytes, ...placement, replace, signal });
     if (failure !== undefined) throw failure;
@@ -130,7 +130,7 @@ export class GroupRestores<Group> {
   /** The core abandons the restore if this ends before it is committed. @returns as {@link #restore}. */
   async #run(plan: RestorePlan): Promise<unknown> {
     const { catalogue, facts, id, reconciler, settings } = this.#host;
-    const { name, bytes, voters, seenIndex, replace, signal } = plan;
+    const { name, bytes, voters, choice, seenIndex, replace, signal } = plan;
     const hosts = targetVoters(catalogue.placementOf(plan));
     const noSpace = this.#host.disk.refusal(`the restore of group ${describe(name)}`, hosts, bytes, this.#bytes);
     if (noSpace !== undefined) return noSpace;
@@ -145,7 +145,7 @@ export class GroupRestores<Group> {
       if (reserved === undefined) throw restoreOvertaken(name);
       const release = await this.#writes.acquire();
       const firstTerm = await this.#write(plan, reserved).finally(release);
-      const restored = { name, number: reserved.number, firstTerm, voters, seenIndex, replace };
+      const restored = { name, number: reserved.number, firstTerm, voters, choice, seenIndex, replace };
       return await (facts.isUpgraded ? this.#stage(restored, signal) : this.#publish(restored, signal));
     } finally {
       this.#bytes -= bytes;

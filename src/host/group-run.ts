@@ -1,6 +1,5 @@
 import type { GroupNumber, NodeId } from '../base/names.js';
-import { preferenceOrder } from '../core/covers/group-covers.js';
-import type { CoverPort } from '../core/election/cover-port.js';
+import { type GroupCovers, preferenceOrder } from '../core/covers/group-covers.js';
 import type { Administered } from '../replica/admin.js';
 import type { DiskShareDeps } from '../replica/disk-share.js';
 import type { ReplicaSpace } from '../replica/disk-space.js';
@@ -47,6 +46,7 @@ export interface RunContext {
 export interface RunListener {
   readonly number: GroupNumber;
   readonly turn: number;
+  readonly preferredLeader: NodeId | undefined;
   /** Called after each input of the replica. */
   onStep(replica: ReplicaControl): void;
   /** The replica's view may have changed. */
@@ -62,7 +62,7 @@ export interface RunListener {
  */
 export class GroupRun implements DriverOwner {
   readonly driver: GroupDriver;
-  readonly covers: CoverPort;
+  readonly covers: GroupCovers;
   readonly stoppedAtMs: number;
   /** Undefined until the log has been read. */
   replica: ReplicaControl | undefined;
@@ -79,12 +79,14 @@ export class GroupRun implements DriverOwner {
   isServing = false;
   isWithheld = false;
   #slots: LeaderSlots | undefined;
+  #isPreferenceQueued = false;
 
   constructor(context: RunContext, listener: RunListener, stoppedAtMs: number) {
     this.#context = context;
     this.#listener = listener;
     this.stoppedAtMs = stoppedAtMs;
     this.covers = context.links.beats.attach(listener.number, listener.turn);
+    this.covers.preferredLeader = listener.preferredLeader;
     this.driver = new GroupDriver(this, context.links, listener.number);
   }
 
@@ -103,6 +105,20 @@ export class GroupRun implements DriverOwner {
 
   admits(id: NodeId): boolean {
     return this.#listener.admits(id);
+  }
+
+  /** Follows the catalogue's choice of a leader. A new priority wakes the group, so a resting one waits for a slot. */
+  updatePreference(): void {
+    if (this.#isPreferenceQueued || this.covers.preferredLeader === this.#listener.preferredLeader) return;
+    const update = (): void => {
+      this.#isPreferenceQueued = false;
+      this.covers.preferredLeader = this.#listener.preferredLeader;
+      if (this.replica?.hasJoined) this.replica.coversChanged();
+      this.#listener.onChange();
+    };
+    this.#isPreferenceQueued = true;
+    if (this.replica?.isResting) void this.slots?.run(RANK.last, undefined, update);
+    else update();
   }
 
   /** The group's restore is committed. */
@@ -143,7 +159,9 @@ export class GroupRun implements DriverOwner {
     const voters = this.#hasHadLeader ? undefined : this.replica?.electorate;
     if (voters === undefined) return false;
     return (
-      preferenceOrder(voters, this.#listener.turn).find((id) => this.#context.isReachable(id)) === this.#context.id
+      preferenceOrder(voters, this.#listener.turn, this.covers.preferredLeader).find((id) =>
+        this.#context.isReachable(id),
+      ) === this.#context.id
     );
   }
 

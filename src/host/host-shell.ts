@@ -153,9 +153,12 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       log,
       catalogue,
       beats: links.beats,
+      hasRoom: (host) => disk.shortageOf(host) === 0 && !this.limits.heaps.shortageOf((other) => other === host),
       viewOf: (number) => this.groups.copies.get(number)?.view,
     });
-    const reconciler = new Reconciler(this.facts, { clock, balance: settings.balance, abandonAfterMs: turnMs }, this);
+    const { balance, zone, maxGroups: limit, repairAfterMs } = settings;
+    const placement = { zone, limit, repairAfterMs, usesCopies: settings.copies !== undefined };
+    const reconciler = new Reconciler(this.facts, { clock, balance, placement, abandonAfterMs: turnMs }, this);
     this.reconciler = reconciler;
     this.#elections = new RationedQueue(clock, {
       ...{ pace: links.pace, turnMs },
@@ -254,6 +257,10 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
 
   performOnCopy(effect: CopyEffect): void {
     this.groups.perform(effect);
+  }
+
+  reconciled(name: string): void {
+    this.groups.get(name)?.run?.updatePreference();
   }
 
   async performRequest(request: HostRequest, signal: AbortSignal): Promise<unknown> {

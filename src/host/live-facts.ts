@@ -7,7 +7,7 @@ import type { MembershipView } from '../core/membership/membership-view.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Catalogue } from './catalogue.js';
 
-export interface FactSources extends Pick<HostFacts, 'id' | 'log' | 'viewOf'> {
+export interface FactSources extends Pick<HostFacts, 'id' | 'log' | 'viewOf' | 'hasRoom'> {
   readonly clock: Clock;
   readonly catalogue: Catalogue;
   readonly beats: Beats;
@@ -50,6 +50,10 @@ export class LiveFacts implements HostFacts {
 
   viewOf(number: GroupNumber): MembershipView | undefined {
     return this.#sources.viewOf(number);
+  }
+
+  hasRoom(id: NodeId): boolean {
+    return this.#sources.hasRoom(id);
   }
 
   /** Whether that host is this one, or answers its beats. */

@@ -4,12 +4,15 @@ import {
   checkOptions,
   integerIn,
   invalidOption,
+  milliseconds,
+  type OptionRule,
   type OptionTable,
   ofType,
   oneOf,
   withMethods,
 } from '../base/options.js';
 import { TIMINGS_GROUP } from '../base/timings.js';
+import { MAX_GROUPS } from '../core/host/catalogue-records.js';
 import {
   parseReplicaOptions,
   REPLICA_CLUSTER,
@@ -39,7 +42,19 @@ export interface HostOptions<Group = unknown>
    * also at each restart. Default: a `ReplicatedMap`.
    */
   readonly start?: ((options: GroupOptions, name: string) => Promise<Group>) | undefined;
-  /** Creating a group through this host fails with `TOO_MANY_GROUPS` if there are so many. 1 to 20 000. Default 5000. */
+  /**
+   * On how many hosts a new group is placed: 1, 3 or 5. The cluster chooses them, keeps them balanced, and replaces those that
+   * are lost. Default: a group is on all hosts.
+   */
+  readonly copies?: number | undefined;
+  /** Hosts that may fail together share a zone. A group's `copies` are spread over as many as possible. Default: the id. */
+  readonly zone?: string | undefined;
+  /** How long a host may be silent before it is replaced in the groups with `copies`. At least 1000. Default 300 000. */
+  readonly repairAfterMs?: number | undefined;
+  /**
+   * A host that has so many groups is not chosen for further `copies`. Creating any other group through this host fails with
+   * `TOO_MANY_GROUPS` if the cluster has so many. 1 to 20 000. Default 5000.
+   */
   readonly maxGroups?: number | undefined;
   /** False to leave each group with its leader, instead of handing it to its preferred host. Default true. */
   readonly balance?: boolean | undefined;
@@ -47,11 +62,13 @@ export interface HostOptions<Group = unknown>
 
 /** The options of `ReplicaHost.move`. */
 export interface MoveOptions extends Waiting {
-  /** The hosts that are to have the group. Default: all hosts, including future ones. */
+  /** The hosts that are to have the group. Without this and `copies`: all hosts, including future ones. */
   readonly voters?: readonly string[] | undefined;
+  /** Instead of `voters`: lets the cluster choose 1, 3 or 5 hosts. Default: the host's option of that name. */
+  readonly copies?: number | undefined;
 }
 
-/** The options of `ReplicaHost.open`. `voters` applies only if the group is new. */
+/** The options of `ReplicaHost.open`. `voters` and `copies` apply only if the group is new. */
 export interface OpenOptions extends MoveOptions {
   /** False to reject with `UNKNOWN_GROUP` instead of creating the group. Default true. */
   readonly create?: boolean | undefined;
@@ -92,12 +109,17 @@ export interface HostSettings {
   readonly storage: HostStorage;
   readonly maxGroups: number;
   readonly balance: boolean;
+  readonly copies: number | undefined;
+  readonly zone: string;
+  readonly repairAfterMs: number;
   /** The user's options that apply to each group. */
   readonly forGroups: Partial<ReplicationOptions>;
 }
 
 const DEFAULT_MAX_GROUPS = 5_000;
-const MAX_GROUPS = 20_000;
+const DEFAULT_REPAIR_AFTER_MS = 300_000;
+
+const COPIES: OptionRule = { accepts: (value) => value === 1 || value === 3 || value === 5, advice: 'give 1, 3 or 5' };
 
 const { keepSnapshots: _keepSnapshots, priority: _priority, ...INHERITED_OPTIONS } = REPLICATION_OPTIONS;
 const HOST_OPTIONS: OptionTable<HostOptions> = {
@@ -106,9 +128,12 @@ const HOST_OPTIONS: OptionTable<HostOptions> = {
   start: ofType('function', 'give (options, name) => Replica.start({ ...options, machine })'),
   maxGroups: integerIn(1, MAX_GROUPS),
   balance: oneOf(true, false),
+  copies: COPIES,
+  zone: { accepts: isGroupName, advice: `give 1 to ${MAX_NAME_LENGTH} characters, and no control character` },
+  repairAfterMs: milliseconds(1_000),
 };
 
-const MOVE_TABLE: OptionTable<MoveOptions> = { voters: true, signal: true };
+const MOVE_TABLE: OptionTable<MoveOptions> = { voters: true, copies: COPIES, signal: true };
 export const MOVE_OPTIONS: WaitingGroups = { group: { prefix: '', names: MOVE_TABLE } };
 export const OPEN_OPTIONS: WaitingGroups = {
   group: { prefix: '', names: { ...MOVE_TABLE, create: oneOf(true, false) } satisfies OptionTable<OpenOptions> },
@@ -140,7 +165,8 @@ const UNOPENED: LogStorage = {
 /** Validates all options before anything is opened. */
 export function parseHostOptions(options: HostOptions, machine: CatalogueMachine): HostSettings {
   checkOptions(options, { call: 'start', prefix: '', names: HOST_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
-  const { start: _start, maxGroups = DEFAULT_MAX_GROUPS, balance = true, directory, storage, ...replication } = options;
+  const { start: _start, maxGroups = DEFAULT_MAX_GROUPS, balance = true, directory, storage, ...rest } = options;
+  const { copies, zone = options.id, repairAfterMs = DEFAULT_REPAIR_AFTER_MS, ...replication } = rest;
   const { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs } = replication;
   const forGroups = { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs };
   // Any host may create a group, wherever the catalogue's leader is.
@@ -161,7 +187,7 @@ export function parseHostOptions(options: HostOptions, machine: CatalogueMachine
   }
   const owner = { cluster: parseClusterName(options.cluster.name), id: parseNodeId(options.id) };
   const shared = storage ?? new DirectoryHostStorage({ directory: directory ?? '', owner });
-  return { catalogue, storage: shared, maxGroups, balance, forGroups };
+  return { catalogue, storage: shared, maxGroups, balance, copies, zone, repairAfterMs, forGroups };
 }
 
 /** Control characters and unpaired surrogates. */
@@ -177,7 +203,10 @@ export function parseGroupName(name: unknown, what = 'the name of the group'): s
   throw invalidOption(what, name, `give 1 to ${MAX_NAME_LENGTH} characters, and no control character`);
 }
 
-/** @throws GraftError `INVALID_CLUSTER`, `INVALID_ID`. */
-export function parsePlacement({ voters }: MoveOptions): readonly NodeId[] | undefined {
+/** @throws GraftError `INVALID_CLUSTER`, `INVALID_ID`, `INVALID_OPTION`. */
+export function parsePlacement({ voters, copies }: MoveOptions): readonly NodeId[] | undefined {
+  if (voters !== undefined && copies !== undefined) {
+    throw new GraftError('INVALID_OPTION', 'voters and copies are both given: give one of them');
+  }
   return voters === undefined ? undefined : parseVoters(voters, 'voters');
 }

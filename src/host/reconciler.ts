@@ -11,6 +11,8 @@ export type CopyEffect = Exclude<HostEffect, { readonly kind: 'request' | 'cance
 export interface Performer {
   performOnCopy(effect: CopyEffect): void;
   performRequest(request: HostRequest, signal: AbortSignal): Promise<unknown>;
+  /** The core has handled an input for this name. */
+  reconciled(name: string): void;
   /** The core has thrown, and the host must close. */
   fail(error: GraftError): void;
 }
@@ -57,7 +59,10 @@ export class Reconciler {
         nextDeadlineMs: Number.POSITIVE_INFINITY,
       }),
       perform: (effect) => this.#perform(this.#subject, effect),
-      afterStep: () => this.wake(this.#subject),
+      afterStep: () => {
+        if (this.#subject !== undefined) performer.reconciled(this.#subject);
+        this.wake(this.#subject);
+      },
       failureText: `host ${facts.id} cannot manage its groups, and closes`,
       failed: (error) => performer.fail(error),
     });

@@ -71,7 +71,7 @@ export class ReplicaHost<Group> implements AsyncDisposable {
    * timeouts. A replica that has failed is started again, unless it has diverged.
    *
    * The host owns the result: closing it only restarts the replica.
-   * @throws GraftError `NOT_HERE`; `UNKNOWN_GROUP`; `TOO_MANY_GROUPS`; `UNKNOWN_MEMBER` for `voters`; as `Replica.propose`
+   * @throws GraftError `NOT_HERE`; `UNKNOWN_GROUP`; `TOO_MANY_GROUPS`; as {@link move}
    *   and `Replica.start`; whatever `start` throws; `BUSY` if a restore of the group takes longer than `timeoutMs`.
    */
   async open(name: string, options: OpenOptions = {}): Promise<Group> {
@@ -102,16 +102,12 @@ export class ReplicaHost<Group> implements AsyncDisposable {
 
   /**
    * Places a group on other hosts. Resolves when that is decided. The group stays available while its members follow.
-   * @throws GraftError `UNKNOWN_GROUP`; `UNKNOWN_MEMBER`; as `Replica.propose`.
+   * @throws GraftError `UNKNOWN_GROUP`; `UNKNOWN_MEMBER` for `voters`; for `copies`, `UNSAFE_CHANGE` with too few hosts,
+   *   `TOO_MANY_GROUPS` or `BUSY` if they have no room, and `UPGRADE_NEEDED`; as `Replica.propose`.
    */
   async move(name: string, options: MoveOptions = {}): Promise<void> {
-    const signal = this.#check('move', options, MOVE_OPTIONS);
-    const command = {
-      op: 'move',
-      name: parseGroupName(name),
-      ...(await this.#shell.calls.checkHosts(options)),
-    } as const;
-    await this.#shell.catalogue.propose(command, { signal });
+    this.#check('move', options, MOVE_OPTIONS);
+    await this.#shell.calls.move(parseGroupName(name), options);
   }
 
   /**

@@ -18,6 +18,7 @@ const FIRST_PRIORITY = 255;
 /** Connects one running replica to the beats of its host. */
 export class GroupCovers implements CoverPort {
   received = NO_COVERS;
+  preferredLeader: NodeId | undefined;
   readonly #beats: BeatState;
   readonly #group: GroupNumber;
   readonly #turn: number;
@@ -45,7 +46,7 @@ export class GroupCovers implements CoverPort {
   }
 
   priorityAmong(voters: readonly NodeId[]): number {
-    const place = preferenceOrder(voters, this.#turn).indexOf(this.#beats.id);
+    const place = preferenceOrder(voters, this.#turn, this.preferredLeader).indexOf(this.#beats.id);
     return place < 0 ? 1 : FIRST_PRIORITY - place;
   }
 
@@ -61,9 +62,10 @@ export class GroupCovers implements CoverPort {
  * Orders the voters of a group, the preferred leader first (docs/internals/groups.md, rule G13, balance). The second place
  * rotates too, so that the groups of a dead host divide evenly among the others.
  */
-export function preferenceOrder(voters: readonly NodeId[], turn: number): readonly NodeId[] {
+export function preferenceOrder(voters: readonly NodeId[], turn: number, leader?: NodeId): readonly NodeId[] {
   const others = [...voters].sort();
-  const first = others.splice(turn % voters.length, 1);
+  const chosen = leader === undefined ? -1 : others.indexOf(leader);
+  const first = others.splice(chosen < 0 ? turn % voters.length : chosen, 1);
   const second = Math.floor(turn / voters.length) % Math.max(1, others.length);
   return [...first, ...others.slice(second), ...others.slice(0, second)];
 }

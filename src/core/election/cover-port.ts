@@ -36,6 +36,8 @@ export interface CoverPort {
   readonly received: readonly ReceivedCover[];
   /** The host's own beats, on which the lease of a single voter rests. */
   readonly ownSupport: BeatSupport;
+  /** The catalogue's choice, on which {@link priorityAmong} depends. */
+  readonly preferredLeader: NodeId | undefined;
   /** Begins a cover. Undefined if the two hosts have no epoch, or too many notices are waiting. */
   give(leader: NodeId, term: Term, incarnation: Incarnation): GivenCover | undefined;
   /** Whether that host answers beats. */

@@ -45,6 +45,7 @@ export class CoverRole {
   /** The covers that were last checked for refusal, and what they were checked against. */
   #checked: { readonly covers: unknown; readonly by: unknown; readonly seats: unknown } | undefined;
   #prioritySeats: Seats | undefined;
+  #preferredLeader: CoverPort['preferredLeader'];
 
   constructor(state: ElectionState, leader: LeaderRole, port: CoverPort) {
     this.state = state;
@@ -76,7 +77,8 @@ export class CoverRole {
   after(input: Input): void {
     const { state } = this;
     const { deadlines, leaderState } = state;
-    if (state.seats !== this.#prioritySeats) {
+    if (state.seats !== this.#prioritySeats || this.port.preferredLeader !== this.#preferredLeader) {
+      this.#preferredLeader = this.port.preferredLeader;
       this.#prioritySeats = state.seats;
       state.preference = this.port.priorityAmong(state.electorate.voters ?? []);
     }

@@ -6,7 +6,7 @@ import type { ReplicaSeat } from '../membership/seats.js';
 // What the catalogue stores, and its commands (docs/internals/groups.md, rules G2 and G20). All of it is stored as JSON, so
 // the names are permanent.
 
-/** The machine version that adds reports, pending restores and refills (rule G31, upgrade). */
+/** The machine version that adds reports, pending restores, refills and `copies` (rule G31, upgrade). */
 export const CATALOGUE_VERSION = 2;
 
 /** Where a group is, according to its leader. */
@@ -18,8 +18,29 @@ export interface GroupReport {
   readonly revision: number;
 }
 
+/** The most groups that a catalogue lists. Every host keeps all listings in memory. */
+export const MAX_GROUPS = 20_000;
+
+/** What a host has registered about itself (rule G22, choosing). */
+export interface HostProfile {
+  readonly id: NodeId;
+  readonly zone: string;
+  /** Its `maxGroups`. A host with so many copies is not chosen for another one. */
+  readonly limit: number;
+}
+
+/** Where a group should be. */
+export interface Placement {
+  /** The hosts on which it is placed. Undefined for all hosts, including future ones. */
+  readonly voters?: readonly NodeId[] | undefined;
+  /** Set if the catalogue chooses and changes `voters`. They are fewer than this only after a recovery. */
+  readonly copies?: number | undefined;
+  /** The preferred leader among `voters`. Without it, the group's turn decides (rule G13, balance). */
+  readonly leader?: NodeId | undefined;
+}
+
 /** A group in the catalogue. */
-export interface Listing {
+export interface Listing extends Placement {
   readonly name: string;
   /** The index of the command that created it, so a re-created group gets another one. */
   readonly number: GroupNumber;
@@ -29,8 +50,6 @@ export interface Listing {
   readonly firstTerm: Term;
   /** Its first configuration (rule G3, new groups). Empty in a restored group, which begins on one host. */
   readonly seats: readonly ReplicaSeat[];
-  /** The hosts on which it is placed. Undefined for all hosts, including future ones. */
-  readonly voters?: readonly NodeId[] | undefined;
   /** The `voters` that the user gave, if the removal of a host has shortened that list. */
   readonly policy?: readonly NodeId[] | undefined;
   /** The index of the last command that may have taken a host out of its target. See `CatalogueState.revisionOf`. */
@@ -41,7 +60,7 @@ export interface Listing {
 }
 
 /** The number for a group that a host is restoring. The group exists only once the restore is committed. */
-export interface Reservation extends Pick<Listing, 'name' | 'number' | 'turn' | 'firstTerm' | 'voters'> {
+export interface Reservation extends Pick<Listing, 'name' | 'number' | 'turn' | 'firstTerm'>, Placement {
   readonly by: NodeId;
   /** Set once the first copy is written. The group then replicates, and the one that it replaces is stopped (rule G27). */
   readonly isPending?: true | undefined;
@@ -62,8 +81,26 @@ export interface Departure {
   readonly index: number;
 }
 
+/** Asks the catalogue to choose a group's hosts. It does that in order of the log, so simultaneous creations spread. */
+export interface HostChoice {
+  readonly copies: number;
+  /** The candidates, and those among them that do not answer the proposer, or are short of disk space or heap. */
+  readonly hosts: readonly NodeId[];
+  readonly silent: readonly NodeId[];
+  readonly full: readonly NodeId[];
+}
+
+/** A decision of the catalogue's leader. It takes effect only if the group still has this revision. */
+export interface PlannedChange extends GroupId, Pick<Placement, 'leader'> {
+  readonly revision: number;
+  /** Absent if only the preferred leader changes. */
+  readonly voters?: readonly NodeId[];
+}
+
 /** A placement whose hosts the proposer has checked. */
 export interface CheckedPlacement extends Pick<Listing, 'voters'> {
+  /** Instead of `voters`. It needs version 2. */
+  readonly choice?: HostChoice | undefined;
   /** The index of the proposer's catalogue at that check. Release 0.3 does not send it. */
   readonly seenIndex?: number | undefined;
 }
@@ -101,6 +138,8 @@ export type CatalogueCommand =
   | ({ readonly op: 'commit' } & GroupId)
   /** `revision` is the one that the proposer saw. If it has changed, so has the situation that the proposer checked. */
   | ({ readonly op: 'refill' | 'emptied'; readonly id: NodeId; readonly revision: number } & GroupId)
+  | ({ readonly op: 'register'; readonly seenIndex: number } & HostProfile)
+  | { readonly op: 'place'; readonly changes: readonly PlannedChange[]; readonly seenIndex: number }
   | { readonly op: 'drained'; readonly id: NodeId };
 
 /** The group that the command has dealt with, if there is one. */
@@ -120,5 +159,6 @@ export interface CatalogueHead {
   readonly reservations: readonly Reservation[];
   readonly retirements: readonly Retirement[];
   readonly hostsRevision?: number | undefined;
+  readonly profiles?: readonly HostProfile[] | undefined;
   readonly departures?: readonly Departure[] | undefined;
 }

@@ -7,14 +7,21 @@ import {
   type CatalogueEntry,
   type CatalogueHead,
   type CatalogueResult,
+  type CheckedPlacement,
   type Departure,
   type GroupId,
   type GroupReport,
+  type HostProfile,
   type Listing,
+  MAX_GROUPS,
+  type Placement,
+  type PlannedChange,
   type Reservation,
   type Restored,
   type Retirement,
 } from './catalogue-records.js';
+import { chooseHosts, chooseLeader, groupsWithoutRoom } from './choosing.js';
+import { CountedGroups, HostLoads } from './host-loads.js';
 
 type Command<Op extends CatalogueCommand['op']> = Extract<CatalogueCommand, { readonly op: Op }>;
 
@@ -30,8 +37,13 @@ const MAX_DEPARTURES = 32;
  * version 1 is in effect, each command must do exactly what it does in release 0.3.
  */
 export class CatalogueState {
-  readonly listings = new Map<string, Listing>();
-  readonly reservations = new Map<string, Reservation>();
+  readonly profiles = new Map<NodeId, HostProfile>();
+  readonly loads = new HostLoads(this.profiles);
+  readonly listings: Map<string, Listing> = new CountedGroups<Listing>(this.loads);
+  readonly reservations: Map<string, Reservation> = new CountedGroups<Reservation>(
+    this.loads,
+    ({ voters }) => voters !== undefined,
+  );
   readonly retirements = new Map<NodeId, Retirement>();
   /** The index of the last command. A group with a number up to this that is not listed or reserved has been removed. */
   index = 0;
@@ -53,12 +65,14 @@ export class CatalogueState {
       retirements,
       hostsRevision: this.#hostsRevision,
       departures: this.#departures,
+      profiles: this.profiles.size > 0 ? [...this.profiles.values()] : undefined,
     };
   }
 
   /** Replaces the whole state. */
   load(head: CatalogueHead, listings: readonly Listing[]): void {
-    for (const map of [this.listings, this.reservations, this.retirements]) map.clear();
+    for (const map of [this.listings, this.reservations, this.retirements, this.profiles]) map.clear();
+    for (const profile of head.profiles ?? []) this.profiles.set(profile.id, profile);
     for (const listing of listings) this.listings.set(listing.name, listing);
     for (const reservation of head.reservations) this.reservations.set(reservation.name, reservation);
     for (const retirement of head.retirements) this.retirements.set(retirement.id, retirement);
@@ -96,8 +110,27 @@ export class CatalogueState {
   *groupsKeeping(id: NodeId): Generator<string> {
     for (const { name, isPending } of this.reservations.values()) if (isPending) yield name;
     for (const listing of this.listings.values()) {
-      if (!this.hasLeft(listing, id) && this.pendingOf(listing.name) === undefined) yield listing.name;
+      const isKept = this.isStillTargeted(listing, id) || !this.hasLeft(listing, id);
+      if (isKept && this.pendingOf(listing.name) === undefined) yield listing.name;
     }
+  }
+
+  /** Rule G18: a retiring host stays in the target of a group with `copies` until it is replaced, and so may yet be admitted. */
+  protected isStillTargeted({ copies, voters }: Listing, id: NodeId): boolean {
+    return copies !== undefined && voters?.includes(id) === true;
+  }
+
+  /** The hosts that a command would give to a group now, or the reason why it would be refused. */
+  hostsFor(
+    { name, number }: GroupId,
+    { voters, choice, seenIndex }: CheckedPlacement,
+  ): Placement['voters'] | GraftError {
+    if (choice === undefined) return voters;
+    const listing = this.listings.get(name);
+    if (listing?.number === number && listing.copies === choice.copies) return listing.voters;
+    const hosts = choice.hosts.filter((id) => !this.isRetired(id, seenIndex));
+    const holders = listing === undefined ? [] : (listing.voters ?? hosts);
+    return chooseHosts(this.loads, { ...choice, hosts }, { name, number, holders });
   }
 
   // ---------------------------------------------------------------- commands
@@ -117,10 +150,10 @@ export class CatalogueState {
       case 'reserve':
         return this.#reserve(command, entry);
       case 'publish':
-        this.#stage(command);
+        this.#stage(command, entry);
         return this.#commit(command);
       case 'stage':
-        return this.#stage(command);
+        return this.#stage(command, entry);
       case 'commit':
         return this.#commit(command);
       case 'cancel':
@@ -132,6 +165,11 @@ export class CatalogueState {
         return this.#refill(command);
       case 'emptied':
         return this.#emptied(command);
+      case 'register':
+        return this.#register(command);
+      case 'place':
+        for (const change of command.changes) this.#place(change, command.seenIndex, entry);
+        return undefined;
       case 'retire':
         return this.#retire(command, entry);
       case 'confirm':
@@ -148,10 +186,11 @@ export class CatalogueState {
     }
   }
 
-  #create({ name, seats, voters, limit, seenIndex }: Command<'create'>, entry: CatalogueEntry): Listing {
-    this.#checkLimit(name, limit);
-    this.#checkNotRetiring(voters, seenIndex);
-    const staying = seats.filter(({ voter }) => !this.isRetired(voter, seenIndex));
+  #create(command: Command<'create'>, entry: CatalogueEntry): Listing {
+    const { name, seats, choice, limit, seenIndex } = command;
+    this.#checkLimit(name, choice === undefined ? limit : MAX_GROUPS);
+    const voters = this.#checkedHosts({ name, number: entry.index }, command);
+    const staying = seats.filter(({ voter }) => (choice ? voters?.includes(voter) : !this.isRetired(voter, seenIndex)));
     if (staying.length === 0)
       this.#checkNotRetiring(
         seats.map(({ voter }) => voter),
@@ -161,25 +200,45 @@ export class CatalogueState {
     const listing = { name, number: entry.index, turn: this.#takeTurn(), firstTerm, seats: staying, voters };
     if (!hasReports(entry)) return this.#put(listing);
     const members = staying.map(({ voter: id }) => ({ id, role: 'voter' }) as const);
-    return this.#put({ ...listing, revision: entry.index, report: { members, version: 1, revision: entry.index } });
+    return this.#put({
+      ...listing,
+      copies: choice?.copies,
+      leader: this.#leaderAmong(voters, listing),
+      revision: entry.index,
+      report: { members, version: 1, revision: entry.index },
+    });
   }
 
-  #move({ name, voters, seenIndex }: Command<'move'>, entry: CatalogueEntry): Listing {
-    const listing = this.listings.get(name);
-    if (listing === undefined) throw unknownGroup(name);
-    this.#checkNotRetiring(voters, seenIndex);
+  #move(command: Command<'move'>, entry: CatalogueEntry): Listing {
+    const listing = this.listings.get(command.name);
+    if (listing === undefined) throw unknownGroup(command.name);
+    const copies = command.choice?.copies;
+    if (copies !== undefined && copies === listing.copies) return listing;
+    const voters = this.#checkedHosts(listing, command);
     // What the hosts have confirmed was about other groups.
     for (const [id, retirement] of this.retirements) this.retirements.set(id, { ...retirement, confirmedBy: [] });
-    return this.#retarget(listing, { voters, policy: undefined }, entry);
+    return this.#retarget({ ...listing, copies }, { voters, policy: undefined }, entry);
+  }
+
+  #place(change: PlannedChange, seenIndex: number, entry: CatalogueEntry): void {
+    const { name, number, voters, leader } = change;
+    const listing = this.listings.get(name);
+    if (listing?.number !== number || !this.isPlanCurrent(listing, change)) return;
+    const isUsable = (id: NodeId): boolean => listing.voters?.includes(id) || !this.isRetired(id, seenIndex);
+    if (voters === undefined) this.#put({ ...listing, leader });
+    else if (voters.every(isUsable)) this.#retarget({ ...listing, leader }, { voters }, entry);
+  }
+
+  /** Rule G23: a plan that was delayed would undo the user's `move()`, or replace a second host at once. */
+  protected isPlanCurrent(listing: Listing, { revision }: PlannedChange): boolean {
+    return revision === this.revisionOf(listing);
   }
 
   /** Also ends a refill, since the new target may need that host. */
   #retarget(listing: Listing, { voters, policy }: Pick<Listing, 'voters' | 'policy'>, entry: CatalogueEntry): Listing {
-    return this.#put({
-      ...listing,
-      voters,
-      ...(hasReports(entry) && { policy, revision: entry.index, refilling: undefined }),
-    });
+    if (!hasReports(entry)) return this.#put({ ...listing, voters });
+    const leader = this.#leaderAmong(voters, listing);
+    return this.#put({ ...listing, voters, leader, policy, revision: entry.index, refilling: undefined });
   }
 
   #report({ name, number, report }: Command<'report'>): undefined {
@@ -218,27 +277,34 @@ export class CatalogueState {
     return reservation;
   }
 
-  #stage({ name, number, firstTerm, voters, replace, seenIndex }: Restored): Reservation {
+  #stage(restored: Restored, entry: CatalogueEntry): Reservation {
+    const { name, number, firstTerm, choice, replace, seenIndex } = restored;
     const reservation = this.reservations.get(name);
     // A group that was created since has a greater number, and may have greater fencing tokens.
     const isOvertaken = replace && (this.listings.get(name)?.number ?? 0) > number;
     if (reservation?.number !== number || isOvertaken) throw restoreOvertaken(name);
     if (this.listings.has(name) && !replace) throw groupExists(name);
-    this.#checkNotRetiring([reservation.by, ...(voters ?? [])], seenIndex);
-    this.reservations.set(name, { ...reservation, firstTerm, voters, isPending: true });
+    this.#checkNotRetiring([reservation.by], seenIndex);
+    const voters = this.#checkedHosts(restored, restored);
+    const leader = hasReports(entry) ? this.#leaderAmong(voters, reservation) : undefined;
+    this.reservations.set(name, { ...reservation, firstTerm, voters, copies: choice?.copies, leader, isPending: true });
     return reservation;
   }
 
   #commit({ name, number }: GroupId): Listing | undefined {
     const pending = this.pendingOf(name);
     if (pending?.number !== number) return undefined;
-    const { turn, firstTerm, voters } = pending;
+    const { turn, firstTerm, voters, copies, leader } = pending;
     this.#drop(this.listings, name);
     this.reservations.delete(name);
-    return this.#put({ name, number, turn, firstTerm, seats: [], voters });
+    return this.#put({ name, number, turn, firstTerm, seats: [], voters, copies, leader });
   }
 
   // ---------------------------------------------------------------- hosts
+
+  #register({ id, zone, limit, seenIndex }: Command<'register'>): undefined {
+    if (!this.isRetired(id, seenIndex)) this.profiles.set(id, { id, zone, limit });
+  }
 
   #retire({ ids, voters: voting }: Command<'retire'>, entry: CatalogueEntry): undefined {
     const stays = (id: NodeId): boolean => !ids.includes(id);
@@ -248,11 +314,20 @@ export class CatalogueState {
       throw refuse('all other voting hosts are being removed. Add a host first');
     }
     const namesOne = ({ voters }: Pick<Listing, 'voters'>): boolean => voters?.every(stays) === false;
-    const pinned = [...this.listings.values()].filter(namesOne);
+    const pinned = [...this.listings.values()].filter((listing) => listing.copies === undefined && namesOne(listing));
     const orphans = pinned.filter(({ voters }) => voters?.some(stays) === false).map(({ name }) => name);
     if (orphans.length > 0) {
       throw refuse(
         `no other host has ${orphans.length} of the groups (${nameSome(orphans)}). Move or remove them first`,
+      );
+    }
+    const added = ids.filter((id) => !this.retirements.has(id));
+    const leaving = added.length > 0 ? [...added, ...this.retirements.keys()] : [];
+    const stranded = groupsWithoutRoom(this, { leaving, candidates: [...this.profiles.keys()] });
+    if (stranded.length > 0) {
+      const advice = 'Add a host first, or move them with fewer copies';
+      throw refuse(
+        `no other host can take over a copy of ${stranded.length} of the groups (${nameSome(stranded)}). ${advice}`,
       );
     }
     const restoring = [...this.reservations.values()].filter(namesOne).map(({ name }) => name);
@@ -265,7 +340,6 @@ export class CatalogueState {
         entry,
       );
     }
-    const added = ids.filter((id) => !this.retirements.has(id));
     for (const id of added) this.retirements.set(id, { id, confirmedBy: [] });
     if (added.length === 0 || !hasReports(entry)) return;
     this.#hostsRevision = entry.index;
@@ -299,6 +373,7 @@ export class CatalogueState {
     }
     this.retirements.delete(id);
     if (!stays) {
+      this.profiles.delete(id);
       if (hasReports(entry))
         this.#departures = [...(this.#departures ?? []), { id, index: entry.index }].slice(-MAX_DEPARTURES);
       return;
@@ -319,13 +394,15 @@ export class CatalogueState {
   /** Forgets everything that refers to the hosts of the old cluster, including first configurations and reports. */
   #recover(survivor: NodeId, lost: ReadonlySet<GroupNumber>): undefined {
     for (const listing of [...this.listings.values()]) {
-      const { name, number, turn, firstTerm } = listing;
-      const voters = isPinnedToOthers(listing, survivor) ? undefined : listing.voters;
+      const { name, number, turn, firstTerm, copies } = listing;
+      const pinned = isPinnedToOthers(listing, survivor) ? undefined : listing.voters;
+      const voters = copies === undefined ? pinned : [survivor];
       if (lost.has(number)) this.#drop(this.listings, name);
-      else this.#put({ name, number, turn, firstTerm, seats: [], voters });
+      else this.#put({ name, number, turn, firstTerm, seats: [], voters, copies });
     }
     for (const name of [...this.reservations.keys()]) this.#drop(this.reservations, name);
     this.retirements.clear();
+    for (const id of this.profiles.keys()) if (id !== survivor) this.profiles.delete(id);
   }
 
   // ---------------------------------------------------------------- shared steps
@@ -335,11 +412,26 @@ export class CatalogueState {
     return listing;
   }
 
+  #checkedHosts(group: GroupId, placement: CheckedPlacement): Placement['voters'] {
+    const voters = this.hostsFor(group, placement);
+    if (voters instanceof GraftError) throw voters;
+    this.#checkNotRetiring(voters, placement.seenIndex);
+    return voters;
+  }
+
+  #leaderAmong(voters: Placement['voters'], { leader, turn }: Pick<Listing, 'leader' | 'turn'>): NodeId | undefined {
+    return voters && (voters.find((id) => id === leader) ?? chooseLeader(this.loads, voters, turn));
+  }
+
   #checkLimit(name: string, limit: number): void {
     const count = this.listings.size + this.reservations.size;
     if (count < limit) return;
-    const text = `group ${describe(name)} was not created: there are ${count} groups, and maxGroups is ${limit}`;
-    throw new GraftError('TOO_MANY_GROUPS', `${text}. Remove groups, or raise maxGroups and the memory of all hosts`);
+    const text = `group ${describe(name)} was not created: there are ${count} groups`;
+    const advice =
+      limit < MAX_GROUPS
+        ? `and maxGroups is ${limit}. Remove groups, or raise maxGroups and the memory of all hosts`
+        : 'which is the most that a cluster holds. Remove groups, or start a second cluster';
+    throw new GraftError('TOO_MANY_GROUPS', `${text}, ${advice}`);
   }
 
   /**
@@ -380,8 +472,8 @@ export class CatalogueState {
   }
 }
 
-export function isPinnedToOthers({ voters, policy = voters }: Listing, id: NodeId): boolean {
-  return policy?.some((voter) => voter !== id) === true;
+export function isPinnedToOthers({ copies, voters, policy = voters }: Listing, id: NodeId): boolean {
+  return copies === undefined && policy?.some((voter) => voter !== id) === true;
 }
 
 export function unknownGroup(name: string): GraftError {

@@ -1,6 +1,7 @@
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import { CopyRules, STOPPED } from './copy-rules.js';
 import {
+  type ClusterState,
   type HostCoreOptions,
   type HostFacts,
   type HostInput,
@@ -12,6 +13,7 @@ import {
   type Requester,
 } from './host-io.js';
 import { LeaderRules } from './leader-rules.js';
+import { PlacementRules } from './placement-rules.js';
 import { RemovalRules } from './removal-rules.js';
 import { RestoreRules } from './restore-rules.js';
 
@@ -21,6 +23,7 @@ export interface HostRules {
   readonly leader: LeaderRules;
   readonly restores: RestoreRules;
   readonly removals: RemovalRules;
+  readonly placement: PlacementRules;
 }
 
 /** The backoff before the same request is made again. */
@@ -36,6 +39,7 @@ const RETRY_AFTER_MS = 1_000;
  *               |                         RestoreRules   commit or abandon a restore
  *   input --> HostCore --> effects        LeaderRules    report, admit and remove members, transfer
  *                                         RemovalRules   remove drained hosts
+ *                                         PlacementRules register this host; repair, drain and balance
  * ```
  *
  * Read host-io.ts first, then the rules in this order.
@@ -43,7 +47,7 @@ const RETRY_AFTER_MS = 1_000;
 export class HostCore {
   /** Only the names for which this host has a copy or something to do. */
   readonly names = new Map<string, NameState>();
-  readonly removal: Requester = { attempt: undefined };
+  readonly cluster: ClusterState = { attempt: undefined };
   readonly #facts: HostFacts;
   readonly #rules: HostRules;
 
@@ -54,6 +58,7 @@ export class HostCore {
       leader: new LeaderRules(facts, options),
       restores: new RestoreRules(facts, options),
       removals: new RemovalRules(facts),
+      placement: new PlacementRules(facts, options),
       ...rules,
     };
   }
@@ -65,12 +70,13 @@ export class HostCore {
   }
 
   handle(input: HostInput, nowMs: number): HostOutcome {
-    const { copies, leader, restores, removals } = this.#rules;
+    const { copies, leader, restores, removals, placement } = this.#rules;
     const { isCurrent } = this.#facts;
     const step = new HostStep(nowMs);
     if (input.name === undefined) {
-      if (input.kind === 'requestEnded') backOff(this.removal, step);
-      pursue(this.removal, isCurrent ? removals.nextRequest() : undefined, step);
+      if (input.kind === 'requestEnded') backOff(this.cluster, step);
+      const planned = isCurrent ? placement.nextRequest(this.cluster, step) : undefined;
+      pursue(this.cluster, isCurrent ? (removals.nextRequest() ?? planned) : undefined, step);
       return step;
     }
     const state = this.names.get(input.name) ?? emptyState(input.name);

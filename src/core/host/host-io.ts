@@ -1,7 +1,7 @@
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import type { MemberStep, MembershipView } from '../membership/membership-view.js';
 import type { RosterMember, StorageId } from '../membership/seats.js';
-import type { CatalogueCommand, Listing } from './catalogue-records.js';
+import type { CatalogueCommand, HostProfile, Listing } from './catalogue-records.js';
 import type { CatalogueState } from './catalogue-state.js';
 
 // The inputs, state and effects of `HostCore`.
@@ -23,6 +23,8 @@ export interface HostFacts {
   readonly log: { readonly storageId: StorageId; readonly mark: GroupNumber };
   /** Since when a host has answered no beats. Undefined if it is reachable, or is this one. */
   silentSinceMs(id: NodeId): number | undefined;
+  /** False if a host is short of disk space or heap. No `changed` input follows when this changes. */
+  hasRoom(id: NodeId): boolean;
   /** The local replica of a group, while it is open. */
   viewOf(number: GroupNumber): MembershipView | undefined;
 }
@@ -31,6 +33,12 @@ export interface HostCoreOptions {
   readonly balance: boolean;
   /** How long the restoring host may be silent before its restore is abandoned. */
   readonly abandonAfterMs: number;
+  /** Without it, the host neither registers nor plans. */
+  readonly placement?: Omit<HostProfile, 'id'> & {
+    readonly repairAfterMs: number;
+    /** If false, the host registers only after another one has, so a cluster without `copies` writes nothing for them. */
+    readonly usesCopies: boolean;
+  };
 }
 
 /** What a host stores with each copy, so that it can start the group without the catalogue. */
@@ -94,6 +102,23 @@ export interface Requester {
   attempt: { readonly request: HostRequest; readonly retryAtMs?: number } | undefined;
 }
 
+/** The timers of the catalogue's leader. A new leader starts them again. */
+export interface PlannerState {
+  /** No host counts as lost before this. */
+  repairsAtMs: number;
+  /** Whether too many hosts for a repair were silent at the last plan. */
+  isOutage?: boolean;
+  planAtMs?: number | undefined;
+  /** Moves up to this revision should have been acknowledged by now, and those up to `awaited` will be next. */
+  overdueRevision: number;
+  awaited?: { readonly revision: number; readonly overdueAtMs: number } | undefined;
+}
+
+/** What the core keeps for the work that concerns no single name. */
+export interface ClusterState extends Requester {
+  planner?: PlannerState | undefined;
+}
+
 /** All that the core keeps for one name. A crash loses it, and it is rebuilt from the labels on the disk. */
 export interface NameState extends Requester {
   readonly name: string;
@@ -134,7 +159,7 @@ export type NameEvent =
   | { readonly kind: 'restoreStaged'; readonly restore: AwaitedRestore }
   | { readonly kind: 'restoreEnded'; readonly number: GroupNumber | undefined };
 
-/** An input concerns one name, or without a name the removal of hosts. */
+/** An input concerns one name, or without a name the hosts and the placement of all groups. */
 export type HostInput = (NameEvent & { readonly name: string }) | (RequestEvent & { readonly name: undefined });
 
 export interface StartEffect {

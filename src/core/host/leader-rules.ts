@@ -110,16 +110,16 @@ export class LeaderRules {
 
   /**
    * Rule G17: a voter goes only when the new ones vote, so a move never lowers the number of copies. A host that is being
-   * removed or refilled does not wait for one that is down.
+   * refilled does not wait for one that is down. Nor does one that is being removed, unless repair will replace the missing one.
    */
-  protected maySpare({ refilling }: Listing, id: NodeId, missing: readonly NodeId[]): boolean {
-    const isLeaving = !targetOf(this.facts, { refilling }).has(id);
+  protected maySpare({ copies, refilling }: Listing, id: NodeId, missing: readonly NodeId[]): boolean {
+    const isLeaving = copies === undefined ? !targetOf(this.facts, { refilling }).has(id) : id === refilling;
     return missing.every((other) => isLeaving && !isReachable(this.facts, other));
   }
 
   /** Rule G17: a host that refills is out of the target only for a while, so the voter that it replaces has to wait for it. */
-  protected refillingVoters({ voters, refilling }: Listing): readonly NodeId[] {
-    return targetVoters(targetOf(this.facts, { voters })).filter((id) => id === refilling);
+  protected refillingVoters({ voters, copies, refilling }: Listing): readonly NodeId[] {
+    return targetVoters(targetOf(this.facts, { voters, copies })).filter((id) => id === refilling);
   }
 
   /** Rule G24: another voter may have lost its copy since the refill was checked. */

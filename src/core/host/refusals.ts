@@ -1,9 +1,12 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId } from '../../base/names.js';
-import type { Listing } from './catalogue-records.js';
+import type { GroupId, Listing } from './catalogue-records.js';
 import { nameSome } from './catalogue-state.js';
+import { groupsWithoutRoom } from './choosing.js';
 import type { HostFacts } from './host-io.js';
 import {
+  availableHosts,
+  choiceOf,
   hasReachableQuorum,
   isReachable,
   type Placed,
@@ -22,6 +25,16 @@ export function upgradeRefusal({ isUpgraded }: HostFacts, operation: string): Gr
   return isUpgraded
     ? undefined
     : new GraftError('UPGRADE_NEEDED', `${text}. Upgrade, start or remove the other hosts first`);
+}
+
+/** Rule G22: whether the hosts can take a group with so many copies. */
+export function placementRefusal(facts: HostFacts, group: GroupId, copies: number): GraftError | undefined {
+  if (!facts.isUpgraded) {
+    const text = `group ${describe(group.name)} cannot be placed with copies until all hosts have run release 0.4 or newer at the same time`;
+    return new GraftError('UPGRADE_NEEDED', `${text}. Upgrade, start or remove the other hosts first`);
+  }
+  const hosts = facts.catalogue.hostsFor(group, { choice: choiceOf(facts, copies) });
+  return hosts instanceof GraftError ? hosts : undefined;
 }
 
 /** Rule G24: whether the group can do without this host's copy for a while. */
@@ -92,7 +105,17 @@ export function removalRefusal(facts: HostFacts, ids: readonly NodeId[]): GraftE
     return new GraftError('UNSAFE_CHANGE', `${text}. Start or remove ${silent} first${advice}`);
   };
   if (!hasReachableQuorum(facts, votersAmong(hosts).filter(stays))) return refuse('the remaining hosts', '');
+  const leaving = [...ids, ...catalogue.retirements.keys()];
+  const stranded = groupsWithoutRoom(catalogue, {
+    leaving,
+    candidates: availableHosts(facts).filter((id) => isReachable(facts, id)),
+  });
+  if (stranded.length > 0) {
+    const text = `cannot remove ${ids.join(', ')}: no host that answers can take over a copy of ${stranded.length} of the groups`;
+    return new GraftError('UNSAFE_CHANGE', `${text} (${nameSome(stranded)}). Start ${silent}, or add a host first`);
+  }
   const endangered = [...catalogue.listings.values()].filter((listing) => {
+    if (listing.copies !== undefined) return false;
     const voters = knownVoters(facts, listing);
     const wanted = targetVoters(targetOf(facts, { voters: listing.voters })).filter(stays);
     // The catalogue has its own error for a group that would have no host at all.
@@ -114,6 +137,8 @@ export function obstacleOf(facts: HostFacts, name: string): string {
   if (!hasReachableQuorum(facts, voters)) return `has no quorum without ${silentAmong(facts, voters).join(' and ')}`;
   const missing = targetVoters(targetOf(facts, listing)).filter((id) => !voters.includes(id));
   if (missing.length > 0) return `waits for its copy on ${missing.join(' and ')}`;
+  const leaving = listing.voters?.find((id) => facts.catalogue.retirements.has(id));
+  if (leaving !== undefined) return `waits for a host with room to take over from ${leaving}`;
   return `is on ${voters.join(' and ')}, whose status() shows whether a copy has failed`;
 }
 

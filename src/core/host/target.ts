@@ -2,23 +2,36 @@ import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import type { MemberRole } from '../membership/membership-view.js';
 import { RESERVED } from '../membership/roster.js';
-import type { Listing } from './catalogue-records.js';
+import type { HostChoice, Listing } from './catalogue-records.js';
 import type { HostFacts } from './host-io.js';
 
 /** The members that a group should have, with their roles (docs/internals/groups.md, rule G20, target and report). */
 export type Target = ReadonlyMap<NodeId, 'voter' | 'learner'>;
-export type Placed = Pick<Listing, 'voters' | 'refilling'>;
+export type Placed = Pick<Listing, 'voters' | 'copies' | 'refilling'>;
 
 export function targetOf(
   { hosts, catalogue }: Pick<HostFacts, 'hosts' | 'catalogue'>,
-  { voters, refilling }: Placed,
+  { voters, copies, refilling }: Placed,
 ): Target {
+  // A retiring host stays until the catalogue's leader has chosen its replacement.
+  if (copies !== undefined) return new Map(voters?.filter((id) => id !== refilling).map((id) => [id, 'voter']));
   const staying = new Map<NodeId, 'voter' | 'learner'>();
   for (const { id, storageId, role } of hosts) {
     if (storageId === RESERVED || id === refilling || catalogue.retirements.has(id)) continue;
     staying.set(id, role === 'learner' ? role : 'voter');
   }
   return voters === undefined ? staying : new Map(voters.filter((id) => staying.has(id)).map((id) => [id, 'voter']));
+}
+
+/** The hosts that have registered their zone, and are not being removed. */
+export function availableHosts(facts: HostFacts): readonly NodeId[] {
+  return [...targetOf(facts, {}).keys()].filter((id) => facts.catalogue.profiles.has(id));
+}
+
+/** The candidates for a group with `copies`, as this host sees them. */
+export function choiceOf(facts: HostFacts, copies: number): HostChoice {
+  const hosts = availableHosts(facts);
+  return { copies, hosts, silent: silentAmong(facts, hosts), full: hosts.filter((id) => !facts.hasRoom(id)) };
 }
 
 export function targetVoters(target: Target): readonly NodeId[] {
@@ -44,8 +57,8 @@ export function hasReachableQuorum(facts: HostFacts, voters: readonly NodeId[]):
 /** Whether a group has fewer voters than the user has asked for. */
 export function isUnderReplicated(
   facts: HostFacts,
-  { voters, policy }: Listing,
+  { voters, copies, policy }: Listing,
   members: readonly MemberRole[],
 ): boolean {
-  return votersAmong(members).length < (policy ?? voters ?? targetVoters(targetOf(facts, {}))).length;
+  return votersAmong(members).length < (copies ?? (policy ?? voters ?? targetVoters(targetOf(facts, {}))).length);
 }

@@ -111,7 +111,7 @@ export class Machines {
     // The count only sets the length of a backoff.
     for (const copy of name?.copies ?? []) copy.failures = 0;
     const deadlines = { ...before.deadlines, [input.name === undefined ? 'removal' : 'name']: nextDeadlineMs };
-    const handled = { core: this.cores.idOf({ ...before, name, removal: core.removal, deadlines }), effects };
+    const handled = { core: this.cores.idOf({ ...before, name, removal: core.cluster, deadlines }), effects };
     this.#handled.set(key, handled);
     return handled;
   }
@@ -125,7 +125,7 @@ export class Machines {
       removals: new this.#classes.RemovalRules(facts),
     });
     if (name !== undefined) core.names.set(NAME, { ...name, copies: name.copies.map((copy) => ({ ...copy })) });
-    Object.assign(core.removal, removal);
+    Object.assign(core.cluster, removal);
     return core;
   }
 

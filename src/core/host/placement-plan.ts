@@ -1,0 +1,243 @@
+import type { NodeId } from '../../base/names.js';
+import type { Listing, PlannedChange } from './catalogue-records.js';
+import { chooseLeader, rankHosts } from './choosing.js';
+import type { HostFacts } from './host-io.js';
+import type { HostLoads } from './host-loads.js';
+import { availableHosts, hasReachableQuorum, isReachable, votersAmong } from './target.js';
+
+/** How many copies a host receives at once. */
+const MAX_INCOMING = 16;
+/** How many groups one command changes. With the longest names and ids, that is less than 128 KiB. */
+const MAX_CHANGES = 64;
+
+type PlacedListing = Listing & { readonly voters: readonly NodeId[] };
+
+/** What the catalogue's leader has concluded from the passing of time. */
+export interface PlanInput {
+  /** The hosts that have been silent for so long that they are replaced. */
+  readonly lost: readonly NodeId[];
+  readonly mayBalance: boolean;
+  /** A group that has not acknowledged a revision up to this one has no working leader, so its move takes no resources. */
+  readonly overdueRevision: number;
+}
+
+/**
+ * One round of changes to the targets (docs/internals/groups.md, rules G23 and G25). Each replaces at most one host of a group,
+ * and none shortens a target. The group's leader does the rest, and adds a voter before it removes one.
+ */
+export class PlacementPlan {
+  /** Whether a move counts toward the limit although its group has not acknowledged it yet. */
+  awaitsReports = false;
+  protected readonly facts: HostFacts;
+  /** Includes the changes of this round. */
+  protected readonly loads: HostLoads;
+  readonly #input: PlanInput;
+  readonly #changes = new Map<string, PlannedChange>();
+  /** The group that was moved longest ago comes first. */
+  readonly #groups: readonly PlacedListing[];
+  /** The hosts that may get further copies. */
+  readonly #candidates: NodeId[];
+  readonly #incoming = new Map<NodeId, number>();
+
+  constructor(facts: HostFacts, input: PlanInput) {
+    const { catalogue } = facts;
+    this.facts = facts;
+    this.loads = catalogue.loads.clone();
+    this.#input = input;
+    this.#candidates = availableHosts(facts).filter((id) => isReachable(facts, id) && facts.hasRoom(id));
+    this.#groups = [...catalogue.listings.values()]
+      .filter((group): group is PlacedListing => group.voters !== undefined && !catalogue.pendingOf(group.name))
+      .sort((one, other) => catalogue.revisionOf(one) - catalogue.revisionOf(other));
+  }
+
+  make(): readonly PlannedChange[] {
+    for (const group of this.#groups) this.#countIncoming(group);
+    const movable = this.#groups.filter((group) => group.copies !== undefined && this.hasQuorum(group));
+    for (const group of this.#unchanged(movable)) this.#repair(group);
+    for (const group of this.#unchanged(movable)) this.#drain(group);
+    if (this.#input.mayBalance) this.#balance(movable);
+    return [...this.#changes.values()];
+  }
+
+  #countIncoming(group: PlacedListing): void {
+    const revision = this.facts.catalogue.revisionOf(group);
+    const isAcknowledged = group.report?.revision === revision;
+    const missing = missingVoters(group);
+    if (missing.length === 0 || !this.hasQuorum(group)) return;
+    if (!isAcknowledged && revision <= this.#input.overdueRevision) return;
+    this.awaitsReports ||= !isAcknowledged;
+    for (const id of missing) this.#incoming.set(id, (this.#incoming.get(id) ?? 0) + 1);
+  }
+
+  // ---------------------------------------------------------------- repair and removal
+
+  /** Replaces a lost host, or extends a target that a recovery has left short. That is urgent, so any free host will do. */
+  #repair(group: PlacedListing): void {
+    const isShort = group.voters.length < (group.copies ?? 0);
+    for (const from of isShort ? [undefined] : group.voters.filter((id) => this.#input.lost.includes(id))) {
+      const to = this.#replacementsFor(group, from).find((id) => this.#isFree(group, id));
+      if (to === undefined || (from !== undefined && !this.keepsZones(group, from, to))) continue;
+      this.#move(group, from, to);
+      return;
+    }
+  }
+
+  /** Waits for the best host, which saves a second move. The operator has asked for the removal, so it may cost a zone. */
+  #drain(group: PlacedListing): void {
+    for (const from of group.voters.filter((id) => this.facts.catalogue.retirements.has(id))) {
+      const [to] = this.#replacementsFor(group, from);
+      if (to === undefined || !this.#isFree(group, to)) continue;
+      this.#move(group, from, to);
+      return;
+    }
+  }
+
+  /** The candidates in the zones that the group uses least, the best first. None while another of its copies is being filled. */
+  #replacementsFor(group: PlacedListing, from: NodeId | undefined): readonly NodeId[] {
+    const { facts, loads } = this;
+    const isFilling = (id: NodeId): boolean => isReachable(facts, id) && !facts.catalogue.retirements.has(id);
+    if (missingVoters(group).some(isFilling)) return [];
+    const [others, holders] = [group.voters.filter((id) => id !== from), reportedVoters(group)];
+    const ranked = rankHosts(loads, this.#candidates, { number: group.number, others, holders });
+    const fewest = Math.min(...ranked.map((id) => loads.sharingZone(id, others)));
+    return ranked.filter((id) => loads.sharingZone(id, others) === fewest);
+  }
+
+  // ---------------------------------------------------------------- balance
+
+  /**
+   * Moves across the mean come first, since none of them is undone later. Other moves are needed where zones, limits or `voters`
+   * keep hosts from reaching the mean. Each move spreads a group over more zones or narrows a gap, so balancing comes to an end.
+   */
+  #balance(movable: readonly PlacedListing[]): void {
+    const { loads } = this;
+    const hosts = this.#candidates;
+    const settled = movable.filter((group) => this.#isSettled(group));
+    const mean = hosts.reduce((sum, id) => sum + loads.copiesOn(id), 0) / hosts.length;
+    this.#sortCandidates();
+    for (const group of this.#unchanged(settled)) this.#spread(group);
+    for (const group of this.#unchanged(settled)) this.#level(group, mean);
+    if (this.#changes.size === 0 && hosts.every((id) => this.hasSlot(id))) {
+      for (const group of this.#unchanged(settled)) this.#level(group, undefined);
+    }
+    // Moves take preferred leaders along, so earlier changes would cause needless transfers.
+    if (this.#changes.size === 0) for (const group of this.#unchanged(this.#groups)) this.#levelLeaders(group);
+  }
+
+  /** Moves a copy out of a zone that has several, such as after the group was created during the outage of another zone. */
+  #spread(group: PlacedListing): void {
+    const { loads } = this;
+    const inZoneOf = (id: NodeId): number => loads.sharingZone(id, group.voters);
+    if (group.voters.every((id) => inZoneOf(id) === 1)) return;
+    for (const from of this.#fullestFirst(group)) {
+      const to = this.#candidates.find((id) => inZoneOf(id) + 2 <= inZoneOf(from) && this.#accepts(group, id));
+      if (to === undefined || !this.hasSlot(to)) continue;
+      this.#move(group, from, to);
+      return;
+    }
+  }
+
+  #level(group: PlacedListing, mean: number | undefined): void {
+    const { loads } = this;
+    for (const from of this.#fullestFirst(group)) {
+      for (const to of this.#candidates) {
+        const [more, fewer] = [loads.copiesOn(from), loads.copiesOn(to)];
+        if (!this.isUneven(more, fewer) || (mean !== undefined && (more <= mean || fewer >= mean))) break;
+        if (!this.hasSlot(to) || !this.#accepts(group, to) || !this.keepsZones(group, from, to)) continue;
+        this.#move(group, from, to);
+        return;
+      }
+    }
+  }
+
+  #levelLeaders(group: PlacedListing): void {
+    const { loads } = this;
+    const leader = chooseLeader(loads, group.voters, group.turn);
+    if (leader === undefined || !this.#isSettled(group)) return;
+    if (group.leader !== undefined && !this.isUneven(loads.leadersOn(group.leader), loads.leadersOn(leader))) return;
+    this.#record(group, { leader });
+  }
+
+  // ---------------------------------------------------------------- shared steps
+
+  *#unchanged(groups: readonly PlacedListing[]): Generator<PlacedListing> {
+    for (const group of groups) {
+      if (this.#changes.size >= MAX_CHANGES) return;
+      if (!this.#changes.has(group.name)) yield group;
+    }
+  }
+
+  #move(group: PlacedListing, from: NodeId | undefined, to: NodeId): void {
+    const voters = [...group.voters.filter((id) => id !== from), to].sort();
+    const leader = voters.find((id) => id === group.leader) ?? chooseLeader(this.loads, voters, group.turn);
+    this.#record(group, { voters, leader });
+    if (!reportedVoters(group).includes(to)) this.#incoming.set(to, (this.#incoming.get(to) ?? 0) + 1);
+    this.#sortCandidates();
+  }
+
+  #record(group: PlacedListing, change: Pick<PlannedChange, 'voters' | 'leader'>): void {
+    const { name, number, voters } = group;
+    this.#changes.set(name, { name, number, revision: this.facts.catalogue.revisionOf(group), ...change });
+    this.loads.replace(group, { voters, ...change });
+  }
+
+  #sortCandidates(): void {
+    this.#candidates.sort((one, other) => this.loads.copiesOn(one) - this.loads.copiesOn(other));
+  }
+
+  #fullestFirst({ voters }: PlacedListing): readonly NodeId[] {
+    return [...voters].sort((one, other) => this.loads.copiesOn(other) - this.loads.copiesOn(one));
+  }
+
+  #accepts({ voters }: PlacedListing, id: NodeId): boolean {
+    return !voters.includes(id) && this.loads.isBelowLimit(id);
+  }
+
+  #isFree(group: PlacedListing, id: NodeId): boolean {
+    return this.hasSlot(id) || reportedVoters(group).includes(id);
+  }
+
+  /** Whether the group is at its target, all of which answers and stays. */
+  #isSettled(group: PlacedListing): boolean {
+    const { facts } = this;
+    const { report, voters, refilling } = group;
+    return (
+      report?.revision === facts.catalogue.revisionOf(group) &&
+      report.members.length === voters.length &&
+      refilling === undefined &&
+      missingVoters(group).length === 0 &&
+      voters.every((id) => isReachable(facts, id) && !facts.catalogue.retirements.has(id))
+    );
+  }
+
+  // ---------------------------------------------------------------- the conditions
+
+  /** Rule G25: a group without a quorum cannot move, and would leave its hosts needlessly when they return. */
+  protected hasQuorum(group: Listing): boolean {
+    return hasReachableQuorum(this.facts, reportedVoters(group));
+  }
+
+  /** Rules G22 and G25: otherwise the outage of one zone could take the group's quorum. */
+  protected keepsZones({ voters }: PlacedListing, from: NodeId, to: NodeId): boolean {
+    const others = voters.filter((id) => id !== from);
+    return this.loads.sharingZone(to, others) <= this.loads.sharingZone(from, others);
+  }
+
+  /** Rule G22: a move across a gap of one would only reverse it, and be followed by a move back. */
+  protected isUneven(more: number, fewer: number): boolean {
+    return more - fewer >= 2;
+  }
+
+  /** Rule G23: a new host would otherwise get its whole share at once, before it can tell that it has no room for it. */
+  protected hasSlot(id: NodeId): boolean {
+    return (this.#incoming.get(id) ?? 0) < MAX_INCOMING;
+  }
+}
+
+function reportedVoters({ report }: Listing): readonly NodeId[] {
+  return votersAmong(report?.members ?? []);
+}
+
+function missingVoters({ voters, report }: PlacedListing): readonly NodeId[] {
+  return voters.filter((id) => !report?.members.some((member) => member.id === id && member.role === 'voter'));
+}
