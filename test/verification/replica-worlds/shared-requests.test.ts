@@ -8,6 +8,7 @@ import { Callers } from '../../../src/replica/callers.js';
 import { MAX_LINGER_MS } from '../../../src/replica/proposal-pacer.js';
 import { Reads } from '../../../src/replica/reads.js';
 import { ReplicaChannel } from '../../../src/replica/replica-channel.js';
+import { NodeClock } from '../../../src/testing/index.js';
 import { type SimulatedReplica, SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -157,6 +158,21 @@ test.each(['leader', 'follower'])(
     expect(lastIndexOf(leader)).toBe(inFlight + 1);
   },
 );
+
+test.each(['leader', 'follower'])('a %s flushes as soon as the round ends', async (role) => {
+  const { world, leader, first, resume, ...others } = await startWithRoundInFlight();
+  const { replica } = { leader, ...others }[role];
+  // Without its timer, only the end of the round can cause the flush.
+  const { setTimer } = NodeClock.prototype;
+  const timers = vi.spyOn(NodeClock.prototype, 'setTimer').mockImplementation(function (delayMs, callback) {
+    return setTimer.call(this, delayMs, delayMs === MAX_LINGER_MS ? () => undefined : callback);
+  });
+  const second = replica.propose('x');
+  expect(timers).toHaveBeenCalledWith(MAX_LINGER_MS, expect.any(Function));
+  timers.mockRestore();
+  resume();
+  expect(await world.settled(Promise.all([first, second]))).toEqual([3, 4]);
+});
 
 test('a leader that closes commits the commands that wait for the round in flight', async () => {
   const { world, leader, follower, first, resume } = await startWithRoundInFlight();
