@@ -3,11 +3,12 @@ import type { Listing, PlannedChange } from './catalogue-records.js';
 import { chooseLeader, rankHosts } from './choosing.js';
 import type { HostFacts } from './host-io.js';
 import type { HostLoads } from './host-loads.js';
+import { LeaderBalance } from './leader-balance.js';
 import { availableHosts, hasReachableQuorum, isReachable, votersAmong } from './target.js';
 
 /** How many copies a host receives at once. */
 const MAX_INCOMING = 16;
-/** How many groups one command changes. With the longest names and ids, that is less than 128 KiB. */
+/** How many groups one command changes, apart from the rest of a chain of leaderships. */
 const MAX_CHANGES = 64;
 
 type PlacedListing = Listing & { readonly voters: readonly NodeId[] };
@@ -117,11 +118,10 @@ export class PlacementPlan {
     this.#sortCandidates();
     for (const group of this.#unchanged(settled)) this.#spread(group);
     for (const group of this.#unchanged(settled)) this.#level(group, mean);
-    if (this.#changes.size === 0 && hosts.every((id) => this.hasSlot(id))) {
-      for (const group of this.#unchanged(settled)) this.#level(group, undefined);
-    }
+    if (this.#changes.size > 0 || !hosts.every((id) => this.hasSlot(id))) return;
+    for (const group of this.#unchanged(settled)) this.#level(group, undefined);
     // Moves take preferred leaders along, so earlier changes would cause needless transfers.
-    if (this.#changes.size === 0) for (const group of this.#unchanged(this.#groups)) this.#levelLeaders(group);
+    if (this.#changes.size === 0) this.#levelLeaders();
   }
 
   /** Moves a copy out of a zone that has several, such as after the group was created during the outage of another zone. */
@@ -150,12 +150,18 @@ export class PlacementPlan {
     }
   }
 
-  #levelLeaders(group: PlacedListing): void {
-    const { loads } = this;
-    const leader = chooseLeader(loads, group.voters, group.turn);
-    if (leader === undefined || !this.#isSettled(group)) return;
-    if (group.leader !== undefined && !this.isUneven(loads.leadersOn(group.leader), loads.leadersOn(leader))) return;
-    this.#record(group, { leader });
+  #levelLeaders(): void {
+    const settled = this.#groups.filter((group) => this.#isSettled(group));
+    // Groups from release 0.3 or from a recovery have none yet.
+    for (const group of this.#unchanged(settled.filter(({ leader }) => leader === undefined))) {
+      this.#record(group, { leader: chooseLeader(this.loads, group.voters, group.turn) });
+    }
+    const balance = new LeaderBalance(this.loads, settled);
+    while (this.#changes.size < MAX_CHANGES) {
+      const chain = balance.takeChain();
+      if (chain === undefined) return;
+      for (const { group, leader } of chain) this.#record(group, { leader });
+    }
   }
 
   // ---------------------------------------------------------------- shared steps
@@ -175,7 +181,7 @@ export class PlacementPlan {
     this.#sortCandidates();
   }
 
-  #record(group: PlacedListing, change: Pick<PlannedChange, 'voters' | 'leader'>): void {
+  #record(group: Listing, change: Pick<PlannedChange, 'voters' | 'leader'>): void {
     const { name, number, voters } = group;
     this.#changes.set(name, { name, number, revision: this.facts.catalogue.revisionOf(group), ...change });
     this.loads.replace(group, { voters, ...change });
