@@ -150,9 +150,20 @@ export interface UnhealthyGroup {
 
 /** A summary of the groups of one host. */
 export interface GroupsStatus {
-  /** The groups in the catalogue, as far as this host has applied it, and the limit for that number. */
+  /** The groups in the catalogue, as far as this host has applied it. */
   readonly listed: number;
+  /** The limit for `local` when a group is placed with `copies`, and for `listed` when any other group is created. */
   readonly maxGroups: number;
+  /** The limit for `listed`, if at least half of the groups have `copies`. */
+  readonly maxListed?: number | undefined;
+  /** The listed groups that are not at their target. This and the next two are absent until all hosts run release 0.4. */
+  readonly moving?: number | undefined;
+  /** The listed groups that have fewer voters than they should, counting only those on hosts that answer this one. */
+  readonly underReplicated?: number | undefined;
+  /** All hosts, including silent ones, with the number of groups that each is a member of. Zones are known once `copies` is used. */
+  readonly hosts?:
+    | readonly { readonly id: NodeId; readonly zone?: string | undefined; readonly copies: number }[]
+    | undefined;
   /** The groups of which this host has a copy. The following numbers count among these. */
   readonly local: number;
   readonly leading: number;

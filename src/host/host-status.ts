@@ -1,9 +1,11 @@
 import { GraftError } from '../base/errors.js';
 import { GROUP_PROBLEMS, type GroupProblem, type GroupsStatus, type UnhealthyGroup } from '../base/states.js';
+import type { Listing } from '../core/host/catalogue-records.js';
 import type { HostFacts } from '../core/host/host-io.js';
 import { knownVoters } from '../core/host/refusals.js';
-import { isReachable, isUnderReplicated } from '../core/host/target.js';
+import { isReachable, isUnderReplicated, votersAmong } from '../core/host/target.js';
 import type { GroupCopy } from './group-copy.js';
+import { PlacementCensus } from './placement-census.js';
 
 const MAX_NAMED_GROUPS = 20;
 
@@ -11,6 +13,7 @@ const MAX_NAMED_GROUPS = 20;
 export function summarizeGroups(
   facts: HostFacts,
   copies: Iterable<GroupCopy<unknown>>,
+  census: PlacementCensus = new PlacementCensus(facts),
 ): Omit<GroupsStatus, 'maxGroups' | 'queued' | 'diskBytes'> {
   const problems = { failed: 0, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0, underReplicated: 0 };
   const unhealthy: UnhealthyGroup[] = [];
@@ -37,15 +40,30 @@ export function summarizeGroups(
     ...{ listed: listings.size, local: byName.size, leading, resting, problems },
     unhealthy: unhealthy.slice(0, MAX_NAMED_GROUPS),
     retiring: [...retirements.keys()],
+    ...census.counts,
   };
 }
 
 function problemOf(facts: HostFacts, { name, number, replica }: GroupCopy<unknown>): GroupProblem | undefined {
-  if (replica === undefined) return 'starting';
-  const { problem, isElected } = replica;
+  const problem = replica === undefined ? 'starting' : replica.problem;
   const listing = facts.catalogue.listings.get(name);
-  if (problem !== undefined || !isElected || !facts.isCurrent || listing?.number !== number) return problem;
-  return isUnderReplicated(facts, listing, replica.view().members) ? 'underReplicated' : undefined;
+  if (!facts.isCurrent || listing?.number !== number) return problem;
+  if (problem !== undefined) return isPartOfMove(facts, listing, problem) ? undefined : problem;
+  return replica?.isElected && isUnderReplicated(facts, listing, replica.view().members)
+    ? 'underReplicated'
+    : undefined;
+}
+
+/** Groups with `copies` move without an operator, so the steps of a move are no problem while the group has enough voters. */
+function isPartOfMove(facts: HostFacts, listing: Listing, problem: GroupProblem): boolean {
+  const { copies, voters: target = [], report, number } = listing;
+  if (copies === undefined || report === undefined || problem === 'voterSilent') return false;
+  const voters = votersAmong(report.members).filter((id) => isReachable(facts, id));
+  if (voters.length < copies) return false;
+  const hasSurplus = voters.length > copies;
+  const isSpare = !voters.includes(facts.id) || (hasSurplus && !target.includes(facts.id));
+  // Every follower counts as catching up during a change of members, and just after the old copy has handed over.
+  return isSpare || (problem === 'catchingUp' && (hasSurplus || facts.viewOf(number)?.isChanging === true));
 }
 
 /** The groups whose hosts are all silent. None of those can report them, so the catalogue's leader does. */
