@@ -135,10 +135,29 @@ groups:
           description: '`graft status` names them. Restart no other host until they are healthy.'
 
       - alert: GraftGroupsNearLimit
-        expr: max by (namespace, cluster) (graft_host_listed_groups / graft_host_max_groups) > 0.9
+        expr: max by (namespace, cluster) (graft_host_listed_groups / (graft_host_max_listed_groups or graft_host_max_groups)) > 0.9
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }} has {{ $value | humanizePercentage }} of the groups that maxGroups allows'
-          description: 'At the limit, new groups fail with TOO_MANY_GROUPS. Remove groups, or raise maxGroups and the memory.'
+          summary: '{{ $labels.cluster }} has {{ $value | humanizePercentage }} of the groups that it can list'
+          description: 'At the limit, new groups fail with TOO_MANY_GROUPS. Remove groups. Without copies, you can also raise maxGroups and the memory.'
+
+      - alert: GraftHostNearLimit
+        expr: graft_host_local_groups / graft_host_max_groups > 0.9 and graft_host_max_listed_groups > graft_host_max_groups
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Host {{ $labels.id }} of {{ $labels.cluster }} has {{ $value | humanizePercentage }} of the copies that maxGroups allows'
+          description: 'At the limit, it takes no new groups and no part in repairs. Add hosts, or raise maxGroups and the memory.'
+
+      # Every step of a move changes the copies of some host.
+      - alert: GraftGroupMovesStalled
+        expr: max by (namespace, cluster) (graft_host_moving_groups) > 0 and max by (namespace, cluster) (changes(graft_host_copies[5m])) == 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} groups of {{ $labels.cluster }} are not at their target, and no copy has moved for 30 minutes'
+          description: '`graft groups list` shows what they are waiting for.'

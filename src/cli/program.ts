@@ -32,6 +32,7 @@ export const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['log', async () => (await import('./commands/log.js')).logCommand],
   ['kv', async () => (await import('./kv/command.js')).kvCommand],
   ['members', async () => (await import('./commands/members.js')).membersCommand],
+  ['groups', async () => (await import('./commands/groups.js')).groupsCommand],
   ['snapshot', async () => (await import('./commands/recovery.js')).snapshotCommand],
   ['force-new-cluster', async () => (await import('./commands/recovery.js')).forceNewClusterCommand],
   ['demo', async () => (await import('./demo/command.js')).demoCommand],

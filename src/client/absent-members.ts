@@ -62,7 +62,8 @@ const GROUP_ADVICE: Readonly<Record<GroupProblem, string>> = {
   noLeader: 'has groups without a leader: if that lasts, start the hosts on which they are placed',
   catchingUp: 'has groups that are catching up: keep all other hosts running',
   voterSilent: 'leads groups in which a voter does not answer: start the other hosts, or see their logs',
-  underReplicated: 'leads groups that have too few copies: start their hosts, or give them others with host.move()',
+  underReplicated:
+    'leads groups that have too few copies: start their hosts, or give them others with graft groups move',
 };
 
 /**
@@ -74,7 +75,7 @@ export function unhealthyGroups(nodes: readonly NodeReport[], isHostDown: boolea
   const cutOff = isReported('voterSilent') ? cutOffHosts(nodes) : [];
   const isHostLost = isHostDown || cutOff.length > 0;
   const explained: Partial<Record<GroupProblem, boolean>> = {
-    noLeader: isHostLost,
+    noLeader: isHostLost || possibleHandovers(nodes).size > 0,
     voterSilent: isHostLost || isReported('failed') || isReported('starting'),
   };
   const own = nodes.flatMap(({ id, groups }) =>
@@ -83,6 +84,23 @@ export function unhealthyGroups(nodes: readonly NodeReport[], isHostDown: boolea
     ),
   );
   return [...cutOff, ...own];
+}
+
+/**
+ * The groups without a leader, by host and name, if the moves of an otherwise complete cluster can account for all of them.
+ * A leader that leaves its group hands over first, so these count only if they last (see `StallWatch`).
+ */
+export function possibleHandovers(nodes: readonly NodeReport[]): ReadonlyMap<string, Finding> {
+  const { moving = 0, underReplicated } = nodes.find(({ isLeader }) => isLeader)?.groups ?? {};
+  const found = new Map<string, Finding>();
+  if (underReplicated !== 0 || nodes.some(({ groups }) => (groups?.problems.noLeader ?? 0) > moving)) return found;
+  for (const { id, groups } of nodes) {
+    for (const { name, problem } of groups?.unhealthy ?? []) {
+      if (problem === 'noLeader')
+        found.set(`${id} group ${name}`, degraded('groupsUnhealthy', id, `${id} ${GROUP_ADVICE.noLeader}`));
+    }
+  }
+  return found;
 }
 
 function cutOffHosts(nodes: readonly NodeReport[]): readonly Finding[] {

@@ -16,8 +16,10 @@ export interface AdminCall {
   readonly from?: string | undefined;
   /** Members to ask only if no other allows it, such as those that the request removes. */
   readonly avoid?: readonly string[];
-  /** Picks the member from those that allow it, which are in the default order. Default: the first. */
-  readonly choose?: ((members: readonly NodeReport[]) => NodeReport | undefined) | undefined;
+  /** Picks the member from those that allow it, which are in the default order. `all` includes the others. Default: the first. */
+  readonly choose?:
+    | ((members: readonly NodeReport[], all: readonly NodeReport[]) => NodeReport | undefined)
+    | undefined;
   /** For the reply, and then for each part of its stream. */
   readonly limitMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -79,7 +81,7 @@ export class AdminClient {
     const rank = ({ id, isLeader, leader }: NodeReport): number =>
       (avoid.includes(id) ? 1 : 0) + (isLeader ? 0 : leader === undefined ? 4 : 0.5);
     const allowing = eligible.filter(({ allowAdmin }) => allowAdmin).sort((one, other) => rank(one) - rank(other));
-    const best = choose?.(allowing) ?? allowing[0];
+    const best = choose?.(allowing, eligible) ?? allowing[0];
     if (best === undefined) throw adminOff(who);
     return best.id;
   }

@@ -29,6 +29,7 @@ import { downloadSnapshot, type RemoteSnapshot, type SnapshotRequest } from './b
 import { type ClusterMembers, RemoteMembers } from './cluster-members.js';
 import { type ClusterStatus, Round } from './cluster-status.js';
 import { StallWatch } from './problems.js';
+import { RemoteGroups } from './remote-groups.js';
 
 export interface ClusterClientOptions {
   /** The cluster's name. */
@@ -201,6 +202,14 @@ export class ClusterClient {
   /** Does the same as {@link ClusterClient.close}, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /**
+   * The requests of `graft groups`.
+   * @internal
+   */
+  static groups(client: ClusterClient): RemoteGroups {
+    return new RemoteGroups(client.#admin);
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { GroupsStatus } from '../base/states.js';
 import { degraded, type Finding, type HealthVerdict, outage, verdictFrom } from '../base/verdict.js';
 import type { NodeReport } from '../transport/control/node-report.js';
 import type { ClusterStatus } from './cluster-status.js';
@@ -24,20 +25,41 @@ export function clusterVerdict(status: ClusterStatus): HealthVerdict & { readonl
     return { ...verdictFrom(findings), headline: 'Nobody leads' };
   }
   const { listed = 0, led = 0 } = countGroups(nodes) ?? {};
-  // Healthy hosts briefly lead fewer groups too, while they balance them.
-  if (findings.length > 0 && led < listed) {
+  // Healthy hosts briefly lead fewer groups too, while they balance them or drain a host.
+  if (findings.some(({ code }) => code !== 'retiring') && led < listed) {
     findings.push(outage('groupsLeaderless', '', 'some groups have no leader on the hosts that answer'));
     return { ...verdictFrom(findings), headline: 'Groups have no leader' };
   }
   if ((voters?.length ?? Math.max(...nodes.map(({ size }) => size))) === 1) {
     findings.push({ code: 'singleVoter', severity: 'notice', subject: leader, text: `${leader} is the only voter` });
   }
+  const zone = dominantZone(nodes);
+  if (zone !== undefined) findings.push(zone);
   return { ...verdictFrom(findings), headline: `${leader} leads` };
 }
 
-/** Counts the groups in the catalogue, and those that these nodes lead. Returns undefined unless the nodes are hosts. */
-export function countGroups(nodes: readonly NodeReport[]): Record<'listed' | 'maxGroups' | 'led', number> | undefined {
+/** The catalogue's leader's summary, and how many groups these nodes lead. Returns undefined unless the nodes are hosts. */
+export function countGroups(nodes: readonly NodeReport[]): (GroupsStatus & { readonly led: number }) | undefined {
   const groups = nodes.find(({ isLeader }) => isLeader)?.groups ?? nodes.find((node) => node.groups)?.groups;
   const led = nodes.reduce((sum, node) => sum + (node.groups?.leading ?? 0), 0);
-  return groups && { listed: groups.listed, maxGroups: groups.maxGroups, led };
+  return groups && { ...groups, led };
+}
+
+/**
+ * Finds a zone whose outage would take the catalogue's quorum (docs/internals/groups.md, rule G30). With two zones that cannot
+ * be avoided. It is only a notice, since a cluster that grows one host at a time passes through this state.
+ */
+export function dominantZone(nodes: readonly NodeReport[]): Finding | undefined {
+  const { voters = [], groups } = nodes.find(({ isLeader }) => isLeader) ?? {};
+  const hosts = groups?.hosts ?? [];
+  const zones = new Set(hosts.flatMap(({ zone }) => zone ?? []));
+  for (const zone of zones.size >= 3 ? zones : []) {
+    const votes = hosts.filter((host) => host.zone === zone && voters.includes(host.id)).length;
+    if (votes < 2 || 2 * votes < voters.length) continue;
+    const text =
+      `zone ${zone} has ${votes} of the ${voters.length} votes in the catalogue, so no group can be created, moved or repaired ` +
+      'while it is down: add hosts in other zones, or make some of its hosts learners (graft members demote)';
+    return { code: 'dominantZone', severity: 'notice', subject: zone, text };
+  }
+  return undefined;
 }

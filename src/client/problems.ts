@@ -1,7 +1,7 @@
 import type { NodeId } from '../base/names.js';
 import { degraded, type Finding, outage, scheduleFinding } from '../base/verdict.js';
 import type { NodeReport } from '../transport/control/node-report.js';
-import { absentVoters, silentLearners, unhealthyGroups } from './absent-members.js';
+import { absentVoters, possibleHandovers, silentLearners, unhealthyGroups } from './absent-members.js';
 import { clusterSchedules } from './cluster-schedules.js';
 import { lostMajority } from './lost-majority.js';
 
@@ -254,14 +254,15 @@ export function mayBeStalled(before: RoundResult, now: RoundResult): boolean {
 function lagsIn({ nodes, leader }: RoundResult): ReadonlyMap<string, Finding> {
   const leading = nodes.find(({ id, isLeader }) => isLeader && id === leader);
   if (leading === undefined) return new Map();
-  return new Map(
-    withoutHeld(nodes).flatMap((node) => {
+  return new Map([
+    ...possibleHandovers(withoutHeld(nodes)),
+    ...withoutHeld(nodes).flatMap((node) => {
       const lag = lagOf(node, leading);
       return lag === undefined
         ? []
         : [[`${node.id} ${node.incarnation} ${lag.position}`, degraded('stalled', node.id, lag.text)] as const];
     }),
-  );
+  ]);
 }
 
 function lagOf(node: NodeReport, leading: NodeReport): Record<'position' | 'text', string> | undefined {

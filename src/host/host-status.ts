@@ -5,7 +5,7 @@ import type { HostFacts } from '../core/host/host-io.js';
 import { knownVoters } from '../core/host/refusals.js';
 import { isReachable, isUnderReplicated, votersAmong } from '../core/host/target.js';
 import type { GroupCopy } from './group-copy.js';
-import { PlacementCensus } from './placement-census.js';
+import type { PlacementCensus } from './placement-census.js';
 
 const MAX_NAMED_GROUPS = 20;
 
@@ -13,7 +13,7 @@ const MAX_NAMED_GROUPS = 20;
 export function summarizeGroups(
   facts: HostFacts,
   copies: Iterable<GroupCopy<unknown>>,
-  census: PlacementCensus = new PlacementCensus(facts),
+  census: PlacementCensus,
 ): Omit<GroupsStatus, 'maxGroups' | 'queued' | 'diskBytes'> {
   const problems = { failed: 0, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0, underReplicated: 0 };
   const unhealthy: UnhealthyGroup[] = [];

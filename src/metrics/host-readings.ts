@@ -4,12 +4,34 @@ import { labelsOf } from './readings.js';
 import type { Labels, Reading } from './registry-metrics.js';
 
 interface HostReading extends Omit<Reading<NodeStatus>, 'read'> {
-  readonly read: (groups: GroupsStatus) => number | readonly (readonly [Labels, number])[];
+  readonly read: (groups: GroupsStatus, id: string) => number | readonly (readonly [Labels, number])[];
 }
 
 const OF_GROUPS: readonly HostReading[] = [
   { name: 'graft_host_listed_groups', help: 'The groups in the catalogue.', read: ({ listed }) => listed },
   { name: 'graft_host_max_groups', help: 'The maxGroups of this host.', read: ({ maxGroups }) => maxGroups },
+  {
+    name: 'graft_host_max_listed_groups',
+    help: 'The limit for the groups in the catalogue.',
+    read: ({ maxListed, maxGroups }) => maxListed ?? maxGroups,
+  },
+  {
+    name: 'graft_host_moving_groups',
+    help: 'The groups in the catalogue that are not at their target.',
+    read: ({ moving }) => moving ?? [],
+  },
+  {
+    name: 'graft_host_under_replicated_groups',
+    help: 'The groups in the catalogue that have too few voters on the hosts that answer this one.',
+    read: ({ underReplicated }) => underReplicated ?? [],
+  },
+  {
+    name: 'graft_host_copies',
+    help: 'The groups that have reported this host as a member, with its zone.',
+    labels: ['zone'],
+    read: ({ hosts = [] }, own) =>
+      hosts.filter(({ id }) => id === own).map(({ zone = own, copies }) => [{ zone }, copies]),
+  },
   { name: 'graft_host_local_groups', help: 'The groups of which this host has a copy.', read: ({ local }) => local },
   { name: 'graft_host_leading_groups', help: 'The groups that this host leads.', read: ({ leading }) => leading },
   {
@@ -52,7 +74,7 @@ const OF_GROUPS: readonly HostReading[] = [
 export const HOST_READINGS: readonly Reading<NodeStatus>[] = OF_GROUPS.map(({ read, ...spec }) => ({
   ...spec,
   read: (status) => {
-    const samples = status.groups === undefined ? [] : read(status.groups);
+    const samples = status.groups === undefined ? [] : read(status.groups, status.id);
     if (typeof samples === 'number') return [[labelsOf(status), samples]];
     return samples.map(([labels, value]) => [{ ...labelsOf(status), ...labels }, value]);
   },

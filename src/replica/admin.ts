@@ -7,10 +7,18 @@ import type { AdminReply } from '../transport/rpc-driver.js';
 import type { Backups, SnapshotOptions } from './backups.js';
 import type { ReplicaMembers } from './members.js';
 
+/** The requests that only a host serves. `args` is unchecked JSON. */
+export interface AdministeredGroups {
+  list(signal: AbortSignal): Promise<AdminReply>;
+  show(args: JsonObject, signal: AbortSignal): Promise<AdminReply>;
+  move(args: JsonObject, signal: AbortSignal): Promise<AdminReply>;
+}
+
 /** The parts of a replica that requests from outside can use. */
 export interface Administered {
   readonly settings: { readonly id: NodeId };
   readonly members: ReplicaMembers;
+  readonly groups?: AdministeredGroups;
   /** @param group unchecked, and undefined if the request names none. */
   snapshot(
     group: unknown,
@@ -53,6 +61,12 @@ export async function administer(
       const { bytes, index, term, unappliedEntries } = stream;
       return { result: { bytes, index, term, unappliedEntries, ...filling }, stream };
     }
+    case 'groups.list':
+      return await groupsOf(replica).list(signal);
+    case 'groups.show':
+      return await groupsOf(replica).show(args, signal);
+    case 'groups.move':
+      return await groupsOf(replica).move(args, signal);
     default:
       throw new GraftError('INVALID_OPTION', `replica ${settings.id} does not know the request ${describe(op)}`);
   }
@@ -73,6 +87,11 @@ export function administeredReplica({
       return { stream: await backups.create(options) };
     },
   };
+}
+
+function groupsOf({ groups, settings }: Administered): AdministeredGroups {
+  if (groups !== undefined) return groups;
+  throw new GraftError('INVALID_OPTION', `${settings.id} is a single replica, and has no groups: ask a ReplicaHost`);
 }
 
 function parseRole(role: unknown): 'voter' | 'learner' {

@@ -1,11 +1,13 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, parseNodeId } from '../../base/names.js';
-import { CHANGE_LIMIT_MS, type ClusterMembers } from '../../client/cluster-members.js';
+import { CHANGE_LIMIT_MS } from '../../client/cluster-members.js';
+import type { ClusterClient } from '../../client/index.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import type { FlagValues } from '../flags/flags.js';
 import { memberLines } from '../text/cluster-text.js';
+import { removeHosts } from './host-removal.js';
 
 const VERBS = ['add', 'update', 'promote', 'demote', 'remove'] as const;
 
@@ -14,13 +16,14 @@ export const membersCommand: Command = {
   usage: '[add | update | promote | demote | remove  ID...] --cluster NAME [options]',
   details: [
     'Without a verb, lists the members. A new node needs no command: start it with --join. The verbs are:',
-    '  remove    removes members for good. A leader hands over first',
+    '  remove    removes members for good. A leader hands over first, and a host gives up its groups',
     '  promote   makes learners voters, once they have caught up',
     '  demote    makes voters learners',
     '  add       reserves ids, or lets removed ones come back',
     '  update    sets the --address of a member',
     '',
     'A change needs a member with --allow-admin, can be repeated, and is rejected if it would cost the quorum.',
+    'The removal of a host prints its progress. Without --timeout, it waits for as long as there is some.',
     'See docs/operations/membership.md.',
   ],
   examples: [
@@ -43,7 +46,7 @@ export const membersCommand: Command = {
   async run(call) {
     const change = readChange(call.flags);
     await using client = await openClient(call);
-    if (change !== undefined) await apply(change, client.members, call);
+    if (change !== undefined) await apply(change, client, call);
     const status = await client.status({ signal: call.signal });
     const { cluster, leader, members, nodes } = status;
     if (members === undefined && change === undefined) {
@@ -76,8 +79,14 @@ function readChange(flags: FlagValues): Change | undefined {
   return { verb, ids: words.map((id) => parseNodeId(id, 'an id')) };
 }
 
-async function apply({ verb, ids }: Change, members: ClusterMembers, { flags, signal }: CommandCall): Promise<void> {
+async function apply({ verb, ids }: Change, client: ClusterClient, call: CommandCall): Promise<void> {
+  const { flags, signal } = call;
+  const { members } = client;
   const limit = { limitMs: flags.durationMs('timeout'), signal };
+  // Single replicas, and clusters with a host of release 0.3, report no progress.
+  if (verb === 'remove' && (await client.status({ signal })).nodes.some(({ groups }) => groups?.hosts)) {
+    return await removeHosts(client, ids, call);
+  }
   // In one request, since the leader chooses a safe order.
   if (verb === 'remove') return await members.remove(ids, limit);
   const role = flags.switch('learner') ? 'learner' : 'voter';

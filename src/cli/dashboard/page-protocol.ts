@@ -55,6 +55,9 @@ export interface GroupsSummary {
   readonly headline: string;
   /** The headings, and then a row for each host. */
   readonly rows: readonly (readonly string[])[];
+  /** The copies in each zone, if the hosts have zones. */
+  readonly zones?: string;
+  readonly zoneWarning?: string;
   /** A line for each problem of each host, which names the groups. */
   readonly unhealthy: readonly string[];
 }

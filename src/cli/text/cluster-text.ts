@@ -72,6 +72,8 @@ function groupLines(nodes: readonly NodeReport[], terminal: Terminal): readonly 
     summary.headline,
     '',
     ...fitTable(rows, terminal.width),
+    ...(summary.zones === undefined ? [] : ['', summary.zones]),
+    ...(summary.zoneWarning === undefined ? [] : [terminal.paint('yellow', summary.zoneWarning)]),
     ...(unhealthy.length > 0 ? ['', ...unhealthy] : []),
   ];
 }
@@ -103,7 +105,10 @@ function replicaCells({ id, replica }: NodeReport, { members }: ClusterStatus, t
   return [counts ? 'yes' : no, String(commitIndex), String(appliedIndex), replica.isHeld ? 'held' : role, behind];
 }
 
-function behindText({ entriesBehind, snapshot }: Partial<Pick<ReplicaMember, 'entriesBehind' | 'snapshot'>>): string {
+export function behindText({
+  entriesBehind,
+  snapshot,
+}: Partial<Pick<ReplicaMember, 'entriesBehind' | 'snapshot'>>): string {
   if (snapshot === undefined) return String(entriesBehind ?? '');
   return `${entriesBehind ?? ''} (snapshot ${percentOf(snapshot)}%)`.trimStart();
 }

@@ -1,10 +1,10 @@
 import { describe } from '../../base/names.js';
 import { GROUP_PROBLEMS, type GroupProblem, type GroupsStatus } from '../../base/states.js';
-import { countGroups } from '../../client/cluster-verdict.js';
+import { countGroups, dominantZone } from '../../client/cluster-verdict.js';
 import type { NodeReport } from '../../client/index.js';
 import type { GroupsSummary } from '../dashboard/page-protocol.js';
 
-const HEADINGS: readonly string[] = ['host', 'groups', 'leading', 'resting', 'queued', 'unhealthy', 'log'];
+const HEADINGS: readonly string[] = ['groups', 'leading', 'resting', 'queued', 'unhealthy', 'log'];
 
 const PROBLEM_TEXT: Readonly<Record<GroupProblem, string>> = {
   failed: 'failed',
@@ -20,16 +20,38 @@ export function summariseGroups(nodes: readonly NodeReport[]): GroupsSummary | u
   const hosts = nodes.flatMap(({ id, groups }) => (groups === undefined ? [] : { id, groups }));
   const counts = countGroups(nodes);
   if (counts === undefined) return undefined;
-  const { listed, maxGroups, led } = counts;
+  const { listed, maxGroups, maxListed = maxGroups, led, moving, underReplicated, hosts: known = [] } = counts;
+  const hasZones = known.some(({ id, zone = id }) => zone !== id);
+  const row = (id: string, cells: readonly string[]): readonly string[] =>
+    hasZones ? [id, known.find((host) => host.id === id)?.zone ?? '', ...cells] : [id, ...cells];
+  const silent = known.filter(({ id }) => !hosts.some((host) => host.id === id));
+  const zoneWarning = dominantZone(nodes)?.text;
   return {
-    headline: `${listed} of at most ${maxGroups} groups; these hosts lead ${led}`,
-    rows: [HEADINGS, ...hosts.map(({ id, groups }) => [id, ...cellsOf(groups)])],
+    headline: [
+      `${listed} of at most ${maxListed} groups; these hosts lead ${led}`,
+      ...(moving ? [`${moving} moving`] : []),
+      ...(underReplicated ? [`${underReplicated} under-replicated`] : []),
+    ].join('; '),
+    rows: [
+      ['host', ...(hasZones ? ['zone'] : []), ...HEADINGS],
+      ...hosts.map(({ id, groups }) => row(id, cellsOf(groups))),
+      ...silent.map(({ id, copies }) => row(id, [String(copies), 'no answer'])),
+    ],
+    ...(hasZones && { zones: zonesText(known) }),
+    ...(zoneWarning !== undefined && { zoneWarning }),
     unhealthy: GROUP_PROBLEMS.flatMap((problem) =>
       hosts
         .filter(({ groups }) => groups.problems[problem] > 0)
         .map(({ id, groups }) => `${id}: ${problemText(groups, problem)}`),
     ),
   };
+}
+
+function zonesText(hosts: NonNullable<GroupsStatus['hosts']>): string {
+  const totals = new Map<string, number>();
+  for (const { zone = 'unknown', copies } of hosts) totals.set(zone, (totals.get(zone) ?? 0) + copies);
+  const zones = [...totals].map(([zone, copies]) => `${copies} in ${zone}`);
+  return `copies by zone: ${zones.join(', ')}`;
 }
 
 function cellsOf({ local, leading, resting, queued, problems, diskBytes }: GroupsStatus): readonly string[] {

@@ -525,6 +525,32 @@ tests:
         eval_time: 6m
         exp_samples: [{ labels: '{cluster="shop"}', value: 1 }]
 
+  - name: with copies, maxGroups limits a host and not the list; a stuck move alerts, and a long rebalancing does not
+    interval: 1m
+    input_series:
+      - { series: 'graft_host_listed_groups{cluster="busy",id="a"}', values: '9000x40' }
+      - { series: 'graft_host_max_listed_groups{cluster="busy",id="a"}', values: '20000x40' }
+      - { series: 'graft_host_max_groups{cluster="busy",id="a"}', values: '5000x40' }
+      - { series: 'graft_host_local_groups{cluster="busy",id="a"}', values: '3000x40' }
+      - { series: 'graft_host_moving_groups{cluster="busy",id="a"}', values: '16x40' }
+      - { series: 'graft_host_copies{cluster="busy",id="a"}', values: '3000+1x40' }
+      - { series: 'graft_host_listed_groups{cluster="full",id="a"}', values: '19000x40' }
+      - { series: 'graft_host_max_listed_groups{cluster="full",id="a"}', values: '20000x40' }
+      - { series: 'graft_host_max_groups{cluster="full",id="a"}', values: '5000x40' }
+      - { series: 'graft_host_local_groups{cluster="full",id="a"}', values: '4900x40' }
+      - { series: 'graft_host_moving_groups{cluster="full",id="a"}', values: '1x40' }
+      - { series: 'graft_host_copies{cluster="full",id="a"}', values: '4900x40' }
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GraftGroupsNearLimit",alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{ labels: '{cluster="full"}', value: 1 }]
+      - expr: count by (cluster) (ALERTS{alertname="GraftHostNearLimit",alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{ labels: '{cluster="full"}', value: 1 }]
+      - expr: count by (cluster) (ALERTS{alertname="GraftGroupMovesStalled",alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{ labels: '{cluster="full"}', value: 1 }]
+
   - name: two healthy deployments raise nothing, and staging does not hide that production is gone
     interval: 1m
     input_series:

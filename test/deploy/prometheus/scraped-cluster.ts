@@ -119,6 +119,7 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
   // And those of a host, which test/cli/commands/hosts.test.ts checks.
   const groups = {
     ...{ listed: 2, maxGroups: 10, local: 2, leading: 1, resting: 1, queued: 0, retiring: [], diskBytes: 4_096 },
+    ...{ moving: 0, underReplicated: 0, hosts: [{ id, zone: 'west', copies: 2 }] },
     problems: { failed: 1, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0, underReplicated: 0 },
     unhealthy: [{ name: 'tenant', problem: 'failed', code: 'REPLICA_DIVERGED' }],
   };

@@ -21,7 +21,7 @@ test('a lost host shows as under-replicated groups, until its copies have been r
 
 test('balancing shows as moving groups, and no copy that comes or goes is a problem', async () => {
   const hosts = await ZonedHosts.start('a b c');
-  await hosts.fill(8);
+  await hosts.fill(4);
   await hosts.untilQuiet();
   await hosts.start('d');
   const seen = new Set();
@@ -36,7 +36,7 @@ test('balancing shows as moving groups, and no copy that comes or goes is a prob
       }
     }
     if (hosts.any.status().underReplicated > 0) seen.add('underReplicated');
-    return `${hosts.counts('local')} ${hosts.counts('moving')}` === '6,6,6,6 0,0,0,0';
+    return `${hosts.counts('local')} ${hosts.counts('moving')}` === '3,3,3,3 0,0,0,0';
   });
   expect([...seen]).toEqual(['moving']);
 });

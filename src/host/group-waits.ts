@@ -1,0 +1,124 @@
+import type { NodeId } from '../base/names.js';
+import type { Listing } from '../core/host/catalogue-records.js';
+import { rankHosts } from '../core/host/choosing.js';
+import type { HostFacts, PlannerState } from '../core/host/host-io.js';
+import { PlacementRules } from '../core/host/placement-rules.js';
+import { knownVoters } from '../core/host/refusals.js';
+import {
+  availableHosts,
+  hasReachableQuorum,
+  isReachable,
+  silentAmong,
+  type Target,
+  targetOf,
+  targetVoters,
+} from '../core/host/target.js';
+import type { GroupWait } from '../transport/control/group-description.js';
+import { isAtTarget } from './placement-census.js';
+
+interface RepairTiming {
+  readonly nowMs: number;
+  readonly repairAfterMs: number;
+  /** Only the catalogue's leader has one. Other hosts estimate from the silence that they have seen. */
+  readonly planner: PlannerState | undefined;
+}
+
+/**
+ * Explains what groups are waiting for at one instant (docs/reference/cli.md, "graft groups"). It decides nothing, and extends
+ * the rules so that it applies their conditions for a repair.
+ */
+export class GroupWaits extends PlacementRules {
+  readonly #timing: RepairTiming;
+  readonly #allHosts: Target;
+  readonly #hosts: readonly NodeId[];
+  readonly #candidates: readonly NodeId[];
+
+  constructor(facts: HostFacts, timing: RepairTiming) {
+    super(facts, { balance: false, abandonAfterMs: 0 });
+    this.#timing = timing;
+    this.#allHosts = targetOf(facts, {});
+    this.#hosts = availableHosts(facts);
+    this.#candidates = this.#hosts.filter((id) => isReachable(facts, id) && facts.hasRoom(id));
+  }
+
+  isAtTarget(listing: Listing): boolean {
+    return isAtTarget(this.facts, listing, this.#allHosts);
+  }
+
+  /** Returns the first thing that has to happen, or undefined if the group needs nothing. */
+  of(listing: Listing): GroupWait | undefined {
+    const { facts } = this;
+    const { name, copies, refilling, policy } = listing;
+    if (facts.catalogue.pendingOf(name) !== undefined) return wait('restoring', 'a restore is replacing it');
+    const voters = knownVoters(facts, listing);
+    if (!hasReachableQuorum(facts, voters)) {
+      return wait(
+        'noQuorum',
+        `it has no quorum without ${silentAmong(facts, voters).join(', ')}, so it cannot be repaired or moved`,
+      );
+    }
+    if (!facts.isUpgraded) return wait('upgrade', 'it reports its members once all hosts run release 0.4');
+    const target = targetOf(facts, listing);
+    const filling = targetVoters(target).filter((id) => !voters.includes(id) && isReachable(facts, id));
+    if (filling.length > 0) return wait('filling', `its copy on ${filling.join(', ')} has to catch up`);
+    const replacement = copies === undefined ? undefined : this.#replacement(listing);
+    if (replacement !== undefined) return replacement;
+    if (refilling !== undefined) return wait('refilling', `its copy on ${refilling} is being replaced`);
+    const silent = silentAmong(facts, [...target.keys()]).join(', ');
+    if (silent !== '') return wait('hostSilent', `no answer from ${silent}, and only groups with copies are repaired`);
+    if (!this.isAtTarget(listing)) return wait('changing', 'its leader has to change or report its members');
+    return policy && wait('voterRemoved', 'one of its hosts was removed: give it another with graft groups move');
+  }
+
+  /** Explains why a group with `copies` has not been given the host that it needs, if it needs one. */
+  #replacement(listing: Listing): GroupWait | undefined {
+    const { facts } = this;
+    const { voters = [], copies = 0 } = listing;
+    if (voters.length < copies) return this.#obstacle(listing, undefined) ?? queued('it gets another host');
+    const from = voters.find((id) => facts.catalogue.retirements.has(id)) ?? silentAmong(facts, voters)[0];
+    return from && (this.#obstacle(listing, from) ?? queued(`${from} is replaced`));
+  }
+
+  /** The obstacles that need an operator come before the one that passes by itself. */
+  #obstacle(listing: Listing, from: NodeId | undefined): GroupWait | undefined {
+    const { facts } = this;
+    const { loads, retirements } = facts.catalogue;
+    const isRepair = from !== undefined && !retirements.has(from);
+    const need =
+      from === undefined ? 'it has too few copies' : `${from} ${isRepair ? 'does not answer' : 'is being removed'}`;
+    const silent = silentAmong(facts, this.#hosts);
+    if (isRepair && this.isOutage(silent, this.#hosts)) {
+      return wait(
+        'tooManySilent',
+        `nothing is repaired while over a third of the hosts are silent: start or remove ${silent.join(', ')}`,
+      );
+    }
+    const others = (listing.voters ?? []).filter((id) => id !== from);
+    const [to] = rankHosts(loads, this.#candidates, {
+      number: listing.number,
+      others,
+      holders: knownVoters(facts, listing),
+    });
+    if (to === undefined) {
+      return wait('noRoom', `${need}, and no other host has room: add a host, or check maxGroups, disk and heap`);
+    }
+    if (!isRepair) return undefined;
+    if (loads.sharingZone(to, others) > loads.sharingZone(from, others)) {
+      return wait(
+        'costsZone',
+        `${need}, and replacing it would cost a zone: add a host in zone ${loads.zoneOf(from)}, or remove ${from}`,
+      );
+    }
+    const { nowMs, repairAfterMs, planner = { repairsAtMs: 0, overdueRevision: 0 } } = this.#timing;
+    const seconds = Math.ceil((this.lostAtMs(from, planner, repairAfterMs) - nowMs) / 1_000);
+    return seconds > 0 ? wait('notDue', `${need}, and is replaced in about ${seconds} s unless it returns`) : undefined;
+  }
+}
+
+function wait(reason: string, text: string): GroupWait {
+  return { reason, text };
+}
+
+function queued(change: string): GroupWait {
+  return wait('queued', `${change} once the catalogue's leader finds a host that is not busy with other moves`);
+}
