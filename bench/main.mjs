@@ -25,7 +25,7 @@ Runs the benchmarks NAME, or all, prints a table for each and writes all figures
 
 For the benchmark "groups":
   --case NAME       only this case; may be repeated: create, idle, restart, busy, read, cold, new, kill, down, spread
-  --groups N        how many groups (default 3000)
+  --groups N        how many groups (default 3000); also for "placement" (default 900)
   --without-peers   leaves out dragonboat and the separate replicas
   --profile FOLDER  writes a CPU profile of each host for each case there
 

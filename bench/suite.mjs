@@ -13,6 +13,7 @@ import { layers } from './layers.mjs';
 import { membership } from './membership.mjs';
 import { model } from './model.mjs';
 import { pairs } from './pairs.mjs';
+import { placement } from './placement.mjs';
 import { coldStart, handover, rollingRestart } from './planned.mjs';
 import { pool } from './pool.mjs';
 import { poolCrowd } from './pool-crowd.mjs';
@@ -49,6 +50,7 @@ export const BENCHMARKS = [
   replicaPairs,
   replicaRestart,
   groups,
+  placement,
   membership,
   backup,
   size,

@@ -11,9 +11,9 @@ export class HttpClient {
   #agent = new Agent({ keepAlive: true });
 
   /** Resolves with the body, or with undefined for 404. Rejects for any other failure. */
-  send(method, port, path, body) {
+  send(method, port, path, body, timeout = REQUEST_TIMEOUT_MS) {
     return new Promise((resolve, reject) => {
-      const options = { host: '127.0.0.1', port, method, path, agent: this.#agent, timeout: REQUEST_TIMEOUT_MS };
+      const options = { host: '127.0.0.1', port, method, path, agent: this.#agent, timeout };
       const sent = request(options, (response) => {
         const chunks = [];
         response.on('data', (chunk) => chunks.push(chunk)).on('error', reject);
@@ -55,20 +55,24 @@ export class KvStore extends HttpClient {
 export class Load {
   /** The errors of the writes that failed. */
   failures = [];
+  failedReads = [];
+  /** How long each acknowledged write took. */
+  latenciesMs = [];
   /** When each write was acknowledged, by `performance.now()`. */
   commitTimes = [];
   /** Keys that were written once, and acknowledged. Each has itself as its value. */
   uniqueKeys = [];
   #store;
   #ports = [];
-  #histories = Array.from({ length: REGISTERS }, () => []);
+  #histories;
   #pending = new Map();
   #count = 0;
   #isStopped = false;
   #writers;
 
   /** @param pauseMs how long a writer rests between two requests. */
-  constructor(store, { writers, pauseMs = 0 }) {
+  constructor(store, { writers, pauseMs = 0, registers = REGISTERS }) {
+    this.#histories = Array.from({ length: registers }, () => []);
     this.#store = store;
     this.#writers = Array.from({ length: writers }, () => this.#run(pauseMs));
   }
@@ -95,7 +99,12 @@ export class Load {
     this.#isStopped = true;
     await Promise.all(this.#writers);
     const [port] = this.#ports;
-    if (port !== undefined) await Promise.all(this.#histories.map((_, register) => this.#read(port, register)));
+    if (port !== undefined) await this.readAll(port);
+  }
+
+  /** Resolves with whether every register could be read. */
+  async readAll(port) {
+    return (await Promise.all(this.#histories.map((_, register) => this.#read(port, register)))).every(Boolean);
   }
 
   /** The places at which the history is not linearizable, by the library's `checkHistory`. */
@@ -121,7 +130,7 @@ export class Load {
   /** Resolves with whether the request has succeeded. */
   async #operate(port) {
     const count = ++this.#count;
-    const register = Math.floor(Math.random() * REGISTERS);
+    const register = Math.floor(Math.random() * this.#histories.length);
     if (count % 5 === 0) return await this.#read(port, register);
     const value = `v${count}`;
     const isUnique = count % 21 === 0;
@@ -134,6 +143,7 @@ export class Load {
       return false;
     }
     write.returnedAt = performance.now();
+    this.latenciesMs.push(write.returnedAt - write.calledAt);
     this.commitTimes.push(write.returnedAt);
     if (isUnique) this.uniqueKeys.push(value);
     return true;
@@ -145,7 +155,8 @@ export class Load {
       const value = await this.#store.get(port, `r${register}`);
       this.#histories[register].push({ isWrite: false, value, calledAt, returnedAt: performance.now() });
       return true;
-    } catch {
+    } catch (error) {
+      this.failedReads.push(error.message);
       // A read that fails says nothing about the state.
       return false;
     }
