@@ -100,18 +100,17 @@ async function move(
       ? new GraftError('OUTCOME_UNKNOWN', `${what} may have begun: see graft groups show`)
       : error;
   });
+  const isReplaced = (): boolean => policyText(group.policy) !== policyText(policy);
   const poll = async (): Promise<OperationProgress | 'done' | undefined> => {
     // Only the group's leader knows how far a new copy is, and only its members know the leader.
     const prefer = group.leader ?? group.members.find(({ role, isReachable }) => role === 'voter' && isReachable)?.id;
     const now = await groups.show(name, { ...limit, limitMs: Math.min(limit.limitMs, POLL_LIMIT_MS), prefer });
     if (!now.isCurrent) return undefined;
     group = now;
-    if (policyText(group.policy) !== policyText(policy)) {
-      throw new GraftError('INVALID_CHANGE', `${what} was replaced by another one, to ${policyText(group.policy)}`);
-    }
-    return group.isAtTarget ? 'done' : { text: moveProgressText(group), json: group };
+    return group.isAtTarget || isReplaced() ? 'done' : { text: moveProgressText(group), json: group };
   };
   const advice = (): string => 'It goes on: follow it with graft groups show, or cancel it by moving the group back';
   await followOperation({ name: what, advice, poll }, call);
+  if (isReplaced()) throw new GraftError('BUSY', `${what} was replaced by another one, to ${policyText(group.policy)}`);
   return group;
 }

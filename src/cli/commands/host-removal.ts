@@ -45,9 +45,16 @@ export async function removeHosts(client: ClusterClient, ids: readonly string[],
     failure = error;
     return 'done';
   };
-  const advice = (): string =>
-    `It ${hasBegun ? 'goes' : 'may go'} on, so keep a working host running, and repeat this to wait. graft groups list shows ` +
-    'what the groups are waiting for, and graft members add cancels it';
+  const advice = (): string => {
+    const error = typeof reply === 'object' ? reply.error : undefined;
+    // It names the groups in the way, and has the same advice.
+    if (error instanceof GraftError && error.code === 'OUTCOME_UNKNOWN')
+      return `See graft groups list. Earlier, the host answered: ${error.message}`;
+    return (
+      `It ${hasBegun ? 'goes' : 'may go'} on, so keep a working host running, and repeat this to wait. graft groups list shows ` +
+      'what the groups are waiting for, and graft members add cancels it'
+    );
+  };
   await followOperation({ name, advice, poll }, call).finally(() => ended.abort());
   if (failure !== undefined) throw failure;
 }

@@ -37,7 +37,7 @@ test('a drain of minutes outlasts its request and a failed poll', async () => {
 });
 
 test.each([
-  [/no progress for 60s \(removing d: 5 copies left.*It goes on/, () => 5, undefined],
+  [/no progress for 60s \(removing d: 5 copies left.*answered: too slow/, () => 5, undefined],
   [/has not ended within 5s/, (poll) => 100 - poll, 5_000],
   [/has been cancelled/, (poll) => (poll < 2 ? 5 : 'stays'), undefined],
   [/too slow/, () => 'stays', undefined],
