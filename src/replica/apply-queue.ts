@@ -12,7 +12,10 @@ export interface ApplyQueueDeps {
   readonly group: RaftGroup;
   readonly log: ReplicaLog;
   readonly limits: Pick<ReplicaLimits, 'turns'>;
-  readonly state: Pick<ReplicatedState<unknown, unknown>, 'apply'>;
+  readonly state: Pick<ReplicatedState<unknown, unknown>, 'apply'> & {
+    /** Wraps each turn. If it throws, the turn has been rolled back. */
+    transaction?(applyTurn: () => void): void;
+  };
   /**
    * Called after each entry and each restored snapshot, before the state changes again. Must not throw.
    * @param bytes the size of the entry's payload; 0 for a snapshot.
@@ -49,6 +52,7 @@ export class ApplyQueue {
   #restoring: LogIndex | undefined;
   #committed: LogIndex = 0;
   #isBusy = false;
+  #isInTransaction = false;
   #turnEndsAtMs = 0;
   #closed: { readonly reason: unknown } | undefined;
   /** The remaining steps of a partly applied entry. */
@@ -140,7 +144,7 @@ export class ApplyQueue {
    */
   async betweenEntries<Found>(action: () => Found): Promise<Found> {
     if (this.#closed !== undefined) throw this.#closed.reason;
-    if (this.#steps === undefined && this.#restoring === undefined) return action();
+    if (this.#steps === undefined && this.#restoring === undefined && !this.#isInTransaction) return action();
     return await new Promise((resolve, reject) => {
       this.#afterEntry.push({ run: () => resolve(this.betweenEntries(action)), reject });
     });
@@ -206,8 +210,30 @@ export class ApplyQueue {
   #applyOrWait(read: readonly LogEntry[], upTo: LogIndex): Promise<void> | undefined {
     return this.#deps.limits.turns.use((endsAtMs) => {
       this.#turnEndsAtMs = endsAtMs;
+      if (this.#deps.state.transaction !== undefined) return this.#applyInTransaction(read, upTo);
       return this.#applyInTurn(read, upTo);
     }, this.#turnEndsAtMs);
+  }
+
+  /** A transaction never outlasts its turn, so no reader and no snapshot sees uncommitted commands (rule 52). */
+  #applyInTransaction(read: readonly LogEntry[], upTo: LogIndex): boolean {
+    const before = this.#applied;
+    if (before >= Math.min(upTo, this.#committed, read.at(-1)?.index ?? 0)) return true;
+    let isDone = true;
+    this.#isInTransaction = true;
+    try {
+      this.#deps.state.transaction?.(() => {
+        isDone = this.#applyInTurn(read, upTo);
+      });
+    } catch (cause) {
+      // A closing leader serves reads until its work has ended, and they must not count on what was rolled back.
+      this.#applied = before;
+      this.#deps.onFailure(cause);
+      this.close(this.#closed?.reason ?? new GraftError('NODE_CLOSED', 'the state machine has failed', { cause }));
+    }
+    this.#isInTransaction = false;
+    this.#runAfterEntry();
+    return isDone;
   }
 
   /**
@@ -234,7 +260,14 @@ export class ApplyQueue {
     this.#steps = undefined;
     this.#applied = index;
     this.#deps.onApplied?.(index, bytes);
-    if (this.#afterEntry.length > 0) for (const { run } of this.#afterEntry.splice(0)) run();
+    if (this.#afterEntry.length === 0) return;
+    // The turn ends here, so that the waiting actions find a commit between two entries.
+    if (this.#isInTransaction) this.#turnEndsAtMs = Number.NEGATIVE_INFINITY;
+    else this.#runAfterEntry();
+  }
+
+  #runAfterEntry(): void {
+    for (const { run } of this.#afterEntry.splice(0)) run();
   }
 
   #wake(): void {

@@ -1,5 +1,6 @@
 // Opens and verifies a backup (docs/internals/replication.md, rule 42, backups). A restore reads it twice, since it writes
 // nothing before all is verified. A file is read again for that, and a pipe is copied to a temporary file.
+
 import { randomUUID } from 'node:crypto';
 import { constants, createReadStream, open as openDescriptor } from 'node:fs';
 import { type FileHandle, open, stat, unlink } from 'node:fs/promises';
@@ -9,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { addAbortSignal, type Readable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { promisify } from 'node:util';
-import { causeText, type GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import { type ClusterName, parseClusterName } from '../base/names.js';
 import type { SeatList } from '../core/membership/seats.js';
 import type { Waiting } from '../runtime/timeouts.js';
@@ -19,7 +20,8 @@ import { readRange } from '../storage/files/node-file-system.js';
 import type { SnapshotPlace } from '../storage/segments/log-storage.js';
 import { SnapshotFile } from '../storage/segments/snapshot-format.js';
 import { BATCH_BLOCK_BYTES, decodeOnlyHeader } from '../storage/wal/batch-file.js';
-import { votersIn } from '../wire/replica/state-chunks.js';
+import { isCheckpointMarker } from '../wire/replica/persistent-formats.js';
+import { headerIn } from '../wire/replica/state-chunks.js';
 import { BackupStream, defectiveBackup, PIECE_BYTES, type Pieces } from './backup-stream.js';
 
 /** A path, the bytes themselves, or 0 for the standard input. */
@@ -114,10 +116,14 @@ async function verified(what: string, file: SeekableSource): Promise<OpenBackup>
 
 async function summarize(what: string, snapshot: SnapshotFile, state: Pieces): Promise<Omit<BackupSummary, 'bytes'>> {
   try {
-    return { name: parseClusterName(snapshot.cluster), place: snapshot.place, list: await votersIn(state) };
+    const header = await headerIn(state);
+    const summary = { name: parseClusterName(snapshot.cluster), place: snapshot.place, list: header?.voters };
+    if (header === undefined || !isCheckpointMarker(header)) return summary;
   } catch (cause) {
     throw defectiveBackup(what, { kind: 'unknown', reason: causeText(cause) });
   }
+  const text = `${what} is the checkpoint of a PersistentStateMachine, whose state is in its database`;
+  throw new GraftError('BACKUP_CORRUPT', `${text}: use a backup from graft snapshot save, or from snapshot()`);
 }
 
 interface SeekableSource {

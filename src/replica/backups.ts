@@ -10,9 +10,10 @@ import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
 import { frameState, StateDigest, type StateFrame } from '../storage/segments/snapshot-format.js';
 import { decodeStateHeader, encodeStateHeader, formatOf, type StateHeader } from '../wire/replica/codec.js';
 import { ByteQueue } from '../wire/replica/state-chunks.js';
+import { type DatabaseView, UNREPEATABLE_ADVICE } from './persistent/database-view.js';
 import type { Reads } from './reads.js';
 import { type CapturedSnapshot, captureSnapshot, type SnapshotDeps } from './snapshots.js';
-import { encodeStateViews } from './state-stream.js';
+import { checkRepeated, encodeStateViews } from './state-stream.js';
 
 /** The options of `Replica.snapshot`. */
 export interface SnapshotOptions extends Waiting {
@@ -33,11 +34,14 @@ export const SNAPSHOT_OPTIONS: WaitingGroups = {
   },
 };
 
-export interface BackupDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'queue' | 'state'> {
+export interface BackupDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'queue' | 'state' | 'persistence'> {
   readonly cluster: ClusterName;
   readonly reads: Pick<Reads, 'readIndex'>;
   readonly timeoutMs: number;
 }
+
+/** The view of a database stays open until the stream has been read. */
+type CapturedBackup = CapturedSnapshot & { readonly view?: DatabaseView };
 
 const PART_BYTES = 256 * 1024;
 /** Each backup takes processor time, and holds an encoded copy of the state unless its capture is repeatable. */
@@ -82,11 +86,18 @@ export class Backups {
       throw new GraftError('BUSY', `${MAX_CONCURRENT} backups are being prepared on this replica: try again later`);
     }
     this.#running += 1;
+    let captured: CapturedBackup | undefined;
     try {
-      const captured = await this.#deps.queue.betweenEntries(() => captureSnapshot(this.#deps, this.#replicator));
+      const { persistence, queue } = this.#deps;
+      captured = await (persistence?.captureBackup() ??
+        queue.betweenEntries(() => captureSnapshot(this.#deps, this.#replicator)));
       if (captured === undefined) throw this.#noState();
-      return await this.#encode(captured, options).finally(() => captured.chunks.close());
+      return await this.#encode(captured, options);
+    } catch (error) {
+      void captured?.view?.close();
+      throw error;
     } finally {
+      captured?.chunks.close();
       this.#running -= 1;
     }
   }
@@ -99,16 +110,16 @@ export class Backups {
     await queue.until(index, { timeoutMs: Math.max(0, endsAtMs - clock.nowMs()), signal });
   }
 
-  async #encode(captured: CapturedSnapshot, { stale, signal, onProgress }: SnapshotOptions): Promise<SnapshotStream> {
+  async #encode(captured: CapturedBackup, { stale, signal, onProgress }: SnapshotOptions): Promise<SnapshotStream> {
     const { clock, cluster } = this.#deps;
-    const { term, index } = captured;
+    const { term, index, view } = captured;
     const founding = this.#replicator?.configuration.saved;
     const unappliedEntries = stale === true ? Math.max(0, (this.#replicator?.position.index ?? 0) - index) : 0;
     const state = new BackupState(captured.chunks, founding);
-    const encode = (): AsyncIterable<Uint8Array> => encodeStateViews(clock, state, PART_BYTES);
+    const encode = (): AsyncIterable<Uint8Array> => view?.encode(state) ?? encodeStateViews(clock, state, PART_BYTES);
     // The file begins with the length and the checksum of the state, so all of it is encoded before the first byte is sent.
     const digest = new StateDigest();
-    const kept: Uint8Array[] | undefined = this.#deps.state.isCaptureRepeatable ? undefined : [];
+    const kept: Uint8Array[] | undefined = view || this.#deps.state.isCaptureRepeatable ? undefined : [];
     for await (const piece of encode()) {
       signal?.throwIfAborted();
       digest.add(piece);
@@ -116,15 +127,22 @@ export class Backups {
     }
     const frame = frameState({ cluster, version: state.version, term, index }, digest);
     const totalBytes = frame.head.length + digest.bytes + frame.tail.length;
+    const advice = view ? UNREPEATABLE_ADVICE : 'remove snapshotIsRepeatable from the state machine';
+    view?.closeWhenIdle();
     return {
       ...{ bytes: totalBytes, index, term, unappliedEntries },
       async *[Symbol.asyncIterator]() {
         let bytes = 0;
-        for await (const part of inParts(frame, kept ?? checkRepeated(encode(), digest))) {
-          signal?.throwIfAborted();
-          yield part;
-          bytes += part.length;
-          onProgress?.({ bytes, totalBytes });
+        const pieces = kept ?? checkRepeated(encode(), digest, `the backup is incomplete: ${advice}`);
+        try {
+          for await (const part of inParts(frame, pieces)) {
+            signal?.throwIfAborted();
+            yield part;
+            bytes += part.length;
+            onProgress?.({ bytes, totalBytes });
+          }
+        } finally {
+          void view?.close();
         }
       },
     };
@@ -169,21 +187,6 @@ class BackupState implements Iterable<Uint8Array> {
     this.version = formatOf(voters);
     return encodeStateHeader({ ...header, voters });
   }
-}
-
-/** Passes on the second encoding of a state. @throws GraftError `STATE_MACHINE_FAILED` if it differs from the first. */
-async function* checkRepeated(pieces: AsyncIterable<Uint8Array>, first: StateDigest): AsyncGenerator<Uint8Array> {
-  const second = new StateDigest();
-  for await (const piece of pieces) {
-    second.add(piece);
-    if (second.bytes > first.bytes) break;
-    // The last piece would complete a file that looks whole.
-    if (second.bytes === first.bytes && second.checksum !== first.checksum) break;
-    yield piece;
-  }
-  if (second.bytes === first.bytes && second.checksum === first.checksum) return;
-  const text = 'the result of snapshot() gave other bytes in a second iteration, so the backup is incomplete';
-  throw new GraftError('STATE_MACHINE_FAILED', `${text}: remove snapshotIsRepeatable from the state machine`);
 }
 
 /** Yields a whole file in parts of {@link PART_BYTES}. */

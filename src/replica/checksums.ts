@@ -95,7 +95,7 @@ export class Checksums {
   }
 
   /** The part that goes into a snapshot. */
-  get outcomes(): StateHeader['outcomes'] {
+  get outcomes(): NonNullable<StateHeader['outcomes']> {
     return { since: this.#since, value: this.#outcomes };
   }
 
@@ -118,6 +118,8 @@ export class Checksums {
 
   /** Records the checksums after an entry, or after a snapshot. */
   record(index: LogIndex): void {
+    // A persistent machine is already past these entries.
+    if (index < this.#first) return;
     const state = this.#stateChecksum();
     this.#recent.put(index, this.#outcomes, state);
     this.#checkpoints.put(index, this.#outcomes, state);
@@ -160,6 +162,8 @@ export class Checksums {
       throw new TypeError(`it returned ${describeRefused(checksum)} instead of a number`);
     } catch (cause) {
       this.#hasFailed = true;
+      // The database of a persistent machine has failed, and the replica closes with this error.
+      if (cause instanceof GraftError && cause.code === 'STATE_MACHINE_FAILED') return 0;
       const text = `stateChecksum() of the state machine failed: ${causeText(cause)}`;
       const report = this.#hasStateChecksum ? this.#report : warn;
       report(new GraftError('STATE_MACHINE_FAILED', `${text}. Only outcomes are compared until a restart`, { cause }));

@@ -5,7 +5,8 @@ import type { LogVolume } from '../storage/segments/log-storage.js';
 import { toGraftError } from './replica-log.js';
 import { BACKOFF_MS, type SnapshotDeps, type SnapshotTaker } from './snapshots.js';
 
-export interface DiskGuardDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'log' | 'queue' | 'reporter'> {
+export interface DiskGuardDeps
+  extends Pick<SnapshotDeps, 'clock' | 'group' | 'log' | 'queue' | 'reporter' | 'persistence'> {
   readonly taker: SnapshotTaker;
   readonly snapshotAfterBytes: number;
   /** Called after each check, when the budget may have changed and a pause may have ended. */
@@ -161,7 +162,9 @@ export class DiskGuard implements MeasuringGuard {
     this.#budget = Number.isFinite(reading.freeBytes) ? { ...budget, shortage, neededBytes, usableBytes } : undefined;
     this.#stepBytes = Math.min(reading.segmentBytes, budget.burstBytes / 2);
     volume.keepsSpares = !budget.isTight;
-    const { softBytes, hardBytes } = logLimitsOf(reading, snapshotAfterBytes);
+    // A follower needs the entries that arrive while it is sent the database, which is far larger than a checkpoint.
+    const snapshotBytes = Math.max(reading.snapshotBytes, this.#deps.persistence?.stateBytes ?? 0);
+    const { softBytes, hardBytes } = logLimitsOf({ ...reading, snapshotBytes }, snapshotAfterBytes);
     const mustTrim = budget.isTight || budget.isInDoubt || reading.logBytes > softBytes;
     if (!mustTrim) this.#failedAtMs = undefined;
     // A later snapshot may have a larger state than the last one of this guard.

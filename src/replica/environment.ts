@@ -1,4 +1,4 @@
-import type { NodeId } from '../base/names.js';
+import type { GroupNumber, NodeId } from '../base/names.js';
 import type { CoverPort } from '../core/election/cover-port.js';
 import type { NodeStatus } from '../node/status.js';
 import type { Clock } from '../runtime/clock.js';
@@ -19,6 +19,8 @@ export type StartedOptions = Readonly<
 /** Everything that a replica gets from the process around it, besides driver, storage and clock. */
 export interface ReplicaEnvironment extends ReplicaConditions {
   readonly limits: ReplicaLimits;
+  /** Set on a host, where it tells the databases of persistent machines apart. */
+  readonly groupNumber: GroupNumber | undefined;
   readonly covers: CoverPort | undefined;
   /** {@inheritDoc Recovered.stoppedAtMs} */
   readonly stoppedAtMs: number | undefined;
@@ -62,6 +64,7 @@ export function standaloneEnvironment(clock: Pick<Clock, 'afterPendingInput'>): 
   return {
     policy: STANDALONE,
     limits: ownLimits(clock),
+    groupNumber: undefined,
     covers: undefined,
     stoppedAtMs: undefined,
     isWithheld: false,

@@ -17,6 +17,7 @@ import { TIMINGS_GROUP, type Timings, type TimingsName } from '../base/timings.j
 import { parseCluster, type Settings, settle } from '../core/election/options.js';
 import { MAX_ADDRESS_LENGTH, MAX_MEMBERS } from '../core/membership/roster.js';
 import type { MembershipOptions } from '../core/raft/admission.js';
+import type { RecoveredLog } from '../core/replication/log-view.js';
 import type { Handler } from '../node/handler.js';
 import { parseShellOptions, type ShellSettings } from '../node/options.js';
 import type { Clock } from '../runtime/clock.js';
@@ -29,6 +30,7 @@ import type { PeerChannelDriver } from '../transport/peer-channel-driver.js';
 import type { RpcDriver } from '../transport/rpc-driver.js';
 import { checkedStorage } from './checked-storage.js';
 import { jsonCodec } from './json-codec.js';
+import { isPersistent, type PersistentStateMachine } from './persistent/persistent-state-machine.js';
 import { type CommandCodec, isMachineVersion, type StateMachine, tagOf } from './state-machine.js';
 
 /** The options of a replica, whatever state it holds. */
@@ -118,6 +120,10 @@ export interface ReplicaOptions<Command, Result, Machine = StateMachine<Command,
   readonly codec?: CommandCodec<Command> | undefined;
 }
 
+/** {@link ReplicaOptions} with either kind of state machine. */
+export type AnyReplicaOptions<Command, Result> = Omit<ReplicaOptions<Command, Result>, 'machine'> &
+  Pick<ReplicaSettings<Command, Result>, 'machine'>;
+
 /** {@link ReplicaOptions}, checked and complete. */
 export interface ReplicaSettings<Command, Result> extends ShellSettings {
   /** The settings of the election. */
@@ -128,7 +134,7 @@ export interface ReplicaSettings<Command, Result> extends ShellSettings {
   readonly membership: MembershipOptions | undefined;
   readonly joinAddresses: readonly string[];
   readonly rpc: ReplicationOptions['rpc'];
-  readonly machine: StateMachine<Command, Result>;
+  readonly machine: StateMachine<Command, Result> | PersistentStateMachine<Command, Result>;
   readonly codec: CommandCodec<Command>;
   readonly storage: LogStorage;
   readonly timeoutMs: number;
@@ -172,6 +178,7 @@ const REPLICA_OPTIONS: OptionTable<ReplicaOptions<unknown, unknown>> = {
 };
 export const REPLICA_CLUSTER: OptionGroup = { prefix: 'cluster.', names: { name: true, voters: true } };
 
+const PERSISTENT_METHODS = ['open', 'transaction', 'sync', 'close'] as const;
 const DEFAULT_TIMEOUT_MS = 10_000;
 const DEFAULT_SNAPSHOT_BYTES = 32 * 1_048_576;
 
@@ -183,14 +190,15 @@ export function checkStartOptions(options: object, more: OptionGroup['names'] = 
 
 /** Validates all options before anything is opened. */
 export function parseReplicaOptions<Command, Result>(
-  options: ReplicaOptions<Command, Result>,
+  options: AnyReplicaOptions<Command, Result>,
 ): ReplicaSettings<Command, Result> {
   checkStartOptions(options);
   const join = options.join !== undefined && options.join !== false;
   const { name, voters } = parseReplicaCluster(options.cluster, join);
   const { machine, rpc, priority, codec = jsonCodec<Command>(), reads = 'lease' } = options;
   const { timeoutMs = DEFAULT_TIMEOUT_MS, snapshotAfterBytes = DEFAULT_SNAPSHOT_BYTES } = options;
-  const missing = (['apply', 'snapshot', 'restore'] as const).find((name) => typeof machine?.[name] !== 'function');
+  const methods = ['apply', 'snapshot', 'restore', ...(isPersistent(machine) ? PERSISTENT_METHODS : [])];
+  const missing = methods.find((name) => typeof Object(machine)[name] !== 'function');
   if (missing !== undefined) {
     throw new GraftError('INVALID_OPTION', `machine is ${describe(machine)}: it has no method ${missing}()`);
   }
@@ -318,7 +326,7 @@ function parseReplicaCluster(
 }
 
 /** Only warns, since a machine written for release 03c27d7 may use these names for something else. */
-function checkVersioning({ machineVersion, stateChecksum }: StateMachine<never, unknown>): void {
+function checkVersioning({ machineVersion, stateChecksum }: ReplicaSettings<never, unknown>['machine']): void {
   if (machineVersion !== undefined && !isMachineVersion(machineVersion)) {
     const advice = 'version 1 is assumed. Give an integer from 1 to 2^32 - 1, or rename the field';
     warnIgnored(invalidOption('machine.machineVersion', machineVersion, advice));
@@ -329,11 +337,20 @@ function checkVersioning({ machineVersion, stateChecksum }: StateMachine<never, 
 }
 
 /** Finds async functions at the start. Otherwise they would show only after a commit, or at the first snapshot. */
-function checkSynchronous<Command>(machine: StateMachine<Command, unknown>, codec: CommandCodec<Command>): void {
+function checkSynchronous<Command>(
+  machine: ReplicaSettings<Command, unknown>['machine'],
+  codec: CommandCodec<Command>,
+): void {
   const isAsync = (method: unknown): boolean => tagOf(method).startsWith('Async');
   if (typeof codec?.decode !== 'function' || isAsync(codec.decode)) {
     const text = `codec is ${describe(codec)}: it needs the methods encode() and decode(), and neither may be async`;
     throw new GraftError('INVALID_OPTION', text);
+  }
+  if (isPersistent(machine)) {
+    const name = (['transaction', 'apply', 'snapshot'] as const).find((each) => isAsync(machine[each]));
+    if (name === undefined) return;
+    const advice = 'only open(), sync(), restore(), close() and the methods of a snapshot may be';
+    throw new GraftError('INVALID_OPTION', `${name}() of the state machine is async: ${advice}`);
   }
   // A program with such a machine runs, and loses nothing that was acknowledged. So these are warnings.
   const effects = { apply: 'every command will be rejected', snapshot: 'the log will never be compacted' } as const;
@@ -359,4 +376,15 @@ export function parseStorage(
   }
   if (storage !== undefined) return checkedStorage(storage);
   return new DirectoryLogStorage({ directory: directory ?? '', owner, keepSnapshots });
+}
+
+/** A driver or storage that drops the fields of format 2 would lose roles and cluster ids (rule 45, formats). */
+export function checkLogFormat(
+  { membership, rpc }: Pick<ReplicaSettings<unknown, unknown>, 'membership' | 'rpc'>,
+  content: RecoveredLog,
+): void {
+  const lists = [content.voters, content.snapshotVoters, content.votersInLog.at(-1)?.voters];
+  if (membership !== undefined || lists.every((list) => list?.roster === undefined)) return;
+  const text = `the log has format 2, and ${rpc.format === 2 ? 'storage' : 'rpc'} does not declare format: 2`;
+  throw new GraftError('UPGRADE_NEEDED', `${text}. Declare it once it passes its conformance suite`);
 }

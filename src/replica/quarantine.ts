@@ -1,8 +1,10 @@
 import type { GraftError } from '../base/errors.js';
 import type { WriteNumber } from '../base/messages.js';
+import type { NodeId } from '../base/names.js';
 import { diagnose } from '../base/remedies.js';
 import { rosterOf } from '../core/membership/roster.js';
 import type { Quarantine, SeatList } from '../core/membership/seats.js';
+import type { RaftEffect } from '../core/raft/raft-io.js';
 import type { LogRecord } from '../core/replication/log.js';
 import type { LogPorts, LogStorage } from '../storage/segments/log-storage.js';
 
@@ -103,4 +105,17 @@ export function quarantineWarning(name: string, { index, majority }: Quarantine)
 
 function codeOf(majority: Quarantine['majority']): GraftError['code'] {
   return majority === undefined ? 'ENTRIES_LOST' : 'REPLICA_DIVERGED';
+}
+
+export function entriesLost(
+  id: NodeId,
+  { kind, index }: Extract<RaftEffect, { kind: 'forgotten' | 'diverged' }>,
+): GraftError {
+  const text =
+    kind === 'forgotten'
+      ? `replica ${id} has acknowledged entry ${index}, and no longer has it: its directory is an older copy, or its disk ` +
+        'has lost a write'
+      : `the leader has another entry ${index} than replica ${id}, where it was committed: the logs of a majority were ` +
+        'lost, or replaced by older copies';
+  return diagnose('ENTRIES_LOST', { text, remedy: kind === 'forgotten' ? 'replaceData' : undefined });
 }

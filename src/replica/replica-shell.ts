@@ -15,6 +15,7 @@ import { CLOSE_TIMEOUT_MS, closeSafely, Shell } from '../node/shell.js';
 import type { NodeStatus } from '../node/status.js';
 import { drawIncarnation, ownLocation } from '../runtime/host.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
+import { logIdOf } from '../wire/replica/persistent-formats.js';
 import { administer, administeredReplica } from './admin.js';
 import { ApplyQueue } from './apply-queue.js';
 import { Backups } from './backups.js';
@@ -24,15 +25,18 @@ import type { ReplicaSpace } from './disk-space.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from './environment.js';
 import { LogRepair } from './log-repair.js';
 import { MemberRequests } from './members.js';
-import type { ReplicaSettings } from './options.js';
+import { checkLogFormat, type ReplicaSettings } from './options.js';
 import { ReplicaPeers } from './peers.js';
+import { Persistence } from './persistent/persistence.js';
+import { PersistentState } from './persistent/persistent-state.js';
+import { isPersistent } from './persistent/persistent-state-machine.js';
 import { Proposals } from './proposals.js';
-import { quarantineError } from './quarantine.js';
+import { entriesLost, quarantineError } from './quarantine.js';
 import { Reads } from './reads.js';
 import { ReplicaChannel } from './replica-channel.js';
 import { ReplicaControl } from './replica-control.js';
 import { type LogContent, type LogListener, ReplicaLog, toGraftError } from './replica-log.js';
-import { ReplicatedState } from './replicated-state.js';
+import { type AppliedProposal, ReplicatedState } from './replicated-state.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender } from './snapshot-sender.js';
 import { restoreFrom, type SnapshotDeps, SnapshotTaker } from './snapshots.js';
@@ -74,6 +78,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly #log: ReplicaLog;
   readonly #channel: ReplicaChannel;
   readonly #restoring: Pick<SnapshotDeps, 'clock' | 'queue'> & { readonly state: ReplicatedState<Command, Result> };
+  readonly #persistence: Persistence | undefined;
   readonly #comparison: ReplicaComparison;
   readonly #snapshotSender: SnapshotSender;
   readonly #snapshotReceiver: SnapshotReceiver;
@@ -103,10 +108,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     const shell = await log.open((content) => new ReplicaShell(options, log, content, environment));
     try {
       // A replica that joined before its snapshot is restored could be elected, and would apply nothing.
-      await untilAborted(
-        shell.queue.betweenEntries(() => undefined),
-        signal,
-      );
+      await untilAborted(shell.#persistence?.resumed ?? shell.queue.betweenEntries(() => undefined), signal);
       const verdict = shell.#storedVerdict;
       if (verdict !== undefined) {
         const isCleared = await untilAborted(shell.#comparison.isCleared(verdict, shell.queue), signal);
@@ -123,7 +125,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       await within(
         clock,
         CLOSE_TIMEOUT_MS,
-        closeSafely(() => log.close()),
+        closeSafely(() => shell.closeStorage()),
       );
       shell.stop();
       throw error;
@@ -145,7 +147,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     environment: ReplicaEnvironment,
   ) {
     const { settings, rpc, clock, rng, signal, timeoutMs } = options;
-    checkFormat(options, content);
+    checkLogFormat(options, content);
     const incarnation = drawIncarnation(rng);
     if (
       environment.policy.refusesReplacedLog &&
@@ -177,12 +179,12 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       group,
       receive: (message) => this.#receive(message),
     });
-    const state = new ReplicatedState(
-      options.machine,
-      options.codec,
-      (proposal) => this.proposals.applied(proposal),
-      reporter.report,
-    );
+    const { machine, codec } = options;
+    const onApplied = (proposal: AppliedProposal<Result>): void => this.proposals.applied(proposal);
+    const logId = logIdOf(content.storageId, environment.groupNumber);
+    const state = isPersistent(machine)
+      ? new PersistentState(machine, { clock, codec, logId, onApplied, onFailure, report: reporter.report })
+      : new ReplicatedState(machine, codec, onApplied, reporter.report);
     const queue = new ApplyQueue({
       clock,
       group,
@@ -197,6 +199,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         environment.applied();
       },
     });
+    this.#persistence = state instanceof PersistentState ? new Persistence({ clock, log, queue, state }) : undefined;
     // Spread this last. V8 gives `{ ...deps, more }` a new hidden class each time, and with hundreds of replicas every read
     // of it would miss the inline caches.
     const deps = {
@@ -208,6 +211,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       queue,
       state,
       reporter,
+      persistence: this.#persistence,
       origin: incarnation,
       timeoutMs,
       limits,
@@ -562,9 +566,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#isHandingOver = false;
   }
 
-  #restore({ snapshot, skipped = [] }: LogContent): void {
+  #restore(content: LogContent): void {
+    const { snapshot, skipped = [] } = content;
     for (const text of skipped) this.reporter.log('warn', `${text}. That file is not needed, but check the disk`);
-    if (snapshot !== undefined) void restoreFrom(this.#restoring, snapshot);
+    if (this.#persistence !== undefined) this.#persistence.logOpened(content);
+    else if (snapshot !== undefined) void restoreFrom(this.#restoring, snapshot);
   }
 
   // ---------------------------------------------------------------- shutdown
@@ -612,7 +618,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   protected closeStorage(): Promise<unknown> {
-    return this.#log.close();
+    return this.#persistence?.close().then(() => this.#log.close()) ?? this.#log.close();
   }
 
   /** Rejects the pending calls, applies and sends nothing more, and closes the channel. */
@@ -631,25 +637,4 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#snapshotReceiver.close();
     return this.#channel.close();
   }
-}
-
-/** A driver or storage that drops the fields of format 2 would lose roles and cluster ids (rule 45, formats). */
-function checkFormat(
-  { membership, rpc }: Pick<ReplicaSettings<unknown, unknown>, 'membership' | 'rpc'>,
-  content: LogContent,
-): void {
-  const lists = [content.voters, content.snapshotVoters, content.votersInLog.at(-1)?.voters];
-  if (membership !== undefined || lists.every((list) => list?.roster === undefined)) return;
-  const text = `the log has format 2, and ${rpc.format === 2 ? 'storage' : 'rpc'} does not declare format: 2`;
-  throw new GraftError('UPGRADE_NEEDED', `${text}. Declare it once it passes its conformance suite`);
-}
-
-function entriesLost(id: NodeId, { kind, index }: Extract<RaftEffect, { kind: 'forgotten' | 'diverged' }>): GraftError {
-  const text =
-    kind === 'forgotten'
-      ? `replica ${id} has acknowledged entry ${index}, and no longer has it: its directory is an older copy, or its disk ` +
-        'has lost a write'
-      : `the leader has another entry ${index} than replica ${id}, where it was committed: the logs of a majority were ` +
-        'lost, or replaced by older copies';
-  return diagnose('ENTRIES_LOST', { text, remedy: kind === 'forgotten' ? 'replaceData' : undefined });
 }

@@ -15,7 +15,8 @@ import type { ReplicaSpace } from './disk-space.js';
 import { EnvironmentDriver, type ReplicaEnvironment } from './environment.js';
 import type { ReplicaLimits } from './limits.js';
 import type { ReplicaMembers } from './members.js';
-import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
+import { type AnyReplicaOptions, parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
+import type { PersistentStateMachine } from './persistent/persistent-state-machine.js';
 import type { ReplicaControl } from './replica-control.js';
 import { ReplicaShell } from './replica-shell.js';
 import { type BasicMachine, describeRefused, type StateMachine, toBytes } from './state-machine.js';
@@ -24,8 +25,14 @@ import { type BasicMachine, describeRefused, type StateMachine, toBytes } from '
  * One replica of a state machine. A command that any replica proposes is applied by all, in the same order, once a majority
  * has it on disk.
  */
-export class Replica<Command, Result, Machine extends BasicMachine<Command, Result> = StateMachine<Command, Result>>
-  implements AsyncDisposable
+export class Replica<
+  Command,
+  Result,
+  Machine extends BasicMachine<Command, Result> | PersistentStateMachine<Command, Result> = StateMachine<
+    Command,
+    Result
+  >,
+> implements AsyncDisposable
 {
   readonly id: NodeId;
   readonly #settings: ReplicaSettings<Command, Result>;
@@ -44,14 +51,27 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
   static start<Command, Result, Machine extends StateMachine<Command, Result>>(
     options: ReplicaOptions<Command, Result, Machine>,
   ): Promise<Replica<Command, Result, Machine>>;
+  /**
+   * Starts a machine with a database of its own. It also rejects with `STATE_MACHINE_FAILED`, and changes nothing, if the
+   * database does not belong to the log.
+   */
+  static start<Command, Result, Machine extends PersistentStateMachine<Command, Result>>(
+    options: Omit<ReplicaOptions<Command, Result>, 'machine'> & {
+      readonly machine: Machine & PersistentStateMachine<Command, Result>;
+    },
+  ): Promise<Replica<Command, Result, Machine>>;
   /** Starts a machine that uses the name of an optional hook for a member of another type, which is ignored. */
   static start<Command, Result, Machine extends BasicMachine<Command, Result>>(
     options: Omit<ReplicaOptions<Command, Result>, 'machine'> & {
       readonly machine: Machine & BasicMachine<Command, Result>;
     },
   ): Promise<Replica<Command, Result, Machine>>;
-  static async start<Command, Result, Machine extends BasicMachine<Command, Result>>(
-    options: ReplicaOptions<Command, Result, Machine>,
+  static async start<
+    Command,
+    Result,
+    Machine extends BasicMachine<Command, Result> | PersistentStateMachine<Command, Result>,
+  >(
+    options: AnyReplicaOptions<Command, Result> & { readonly machine: Machine },
   ): Promise<Replica<Command, Result, Machine>> {
     const given = options?.rpc instanceof EnvironmentDriver ? options.rpc.environment : undefined;
     given?.checkOptions(options);
@@ -193,7 +213,7 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
 
   /**
    * Writes the state to the disk now, in place of the older part of the log. This happens by itself, too, when the log has
-   * grown by `snapshotAfterBytes`.
+   * grown by `snapshotAfterBytes`. A `PersistentStateMachine` is synced instead of copied.
    * @throws GraftError `LOG_WRITE_FAILED`; `NODE_CLOSED`; whatever `snapshot()` of the state machine throws;
    *   `STATE_MACHINE_FAILED` when that returns something other than chunks of bytes.
    */
@@ -209,7 +229,7 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
 
   /**
    * Makes a backup, on any member. It has every write that was acknowledged before this call. `restoreSnapshot` starts a
-   * new cluster from it.
+   * new cluster from it. With a `PersistentStateMachine`, read the stream once, without pauses of a minute, before closing.
    *
    * @example
    * await pipeline(await replica.snapshot(), createWriteStream('backup.snapshot'));

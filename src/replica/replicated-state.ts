@@ -5,7 +5,14 @@ import { commandIndexAfter, isRecoveryEntry } from '../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import type { RequestId } from '../core/replication/messages.js';
 import { RecentProposals } from '../core/replication/recent-proposals.js';
-import { decodeCommandBatch, decodeStateHeader, encodeStateHeader, machineVersionIn } from '../wire/replica/codec.js';
+import {
+  decodeCommandBatch,
+  decodeStateHeader,
+  encodeStateHeader,
+  machineVersionIn,
+  type StateHeader,
+} from '../wire/replica/codec.js';
+import { isCheckpointMarker } from '../wire/replica/persistent-formats.js';
 import { Checksums } from './checksums.js';
 import { FOUNDING_VERSION, randomFirstIndex, SKIP_TIME } from './first-index.js';
 import { type Capture, captureChunks, restoreChunks } from './machine-snapshots.js';
@@ -93,6 +100,10 @@ export class ReplicatedState<Command, Result> {
     return this.#commandIndex;
   }
 
+  get voters(): SeatList | undefined {
+    return this.#voters;
+  }
+
   get hasCommands(): boolean {
     return this.#commandIndex > 0;
   }
@@ -116,7 +127,7 @@ export class ReplicatedState<Command, Result> {
     if (version !== undefined) return this.requireVersion(version, `entry ${index}`);
     const batch = read({ decode: decodeCommandBatch }, payload, index);
     const { origin, serial, appliedIndex, timeMs, commands } = batch;
-    if (batch.resetsChecksum === true) this.checksums.reset(index);
+    if (batch.resetsChecksum === true) this.resetChecksums(index);
     if (batch.clockStepMs !== undefined && this.hasFoundingVersion) {
       // This precedes the check for a duplicate, since only one entry reports the step (rule 49, expiry).
       const skippedMs = Math.max(0, Math.min(batch.clockStepMs, timeMs - this.#timeMs));
@@ -167,16 +178,26 @@ export class ReplicatedState<Command, Result> {
    * Replaces the state by one that was captured after the entry `index`. It must not be touched until that has ended.
    * @throws GraftError `MACHINE_TOO_OLD`, before anything has changed; `STATE_MACHINE_FAILED`; the error of `chunks`.
    */
-  async restore(chunks: AsyncGenerator<Uint8Array>, index: LogIndex = 0): Promise<void> {
-    const first = await chunks.next();
-    const header = decodeStateHeader(first.done === true ? new Uint8Array() : first.value);
+  async restore(chunks: AsyncGenerator<Uint8Array>, index: LogIndex = 0, _term: Term = 0): Promise<void> {
+    this.restoreHeader(await readHeader(chunks), index);
+    await restoreChunks(this.#machine, chunks, this.context());
+  }
+
+  protected restoreHeader(header: StateHeader, index: LogIndex): void {
+    if (isCheckpointMarker(header)) {
+      const text = `the state up to entry ${index} is in the database of a PersistentStateMachine, and not in the log`;
+      throw new GraftError('STATE_MACHINE_FAILED', `${text}. Nothing was changed: start that machine on its database`);
+    }
     this.requireVersion(header.machineVersion ?? 1, `the snapshot of entry ${index}`);
     this.checksums.restore(header.outcomes, index);
     this.#timeMs = header.timeMs;
     this.#commandIndex = header.commandIndex;
     this.#voters = header.voters;
     this.#recent = new RecentProposals(header.recentProposals);
-    await restoreChunks(this.#machine, chunks, this.#context());
+  }
+
+  protected resetChecksums(index: LogIndex): void {
+    this.checksums.reset(index);
   }
 
   /** Puts a version into effect. @throws GraftError `MACHINE_TOO_OLD`. */
@@ -198,7 +219,7 @@ export class ReplicatedState<Command, Result> {
     if (!this.hasFoundingVersion) this.#timeMs = Math.max(this.#timeMs, term);
     if (typeof this.#machine.recovered !== 'function') return;
     try {
-      const returned: unknown = this.#machine.recovered(this.#context());
+      const returned: unknown = this.#machine.recovered(this.context());
       if (isThenable(returned)) throw new TypeError(`it returned ${describeRefused(returned)}, and must not be async`);
     } catch (cause) {
       const text = `recovered() of the state machine failed: ${causeText(cause)}. The log is kept: start a version that works`;
@@ -209,25 +230,29 @@ export class ReplicatedState<Command, Result> {
   /** Continues with the commands of an entry. Returns false if it has paused before the last one. */
   #runUntil(mustPause: () => boolean, { commands, outcome, index }: RunningEntry<Result>): boolean {
     for (let bytes = commands[outcome.length]; bytes !== undefined; bytes = commands[outcome.length]) {
-      outcome.push(this.#run(bytes, index));
+      outcome.push(this.run(bytes, index));
       if (outcome.length < commands.length && mustPause()) return false;
     }
     return true;
   }
 
-  #context(): Entry {
+  protected context(): Entry {
     const index = this.#commandIndex;
     const timeMs = this.#timeMs;
     return this.declaresVersion ? { index, timeMs, machineVersion: this.#machineVersion } : { index, timeMs };
   }
 
-  #run(bytes: Uint8Array, entry: LogIndex): CommandOutcome<Result> {
+  protected advanceCommandIndex(entry: LogIndex): void {
+    this.#commandIndex = Math.max(this.#commandIndex + 1, entry);
+  }
+
+  protected run(bytes: Uint8Array, entry: LogIndex): CommandOutcome<Result> {
     // The same bytes may still be sent to a follower.
     const given = this.#codec.readsInPlace === true ? bytes : new Uint8Array(bytes);
     const command = read(this.#codec, given, entry);
-    this.#commandIndex = Math.max(this.#commandIndex + 1, entry);
+    this.advanceCommandIndex(entry);
     try {
-      const result = this.#machine.apply(command, this.#context());
+      const result = this.#machine.apply(command, this.context());
       if (isThenable(result)) refuse(result);
       this.checksums.add(false, result);
       return { kind: 'applied', result };
@@ -236,6 +261,12 @@ export class ReplicatedState<Command, Result> {
       return { kind: 'threw', error };
     }
   }
+}
+
+/** Takes the next chunk of a state, which must be a header. */
+export async function readHeader(chunks: AsyncIterator<Uint8Array>): Promise<StateHeader> {
+  const first = await chunks.next();
+  return decodeStateHeader(first.done === true ? new Uint8Array() : first.value);
 }
 
 /** Decodes bytes of the entry `index`. @throws GraftError `COMMAND_UNREADABLE`. */

@@ -15,9 +15,10 @@ import {
 import type { Timer } from '../runtime/clock.js';
 import type { SnapshotReader } from '../storage/segments/log-storage.js';
 import { StateDigest } from '../storage/segments/snapshot-format.js';
+import { LiveSnapshot } from './persistent/live-snapshot.js';
 import type { ReplicaConditions } from './policy.js';
 import { toGraftError } from './replica-log.js';
-import type { CatchingUp, SnapshotDeps } from './snapshots.js';
+import { BACKOFF_MS, type CatchingUp, type SnapshotDeps } from './snapshots.js';
 import type { TransferPermit } from './transfer-permits.js';
 
 export interface SenderDeps extends SnapshotDeps {
@@ -35,7 +36,7 @@ interface OutgoingSnapshot {
   readonly term: Term;
   readonly snapshot: SnapshotReader;
   readonly parts: PartReader;
-  readonly transfer: SnapshotTransfer;
+  transfer: SnapshotTransfer;
   /** Undefined while the follower is silent. Unless it is held, the transfer is paused, and only probes. */
   permit: TransferPermit | undefined;
   respondedAtMs: number;
@@ -60,6 +61,8 @@ export class SnapshotSender implements CatchingUp {
   readonly #recipients = new Map<NodeId, Recipient>();
   readonly #barriers = new SnapshotBarriers();
   readonly #onUnreadable: (error: GraftError) => void;
+  /** The end of the backoff after the database of a persistent machine could not be read. */
+  #notBeforeMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
   constructor(deps: SenderDeps, onUnreadable = (error: GraftError): void => deps.reporter.report(error)) {
@@ -69,7 +72,7 @@ export class SnapshotSender implements CatchingUp {
 
   /** Sends the newest snapshot. The result is posted as the input `snapshotSent`. */
   async begin(to: NodeId): Promise<void> {
-    const { clock, environment, group, log, limits } = this.#deps;
+    const { clock, environment, group, limits } = this.#deps;
     const { term } = group.elector;
     this.#cancel(to);
     const permit = limits.sending.request(to, 'beginning');
@@ -77,7 +80,7 @@ export class SnapshotSender implements CatchingUp {
     this.#beginning.set(to, permit);
     if (mustWait) await permit.settled;
     const isUseful = permit.isHeld && environment.isReachable(to) && (!mustWait || this.#isAwaitedBy(to));
-    const snapshot = await (isUseful ? log.snapshots.open().catch((cause) => this.#report(cause)) : undefined);
+    const snapshot = await (isUseful ? this.#open().catch((cause) => this.#report(cause)) : undefined);
     // Another transfer to that follower may have begun meanwhile.
     if (this.#beginning.get(to) !== permit) return await snapshot?.close();
     if (this.#isClosed || term !== group.elector.term) {
@@ -87,8 +90,7 @@ export class SnapshotSender implements CatchingUp {
     if (snapshot === undefined) return this.#finish(to, undefined);
     this.#beginning.delete(to);
     const respondedAtMs = clock.nowMs();
-    const link = { minTimeoutMs: RESEND_AFTER_MS, carriesHeartbeats: this.#carriesHeartbeats };
-    const transfer = new SnapshotTransfer(snapshot.bytes, link, respondedAtMs);
+    const transfer = this.#createTransfer(snapshot);
     const parts = new PartReader(snapshot);
     const outgoing = { to, term, snapshot, parts, transfer, permit, respondedAtMs, isSending: false, timer: undefined };
     this.#outgoing.set(to, outgoing);
@@ -113,6 +115,11 @@ export class SnapshotSender implements CatchingUp {
     outgoing.permit ??= limits.sending.request(voter, 'resuming');
     // The response to a later probe continues the transfer.
     if (!outgoing.permit.isHeld) return;
+    const { snapshot } = outgoing;
+    if (snapshot instanceof LiveSnapshot && snapshot.phase !== 'measured') {
+      if (snapshot.phase === 'estimated') void this.#measure(outgoing, snapshot);
+      return;
+    }
     outgoing.transfer.onProgress(progress, clock.nowMs());
     if (!outgoing.isSending) void this.#fillWindow(outgoing, { hasResponded: true });
   }
@@ -121,7 +128,8 @@ export class SnapshotSender implements CatchingUp {
   neededAfter(newest: LogIndex): LogIndex {
     const needed: LogIndex[] = [];
     for (const { snapshot, transfer } of this.#outgoing.values()) {
-      if (transfer.offset !== undefined) needed.push(snapshot.index);
+      const isCaptured = snapshot instanceof LiveSnapshot && snapshot.phase !== 'estimated';
+      if (transfer.offset !== undefined || isCaptured) needed.push(snapshot.index);
     }
     for (const [id, { index, matchIndex: before }] of this.#recipients) {
       const matchIndex = this.#deps.group.replicator?.progressOf(id)?.matchIndex;
@@ -144,6 +152,30 @@ export class SnapshotSender implements CatchingUp {
   close(): void {
     this.#isClosed = true;
     for (const to of [...this.#beginning.keys(), ...this.#outgoing.keys()]) this.#cancel(to);
+  }
+
+  #open(): Promise<SnapshotReader | undefined> {
+    const { clock, log, persistence } = this.#deps;
+    if (persistence === undefined) return log.snapshots.open();
+    const newest = clock.nowMs() < this.#notBeforeMs ? undefined : log.snapshot;
+    return Promise.resolve(newest && new LiveSnapshot(persistence, newest));
+  }
+
+  #createTransfer({ bytes }: SnapshotReader): SnapshotTransfer {
+    const link = { minTimeoutMs: RESEND_AFTER_MS, carriesHeartbeats: this.#carriesHeartbeats };
+    return new SnapshotTransfer(bytes, link, this.#deps.clock.nowMs());
+  }
+
+  /** Reads the database for a follower that has responded, and starts over with the real position and length. */
+  async #measure(outgoing: OutgoingSnapshot, snapshot: LiveSnapshot): Promise<void> {
+    const isCurrent = (): boolean => this.#outgoing.get(outgoing.to) === outgoing;
+    outgoing.timer?.cancel();
+    await snapshot.measure().catch((cause) => isCurrent() && this.#report(cause));
+    if (!isCurrent() || this.#endIfObsolete(outgoing)) return;
+    if (snapshot.phase !== 'measured') return this.#finish(outgoing.to, undefined);
+    outgoing.transfer = this.#createTransfer(snapshot);
+    outgoing.respondedAtMs = this.#deps.clock.nowMs();
+    this.#probe(outgoing);
   }
 
   /** A group does not know its host's transport, and the entries of other groups queue behind its parts on any. */
@@ -281,6 +313,7 @@ export class SnapshotSender implements CatchingUp {
   }
 
   #report(cause: unknown): undefined {
+    this.#notBeforeMs = this.#deps.clock.nowMs() + BACKOFF_MS;
     if (!this.#isClosed) this.#onUnreadable(toGraftError(cause, 'the snapshot could not be read'));
     return undefined;
   }

@@ -10,6 +10,7 @@ import { writeSnapshot } from '../storage/segments/snapshot-streams.js';
 import type { ApplyQueue } from './apply-queue.js';
 import type { ReplicaLimits } from './limits.js';
 import type { Capture } from './machine-snapshots.js';
+import type { Persistence } from './persistent/persistence.js';
 import type { ReplicaChannel } from './replica-channel.js';
 import { type ReplicaLog, toGraftError } from './replica-log.js';
 import type { ReplicatedState } from './replicated-state.js';
@@ -28,6 +29,8 @@ export interface SnapshotDeps {
   readonly state: Pick<ReplicatedState<unknown, unknown>, 'capture' | 'isCaptureRepeatable' | 'restore'>;
   readonly reporter: { report(error: GraftError): void };
   readonly limits: Pick<ReplicaLimits, 'taking' | 'sending'>;
+  /** Set for a persistent state machine, whose own snapshots are only checkpoints (rule 52). */
+  readonly persistence?: Persistence | undefined;
 }
 
 /** The followers that are catching up from a snapshot. */
@@ -120,11 +123,13 @@ export class SnapshotTaker {
   }
 
   async #drop(wanted: LogIndex, snapshot: LogIndex): Promise<void> {
-    const { group, log, loop, queue } = this.#deps;
-    const upTo = removableUpTo(wanted, {
+    const { group, log, loop, persistence, queue } = this.#deps;
+    const commitIndex = group.replicator?.commitIndex ?? 0;
+    // After a restart, a database is ahead of what the core knows to be committed.
+    const upTo = removableUpTo(persistence === undefined ? wanted : Math.min(wanted, commitIndex), {
       snapshot,
       applied: queue.applied,
-      commitIndex: group.replicator?.commitIndex ?? 0,
+      commitIndex,
       isTruncating: log.isTruncating,
     });
     if (upTo > 0) await log.dropPrefix(upTo, () => loop.post({ kind: 'compact', upTo }));
@@ -132,8 +137,9 @@ export class SnapshotTaker {
 
   /** Takes a snapshot if the log has grown by `afterBytes`, and by more than the size of a snapshot. */
   takeIfDue(): void {
-    const { log } = this.#deps;
-    if (this.grownBytes >= Math.max(this.#afterBytes, log.snapshot?.bytes ?? 0)) this.takeSoon();
+    const { log, persistence } = this.#deps;
+    const isDue = this.grownBytes >= Math.max(this.#afterBytes, log.snapshot?.bytes ?? 0);
+    if (isDue || persistence?.hasRedundantSnapshot) this.takeSoon();
   }
 
   /** Takes a snapshot unless one is in progress, or the last one has just failed. Reports a failure. */
@@ -161,16 +167,18 @@ export class SnapshotTaker {
   }
 
   async #take({ keepsEntries }: Compaction): Promise<void> {
-    const { clock, log, queue } = this.#deps;
-    // With nothing applied since, a snapshot is written only to replace a corrupt one (rule 30, damage).
-    const isCorrupt = queue.applied === log.snapshot?.index && !(await log.isSnapshotIntact());
-    const captured = await queue.betweenEntries(() => captureSnapshot(this.#deps));
+    const { clock, log, persistence, queue } = this.#deps;
+    // With nothing applied since, a snapshot is written only to replace a corrupt one (rule 30, damage) or a redundant one.
+    const mustReplace =
+      queue.applied === log.snapshot?.index && (persistence?.hasRedundantSnapshot || !(await log.isSnapshotIntact()));
+    const captured = await (persistence?.checkpoint() ?? queue.betweenEntries(() => captureSnapshot(this.#deps)));
     const previous = log.snapshot?.index ?? 0;
     if (captured === undefined) return;
     try {
-      if (captured.index > previous || isCorrupt) {
-        if (log.volume !== undefined) this.#catchingUp.releaseReplaced(previous);
+      if (captured.index > previous || mustReplace) {
+        if (log.volume !== undefined && persistence === undefined) this.#catchingUp.releaseReplaced(previous);
         await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
+        if (persistence !== undefined) persistence.checkpointIndex = captured.index;
       } else if (keepsEntries) return;
     } finally {
       captured.chunks.close();
@@ -185,7 +193,8 @@ export class SnapshotTaker {
   #retainedAfter(newest: LogIndex): LogIndex {
     const { diskBytes, snapshot } = this.#deps.log;
     const needed = this.#catchingUp.neededAfter(newest);
-    const maxBytes = Math.max(RETAINED.intervals * this.#afterBytes, RETAINED.snapshots * (snapshot?.bytes ?? 0));
+    const stateBytes = Math.max(snapshot?.bytes ?? 0, this.#deps.persistence?.stateBytes ?? 0);
+    const maxBytes = Math.max(RETAINED.intervals * this.#afterBytes, RETAINED.snapshots * stateBytes);
     return diskBytes <= maxBytes ? needed : Number.POSITIVE_INFINITY;
   }
 }
@@ -211,6 +220,7 @@ export async function restoreFrom(
   { clock, queue, state }: Pick<SnapshotDeps, 'clock' | 'queue' | 'state'>,
   snapshot: SnapshotReader,
 ): Promise<void> {
-  await queue.replace(snapshot.index, () => state.restore(decodeState(clock, snapshot.read()), snapshot.index));
+  const { index, term } = snapshot;
+  await queue.replace(index, () => state.restore(decodeState(clock, snapshot.read()), index, term));
   await snapshot.close();
 }

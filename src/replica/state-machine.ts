@@ -22,7 +22,7 @@ export interface Entry {
 /**
  * Holds a state in memory. Every replica has one, and gives it the same commands in the same order. They all reach the same
  * state if `apply` is deterministic: it must not depend on a clock, random numbers, files, or the order of a set from
- * outside.
+ * outside. It must start empty, since a restart replays the log: a state on disk needs a `PersistentStateMachine`.
  */
 export interface StateMachine<Command, Result> {
   /**

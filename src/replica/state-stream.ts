@@ -1,4 +1,6 @@
+import { GraftError } from '../base/errors.js';
 import type { Clock } from '../runtime/clock.js';
+import { StateDigest } from '../storage/segments/snapshot-format.js';
 import { ByteQueue, ChunkSplitter, joinViews, lengthPrefixOf } from '../wire/replica/state-chunks.js';
 
 // Converts between the chunks of a state machine and the pieces that disk and network carry. Encoding and restoring a large
@@ -72,6 +74,45 @@ async function* frameChunks(
     if (turns.isOver) await turns.next();
   }
   if (queue.length > 0) yield queue.take(pieceBytes);
+}
+
+/** Like {@link encodeState}, for chunks that are read asynchronously. */
+export async function* encodeAsyncState(
+  clock: TurnClock,
+  chunks: AsyncIterable<Uint8Array>,
+  pieceBytes: number,
+): AsyncGenerator<Uint8Array> {
+  const turns = new Turns(clock);
+  const queue = new ByteQueue();
+  for await (const chunk of chunks) {
+    queue.push(lengthPrefixOf(chunk));
+    queue.push(chunk);
+    do {
+      if (queue.length >= pieceBytes) yield queue.take(pieceBytes);
+      // A synchronous database driver resolves every promise at once, which would starve the heartbeats.
+      if (turns.isOver) await turns.next();
+    } while (queue.length >= pieceBytes);
+  }
+  if (queue.length > 0) yield queue.take(pieceBytes);
+}
+
+/** Passes on the second encoding of a state. @throws GraftError `STATE_MACHINE_FAILED` if it differs from the first. */
+export async function* checkRepeated(
+  pieces: AsyncIterable<Uint8Array>,
+  first: StateDigest,
+  consequence: string,
+): AsyncGenerator<Uint8Array> {
+  const second = new StateDigest();
+  for await (const piece of pieces) {
+    second.add(piece);
+    if (second.bytes > first.bytes) break;
+    // The last piece would complete a file that looks whole.
+    if (second.bytes === first.bytes && second.checksum !== first.checksum) break;
+    yield piece;
+  }
+  if (second.bytes === first.bytes && second.checksum === first.checksum) return;
+  const text = 'the result of snapshot() gave other bytes in a second iteration';
+  throw new GraftError('STATE_MACHINE_FAILED', `${text}, so ${consequence}`);
 }
 
 /**

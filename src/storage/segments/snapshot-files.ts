@@ -77,7 +77,7 @@ export class SnapshotFiles implements SnapshotStreams {
     try {
       const { file, handle } = await openFile(this.#log, this.#path(place), place.index);
       return {
-        ...place,
+        ...file.place,
         async *read() {
           try {
             yield* file.read();
@@ -119,7 +119,8 @@ export class SnapshotFiles implements SnapshotStreams {
   async #commit(file: UnfinishedFile, last: LogPosition): Promise<void> {
     // A slow snapshot must not replace a newer one that has arrived from the leader in the meantime.
     if (this.#newest !== undefined && this.#newest.index > last.index) return;
-    if (this.#newest?.index === last.index && (await this.#isIntact(last))) return;
+    // A shorter one of the same entry is the checkpoint of a persistent machine, which frees the space of a whole state.
+    if (this.#newest?.index === last.index && this.#newest.bytes <= file.bytes && (await this.#isIntact(last))) return;
     await this.#log.checkDirectory?.();
     this.#newest = await file.publish(this.#path(last), this.#directory);
     // If this fails, the next snapshot or start removes them.
@@ -169,6 +170,10 @@ class UnfinishedFile {
     this.#path = path;
     this.#last = last;
     this.#pending.push(this.#frame().head);
+  }
+
+  get bytes(): number {
+    return this.#digest.bytes;
   }
 
   async append(bytes: Uint8Array): Promise<void> {

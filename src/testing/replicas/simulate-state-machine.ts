@@ -3,23 +3,28 @@ import { describe } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
 import type { ReplicationOptions } from '../../replica/options.js';
+import { isPersistent } from '../../replica/persistent/persistent-state-machine.js';
 import { Replica } from '../../replica/replica.js';
-import type { StateMachine } from '../../replica/state-machine.js';
+import { DEFAULT_LIMIT_MS } from '../clock/simulated-clock.js';
 import type { Breach } from '../engine/monitor.js';
 import { describeRun } from '../engine/report.js';
-import { runScenario, shrinkRun } from '../engine/runner.js';
+import { type Playback, runScenario, shrinkRun } from '../engine/runner.js';
+import { derivedRng } from '../random.js';
 import type { ReplicaProgram } from './machine.js';
-import type { ReplicaPlan } from './plan.js';
+import type { ReplicaFault, ReplicaPlan } from './plan.js';
+import { CheckedDatabase, SimulatedDatabases } from './simulated-databases.js';
 import {
   type CheckedMachine,
   canonical,
+  isInMemory,
   StateMachineChecker,
   type StateMachineUnderTest,
+  type TestedMachine,
 } from './state-machine-checker.js';
 import { MAX_RECOVERY_MS, RECOVERS, type ReplicaObservers, ReplicaWorld, replicaScenario } from './world.js';
 
 /** Options of {@link simulateStateMachine}. */
-export interface StateMachineSimulationOptions<Command, Machine extends StateMachine<Command, unknown>>
+export interface StateMachineSimulationOptions<Command, Machine extends TestedMachine<Command>>
   extends StateMachineUnderTest<Command, Machine> {
   /** The first seed, a whole number from 0. Default 1. */
   readonly seed?: number | undefined;
@@ -74,7 +79,8 @@ const DEFAULT_SEEDS = 20;
  * lose power, lose their disks, pause and get partitioned. Each seed is one cluster of three or five replicas.
  *
  * It checks that all replicas apply the same commands with the same results and the same state after each, that a
- * restored snapshot has the state at which it was taken, and that the replicas converge once the faults end.
+ * restored snapshot has the state at which it was taken, and that the replicas converge once the faults end. A
+ * `PersistentStateMachine` also loses unsynced transactions, and is interrupted inside `transaction` and `restore`.
  *
  * @example
  * await simulateStateMachine({
@@ -85,7 +91,7 @@ const DEFAULT_SEEDS = 20;
  *
  * @throws SimulationFailure at the first seed that fails; GraftError `INVALID_OPTION`.
  */
-export async function simulateStateMachine<Command, Machine extends StateMachine<Command, unknown>>(
+export async function simulateStateMachine<Command, Machine extends TestedMachine<Command>>(
   options: StateMachineSimulationOptions<Command, Machine>,
 ): Promise<StateMachineSimulationSummary> {
   validate(options);
@@ -112,7 +118,7 @@ export async function simulateStateMachine<Command, Machine extends StateMachine
   return summary;
 }
 
-function validate<Command, Machine extends StateMachine<Command, unknown>>(
+function validate<Command, Machine extends TestedMachine<Command>>(
   options: StateMachineSimulationOptions<Command, Machine>,
 ): void {
   checkOptions(options, GROUP);
@@ -129,9 +135,13 @@ function validate<Command, Machine extends StateMachine<Command, unknown>>(
   if (!Array.isArray(keep) || !keep.every(Number.isInteger)) throw invalid('keep', 'give an array of fault indices');
 }
 
-interface CheckedReplica<Command, Machine> extends ReplicaProgram {
-  readonly replica: Replica<Command, unknown, CheckedMachine<Command, Machine>>;
-  readonly machine: CheckedMachine<Command, Machine>;
+type Checked<Command, Machine extends TestedMachine<Command>> =
+  | CheckedMachine<Command, Machine>
+  | CheckedDatabase<Command, Machine>;
+
+interface CheckedReplica<Command, Machine extends TestedMachine<Command>> extends ReplicaProgram {
+  readonly replica: Replica<Command, unknown, Checked<Command, Machine>>;
+  readonly machine: Checked<Command, Machine>;
 }
 
 const READ_PROBABILITY = 0.25;
@@ -142,11 +152,13 @@ const EXPECTED_ERRORS: ReadonlySet<string> = new Set([
   ...['NO_LEADER', 'NO_ANSWER', 'BUSY', 'OUTCOME_UNKNOWN', 'NODE_CLOSED', 'LOG_WRITE_FAILED', 'LOG_READ_FAILED'],
 ]);
 
-class StateMachineWorld<Command, Machine extends StateMachine<Command, unknown>> extends ReplicaWorld<
+class StateMachineWorld<Command, Machine extends TestedMachine<Command>> extends ReplicaWorld<
   CheckedReplica<Command, Machine>
 > {
   readonly checker: StateMachineChecker<Command, Machine>;
   readonly #subject: StateMachineUnderTest<Command, Machine>;
+  /** Undefined for a machine in memory. */
+  #databases: SimulatedDatabases<Command, Machine> | undefined;
 
   constructor(plan: ReplicaPlan, observers: ReplicaObservers, subject: StateMachineUnderTest<Command, Machine>) {
     super(plan, observers);
@@ -154,10 +166,38 @@ class StateMachineWorld<Command, Machine extends StateMachine<Command, unknown>>
     this.checker = new StateMachineChecker(subject, (invariant, text) => this.fail(invariant, text));
   }
 
+  override async play(untilStep?: number): Promise<void> {
+    try {
+      await super.play(untilStep);
+    } finally {
+      await this.#databases?.close();
+    }
+  }
+
+  /** Time stands still while a database does real I/O. */
+  override async until(condition: () => boolean, limitMs = DEFAULT_LIMIT_MS): Promise<number> {
+    const startMs = this.nowMs;
+    let isMet = false;
+    const mustStop = (): boolean => {
+      if (this.#databases?.pending !== undefined) return true;
+      isMet = condition();
+      return isMet;
+    };
+    await super.until(mustStop, limitMs);
+    while (!isMet) {
+      await this.#databases?.pending;
+      await super.until(mustStop, Math.max(0, startMs + limitMs - this.nowMs));
+    }
+    return this.nowMs - startMs;
+  }
+
   async startReplica(options: ReplicationOptions): Promise<CheckedReplica<Command, Machine>> {
-    const machine = this.checker.create(options.id);
+    const machine = this.#create(options.id);
     const { codec } = this.#subject;
-    const replica = await Replica.start<Command, unknown, typeof machine>({ ...options, machine, codec });
+    const replica =
+      machine instanceof CheckedDatabase
+        ? await Replica.start<Command, unknown, typeof machine>({ ...options, machine, codec })
+        : await Replica.start<Command, unknown, typeof machine>({ ...options, machine, codec });
     return { replica, machine, close: () => replica.close() };
   }
 
@@ -184,9 +224,20 @@ class StateMachineWorld<Command, Machine extends StateMachine<Command, unknown>>
   }
 
   protected async readFinalState({ replica, machine }: CheckedReplica<Command, Machine>): Promise<void> {
+    if (machine instanceof CheckedDatabase) return await replica.read(() => machine.checkCopy());
     const chunks = await replica.read(() => [...machine.snapshot()]);
     // Whatever the faults were, every seed exercises `restore`.
-    await this.checker.create(`a copy of ${replica.id}`).restore(chunks);
+    const copy = this.#create(`a copy of ${replica.id}`);
+    if (!(copy instanceof CheckedDatabase)) await copy.restore(chunks);
+  }
+
+  protected override async converge(playback: Playback<ReplicaFault>): Promise<void> {
+    await super.converge(playback);
+    if (this.#databases === undefined || this.breach !== undefined) return;
+    // The replay also shows whether a snapshot reflects later transactions.
+    const machine = new CheckedDatabase(this.#databases, 'a replay');
+    const replay = (): void => this.checker.replay(machine.inner);
+    await this.settled(machine.open(machine.by).then(() => machine.checkCopy(replay)));
   }
 
   protected get hasConverged(): boolean {
@@ -199,6 +250,28 @@ class StateMachineWorld<Command, Machine extends StateMachine<Command, unknown>>
       if (program?.machine.index === checker.lastIndex) checker.checkState(program.machine, 'at the end');
       else this.fail(RECOVERS, `${id} has not applied command ${checker.lastIndex} after ${MAX_RECOVERY_MS} ms`);
     }
-    checker.replay();
+    if (this.#databases === undefined) checker.replay();
+  }
+
+  #create(by: string): Checked<Command, Machine> {
+    const { checker } = this;
+    const { machine, state } = this.#subject;
+    const inner = machine();
+    if (isInMemory<Command>(inner)) return checker.wrap(by, inner);
+    if (state === undefined) {
+      const text = 'state is undefined: for a PersistentStateMachine, give a function that returns its rows';
+      throw new GraftError('INVALID_OPTION', text);
+    }
+    const persistent = (made: Machine) => {
+      if (isPersistent<Command, unknown>(made)) return made;
+      throw new GraftError('INVALID_OPTION', 'machine() returned two kinds of state machine: return only one');
+    };
+    this.#databases ??= new SimulatedDatabases({
+      checker,
+      create: () => persistent(machine()),
+      rng: derivedRng(this.plan.seed, 'databases'),
+      fail: (invariant, text) => this.fail(invariant, text),
+    });
+    return new CheckedDatabase(this.#databases, by, persistent(inner));
   }
 }

@@ -1,12 +1,18 @@
 import { inspect } from 'node:util';
 import { causeText } from '../../base/errors.js';
 import type { Rng } from '../../base/random.js';
+import { isPersistent, type PersistentStateMachine } from '../../replica/persistent/persistent-state-machine.js';
 import { type CommandCodec, type Entry, isThenable, type StateMachine } from '../../replica/state-machine.js';
 import type { InvariantLabel } from '../engine/monitor.js';
 
+export type TestedMachine<Command> = StateMachine<Command, unknown> | PersistentStateMachine<Command, unknown>;
+
 /** A user's state machine, and how to exercise it. */
-export interface StateMachineUnderTest<Command, Machine extends StateMachine<Command, unknown>> {
-  /** Creates a state machine in its initial state. Called for every process that starts. */
+export interface StateMachineUnderTest<Command, Machine extends TestedMachine<Command>> {
+  /**
+   * Creates a state machine in its initial state. Called for every process that starts. A `PersistentStateMachine` must keep a
+   * separate database for each id that its `open` is given.
+   */
   readonly machine: () => Machine;
   /** Draws a command. Use only `random`, or the seed cannot replay the run. */
   readonly command: (random: Rng) => Command;
@@ -19,7 +25,8 @@ export interface StateMachineUnderTest<Command, Machine extends StateMachine<Com
   readonly check?: ((machine: Machine) => void) | undefined;
   /**
    * Returns the state, for comparing replicas. Maps, sets and object keys are compared in any order; private fields are
-   * not compared. Default: the bytes of `snapshot()`. Set it if equal states can have different snapshots.
+   * not compared. Default: the bytes of `snapshot()`. Set it if equal states can have different snapshots. Required for a
+   * `PersistentStateMachine`, where it leaves out the bookmark, and is also called inside transactions.
    */
   readonly state?: ((machine: Machine) => unknown) | undefined;
   /** As for `Replica.start`. Default: JSON. */
@@ -52,14 +59,24 @@ interface RecordedRead<Machine> {
 }
 
 /** A user's state machine in one process, with the number of the last command that it reflects. */
-export interface CheckedMachine<Command, Machine> extends StateMachine<Command, unknown> {
+export interface TrackedMachine<Machine> {
   readonly by: string;
   readonly inner: Machine;
   index: number;
 }
 
+type InMemory<Command, Machine> = StateMachine<Command, unknown> & Machine;
+
+export interface CheckedMachine<Command, Machine>
+  extends TrackedMachine<InMemory<Command, Machine>>,
+    StateMachine<Command, unknown> {}
+
+export function isInMemory<Command>(machine: TestedMachine<Command>): machine is StateMachine<Command, unknown> {
+  return !isPersistent(machine);
+}
+
 /** Compares what the state machines of one world do: at each command, after each restore, and at the end. */
-export class StateMachineChecker<Command, Machine extends StateMachine<Command, unknown>> {
+export class StateMachineChecker<Command, Machine extends TestedMachine<Command>> {
   readonly counts = { commands: 0, reads: 0, restores: 0 };
   /** The number of the last command that any replica has applied. */
   lastIndex = 0;
@@ -79,33 +96,32 @@ export class StateMachineChecker<Command, Machine extends StateMachine<Command, 
     this.#fail = fail;
   }
 
-  /** Creates the state machine of one process. */
-  create(by: string): CheckedMachine<Command, Machine> {
-    const inner = this.#subject.machine();
+  /** Wraps the in-memory state machine of one process. */
+  wrap(by: string, inner: InMemory<Command, Machine>): CheckedMachine<Command, Machine> {
     const checked: CheckedMachine<Command, Machine> = {
       by,
       inner,
       index: 0,
       machineVersion: inner.machineVersion,
       ...(typeof inner.stateChecksum === 'function' && { stateChecksum: inner.stateChecksum.bind(inner) }),
-      apply: (command, entry) => this.#apply(checked, command, entry),
+      apply: (command, entry) => this.apply(checked, command, entry),
       snapshot: () => withIndex(checked.index, inner.snapshot()),
       restore: (chunks) => this.#restore(checked, [...chunks]),
     };
-    this.#initialState ??= this.#stateOf(inner);
     this.checkState(checked, 'at its start');
     return checked;
   }
 
   /** Runs a query, and records its result for {@link replay}. */
-  read({ by, inner, index }: CheckedMachine<Command, Machine>, query: (machine: Machine) => unknown): void {
+  read({ by, inner, index }: TrackedMachine<Machine>, query: (machine: Machine) => unknown): void {
     this.counts.reads += 1;
     const read = { by, query, result: outcomeOf(() => query(inner)) };
     this.#reads.set(index, [...(this.#reads.get(index) ?? []), read]);
   }
 
   /** Compares a machine's state with that of the first replica that reached the same command. */
-  checkState({ by, inner, index }: CheckedMachine<Command, Machine>, when: string, invariant = SAME_STATE): void {
+  checkState({ by, inner, index }: TrackedMachine<Machine>, when: string, invariant = SAME_STATE): void {
+    this.#initialState ??= this.#stateOf(inner);
     const first = this.#applied.get(index);
     const [expected = '', state] = [first?.state ?? this.#initialState, this.#stateOf(inner)];
     if (state === expected) return;
@@ -113,8 +129,7 @@ export class StateMachineChecker<Command, Machine extends StateMachine<Command, 
   }
 
   /** Applies all commands to a new machine that is never restored, and compares results and reads with it. */
-  replay(): void {
-    const machine = this.#subject.machine();
+  replay(machine: Machine = this.#subject.machine()): void {
     const checkReads = (index: number): void => {
       for (const { by, query, result } of this.#reads.get(index) ?? []) {
         const expected = outcomeOf(() => query(machine));
@@ -123,8 +138,14 @@ export class StateMachineChecker<Command, Machine extends StateMachine<Command, 
       }
     };
     checkReads(0);
-    for (const [index, { by, copy, entry, result }] of this.#applied) {
-      const expected = outcomeOf(() => machine.apply(copy, entry));
+    for (const [index, { by, result }] of this.#applied) {
+      let expected = '';
+      const apply = (): string => {
+        expected = this.reapply(machine, index);
+        return `command ${index}`;
+      };
+      if (isPersistent(machine)) machine.transaction(apply);
+      else apply();
       if (result !== expected) {
         this.#fail(SAME_RESULTS, `command ${index} on ${by} gave ${contrast(result, 'a replay gives', expected)}`);
       }
@@ -132,18 +153,40 @@ export class StateMachineChecker<Command, Machine extends StateMachine<Command, 
     }
   }
 
-  #apply(checked: CheckedMachine<Command, Machine>, given: Command, entry: Entry): void {
+  /** Gives a machine a command that some replica has applied. @returns the outcome. */
+  reapply(machine: Machine, index: number): string {
+    const first = this.#applied.get(index);
+    return outcomeOf(() => first && machine.apply(this.#copy(first.copy), first.entry));
+  }
+
+  indexesAfter(index: number): readonly number[] {
+    return [...this.#applied.keys()].filter((each) => each > index);
+  }
+
+  entryOf(index: number): Entry {
+    return { timeMs: 0, ...this.#applied.get(index)?.entry, index };
+  }
+
+  /** Applies a command, and compares the outcome and the state with those of the first replica. */
+  apply(checked: TrackedMachine<Machine>, given: Command, entry: Entry): void {
     const { by, inner } = checked;
     const { index, timeMs } = entry;
     const first = this.#applied.get(index);
     // `apply` may modify the command, so it is captured first.
     const command = canonical({ command: given, timeMs, follows: checked.index });
     const copy = first?.copy ?? this.#copy(given);
-    const result = outcomeOf(() => {
-      const returned = inner.apply(given, entry);
-      if (isThenable(returned)) this.#fail(SAME_RESULTS, 'apply() returned a promise: it must be synchronous');
-      return returned;
-    });
+    const result = outcomeOf(
+      () => {
+        const returned = inner.apply(given, entry);
+        if (isThenable(returned)) this.#fail(SAME_RESULTS, 'apply() returned a promise: it must be synchronous');
+        return returned;
+      },
+      (error) => {
+        if (!isPersistent(inner) || inner.isRejection?.(error) === true) return;
+        const text = `command ${index} threw an error that isRejection() does not accept, which closes every replica`;
+        this.#fail(SAME_RESULTS, `${text}: ${causeText(error)}`);
+      },
+    );
     checked.index = index;
     if (first === undefined) {
       const state = this.#stateOf(inner);
@@ -162,7 +205,7 @@ export class StateMachineChecker<Command, Machine extends StateMachine<Command, 
   async #restore(checked: CheckedMachine<Command, Machine>, [header, ...chunks]: readonly Uint8Array[]): Promise<void> {
     const index = Number(new TextDecoder().decode(header));
     const { inner } = checked;
-    const entry = { timeMs: 0, ...this.#applied.get(index)?.entry, index };
+    const entry = this.entryOf(index);
     const stream = async function* () {
       yield* chunks;
     };
@@ -175,13 +218,18 @@ export class StateMachineChecker<Command, Machine extends StateMachine<Command, 
       );
       return;
     }
+    this.restored(checked, index);
+  }
+
+  /** Checks a machine that has restored the snapshot of a command. */
+  restored(checked: TrackedMachine<Machine>, index: number): void {
     checked.index = index;
     this.counts.restores += 1;
     this.checkState(checked, `after restoring the snapshot of command ${index}`, RESTORES_STATE);
     this.#runUserCheck(checked);
   }
 
-  #runUserCheck({ by, inner, index }: CheckedMachine<Command, Machine>): void {
+  #runUserCheck({ by, inner, index }: TrackedMachine<Machine>): void {
     try {
       this.#subject.check?.(inner);
     } catch (cause) {
@@ -192,9 +240,9 @@ export class StateMachineChecker<Command, Machine extends StateMachine<Command, 
   #stateOf(machine: Machine): string {
     const { state } = this.#subject;
     try {
-      return state === undefined
+      return state === undefined && isInMemory(machine)
         ? Buffer.concat([...machine.snapshot()]).toString('latin1')
-        : canonical(state(machine));
+        : canonical(state?.(machine));
     } catch (cause) {
       this.#fail(RESTORES_STATE, `${state === undefined ? 'snapshot' : 'state'}() failed: ${causeText(cause)}`);
       return '';
@@ -222,10 +270,11 @@ export function canonical(value: unknown): string {
 }
 
 /** A thrown error is a result too, and must be the same on all replicas. Its stack trace may differ. */
-function outcomeOf(call: () => unknown): string {
+function outcomeOf(call: () => unknown, onError?: (error: unknown) => void): string {
   try {
     return canonical(call());
   } catch (cause) {
+    onError?.(cause);
     return `the error ${canonical(causeText(cause))}`;
   }
 }

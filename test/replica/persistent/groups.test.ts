@@ -1,0 +1,89 @@
+// The databases of a host's groups (rule 52, persistent machines).
+import { expect, test } from 'vitest';
+import { recoverHost } from '../../../src/host/host-recovery.js';
+import { Replica } from '../../../src/host/index.js';
+import { Hosts } from '../../host/hosts.js';
+import { backupOf } from '../../host/operations/scenarios.js';
+import { diskFull, fileIn, Ledger } from './ledger.js';
+
+/** The group `tenant` has the commands `saved` and `live`, and its backup only the first. */
+async function startHosts({ pathOf = (id) => id, ids = undefined } = {}) {
+  const [files, machines, before, deleted] = [new Map(), new Map(), {}, []];
+  const start = (options, name) => {
+    const machine = new Ledger((id) => {
+      machines.set(id, machine);
+      return fileIn(files)(pathOf(id, options.id, name));
+    });
+    return Replica.start({ ...options, machine: Object.assign(machine, { before }) });
+  };
+  const deleteDatabase = async (id, name) => {
+    await before.delete?.();
+    deleted.push(`${name} after ${machines.get(id)?.calls.at(-1)}`);
+    files.delete(id);
+  };
+  const hosts = await Hosts.start({ start, deleteDatabase }, ids);
+  const open = (id = 'a', name = 'tenant') => hosts.settle(hosts.host(id).open(name));
+  const read = async (id) => await hosts.settle((await open(id)).read(({ commands }) => commands));
+  await hosts.settle((await open()).propose('saved'));
+  const backup = await backupOf(hosts, 'a', 'tenant');
+  await hosts.settle((await open()).propose('live'));
+  await hosts.settle((await open()).takeSnapshot());
+  const restore = () => hosts.settle(hosts.host('a').restore('tenant', backup, { replace: true }));
+  return { hosts, files, before, deleted, open, read, restore };
+}
+
+test('an abandoned restore leaves the old databases, and a committed one deletes them after closing', async () => {
+  const { hosts, files, before, deleted, read, restore } = await startHosts();
+  const old = [...files.keys()];
+  before.chunk = diskFull;
+  await expect(restore()).rejects.toThrow(/disk is full/);
+  for (const id of hosts.ids) expect(await read(id)).toEqual(['saved', 'live']);
+  expect([...files.keys()]).toEqual(old);
+  delete before.chunk;
+  await restore();
+  for (const id of hosts.ids) expect(await read(id)).toEqual(['saved', 'recovered']);
+  expect([files.size, old.filter((id) => files.has(id))]).toEqual([3, []]);
+  expect(deleted.slice(-3)).toEqual(Array(3).fill('tenant after close'));
+});
+
+test('one file for all groups of a host is overwritten neither by a restore nor by another group', async () => {
+  const { open, read, restore } = await startHosts({ pathOf: (_id, host) => host });
+  await expect(restore()).rejects.toThrow(/belongs to log/);
+  await expect(open('a', 'other')).rejects.toThrow(/belongs to log/);
+  expect(await read('a')).toEqual(['saved', 'live']);
+});
+
+test('a deletion is repeated after an error and after a crash, and a re-created group starts empty', async () => {
+  const { hosts, files, before, read } = await startHosts({ ids: ['a'] });
+  before.delete = diskFull;
+  hosts
+    .host('a')
+    .remove('tenant')
+    .catch(() => undefined);
+  await hosts.until(() => hosts.errors.filter(({ message }) => message.includes('deleteDatabase')).length > 1);
+  hosts.kill('a');
+  delete before.delete;
+  await hosts.settle(hosts.start('a'));
+  await hosts.until(() => files.size === 0);
+  expect(await read('a')).toEqual([]);
+});
+
+test('a refill replaces one database', async () => {
+  const { hosts, files, deleted, read } = await startHosts();
+  await hosts.untilResting();
+  await hosts.settle(hosts.host('c').refill('tenant'));
+  expect([await read('c'), files.size, deleted]).toEqual([['saved', 'live'], 3, ['tenant after close']]);
+});
+
+test('a recovery that drops a group for its corrupt log keeps the database', async () => {
+  const { hosts, files, open } = await startHosts({ ids: ['a'] });
+  await hosts.settle((await open()).propose('more'));
+  await hosts.settle((await open()).takeSnapshot());
+  hosts.kill('a');
+  await hosts.damageSnapshots('a');
+  const { groups } = await hosts.settle(recoverHost(hosts.disks.get('a'), { cluster: 'shop', id: 'a' }, hosts));
+  await hosts.settle(hosts.start('a'));
+  await hosts.until(() => hosts.errors.some(({ message }) => message.includes('is kept: it may be the last copy')));
+  await hosts.until(() => hosts.host('a').status().local === 0);
+  expect([groups.lost, files.size]).toEqual([['tenant'], 1]);
+});
