@@ -26,7 +26,7 @@ export class GroupDatabases {
   async delete(group: GroupNumber, name: string): Promise<void> {
     const { log, deleteDatabase, report } = this.#deps;
     if (!log.has(group)) return;
-    const id = await this.#idOfIntactLog(group).catch((error: unknown) => {
+    const id = await this.idOfIntactLog(group).catch((error: unknown) => {
       if (!(error instanceof GraftError && error.code === 'LOG_CORRUPT')) throw error;
       // A recovery drops a group whose log is corrupt, without anybody having asked to delete its data.
       const text = `its log was corrupt, so its database, whose id begins with "${group}-", is kept: it may be the last copy`;
@@ -44,7 +44,7 @@ export class GroupDatabases {
   }
 
   /** Fails with `LOG_LOCKED` until the replica has closed its log, which it does after its database. */
-  async #idOfIntactLog(group: GroupNumber): Promise<string> {
+  protected async idOfIntactLog(group: GroupNumber): Promise<string> {
     const { log } = this.#deps;
     const ports = { createStorageId: () => log.storageId, written: () => undefined, failed: () => undefined };
     const stored = await log.storageOf(group).open(ports);

@@ -78,7 +78,8 @@ export interface ReplicationOptions {
    */
   readonly snapshotAfterBytes?: number | undefined;
   /**
-   * How many snapshot files stay in `directory`. Each of them can be given to `restoreSnapshot`. 1 to 1000. Default 1.
+   * How many snapshot files stay in `directory`. Each of them can be given to `restoreSnapshot`, unless the machine is
+   * persistent. 1 to 1000. Default 1.
    */
   readonly keepSnapshots?: number | undefined;
   /**

@@ -1,22 +1,15 @@
 // Replicas with persistent state machines, on the simulated clock and disk (rule 52, persistent machines).
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
-import { forceNewCluster, Replica, restoreSnapshot } from '../../../src/host/index.js';
+import { forceNewCluster, restoreSnapshot } from '../../../src/host/index.js';
 import { Database } from '../../../src/replica/persistent/database.js';
 import { DatabaseView } from '../../../src/replica/persistent/database-view.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { seededRng } from '../../../src/testing/index.js';
 import { Cluster, codeOf } from '../members/cluster.js';
-import { diskFull, inMemory, Ledger, mutate } from './ledger.js';
+import { diskFull, inMemory, Ledger, mutate, memberWith as on } from './ledger.js';
 
-const release = {
-  async start(options) {
-    const replica = await Replica.start(options);
-    return { replica, set: (command) => replica.propose(command) };
-  },
-};
-const on = (machine) => ({ release, machine });
 const ledgerOf = ({ options: { machine } }) => machine.ledger ?? machine;
 const emptyLog = () => new SimulatedLogStorage({ owner: { cluster: 'map', id: 'a' }, rng: seededRng(99) });
 
@@ -131,6 +124,17 @@ describe('restarts', () => {
     await expect(start()).rejects.toThrow(/the log is an older copy/);
     await cluster.settled(forceNewCluster({ storage, id: 'a', name: 'map', clock: cluster.clock }));
     await expect(start()).rejects.toThrow(/the log has continued without it/);
+  });
+
+  test('a database that was edited diverges, and stays refused', async () => {
+    const [cluster, , , c] = await Ledgers.found('abc');
+    const { file } = ledgerOf(c);
+    file.states.push({ ...file.current, rows: [] });
+    const edited = await cluster.reopen(c);
+    await cluster.until(() => ledgerOf(edited).count('close') === 1);
+    await cluster.run(100);
+    expect(edited.codes).toEqual(['REPLICA_DIVERGED']);
+    await expect(cluster.reopen(edited)).rejects.toMatchObject({ code: 'REPLICA_DIVERGED' });
   });
 
   test('a start that is aborted during open() closes the database', async () => {

@@ -1,10 +1,12 @@
 // The databases of a host's groups (rule 52, persistent machines).
+
 import { expect, test } from 'vitest';
+import { GroupDatabases } from '../../../src/host/group-databases.js';
 import { recoverHost } from '../../../src/host/host-recovery.js';
 import { Replica } from '../../../src/host/index.js';
 import { Hosts } from '../../host/hosts.js';
 import { backupOf } from '../../host/operations/scenarios.js';
-import { diskFull, fileIn, Ledger } from './ledger.js';
+import { diskFull, fileIn, Ledger, mutate } from './ledger.js';
 
 /** The group `tenant` has the commands `saved` and `live`, and its backup only the first. */
 async function startHosts({ pathOf = (id) => id, ids = undefined } = {}) {
@@ -75,15 +77,25 @@ test('a refill replaces one database', async () => {
   expect([await read('c'), files.size, deleted]).toEqual([['saved', 'live'], 3, ['tenant after close']]);
 });
 
-test('a recovery that drops a group for its corrupt log keeps the database', async () => {
+async function afterCorruptLog(onDatabase = (_id: string) => undefined) {
   const { hosts, files, open } = await startHosts({ ids: ['a'] });
   await hosts.settle((await open()).propose('more'));
   await hosts.settle((await open()).takeSnapshot());
   hosts.kill('a');
+  for (const id of files.keys()) onDatabase(id);
   await hosts.damageSnapshots('a');
   const { groups } = await hosts.settle(recoverHost(hosts.disks.get('a'), { cluster: 'shop', id: 'a' }, hosts));
   await hosts.settle(hosts.start('a'));
-  await hosts.until(() => hosts.errors.some(({ message }) => message.includes('is kept: it may be the last copy')));
-  await hosts.until(() => hosts.host('a').status().local === 0);
-  expect([groups.lost, files.size]).toEqual([['tenant'], 1]);
+  await hosts.clock.advance(5_000);
+  const isReported = hosts.errors.some(({ message }) => message.includes('is kept: it may be the last copy'));
+  return { lost: groups.lost, local: hosts.host('a').status().local, databases: files.size, isReported };
+}
+
+test('a recovery that drops a group for its corrupt log keeps the database', async () => {
+  expect(await afterCorruptLog()).toEqual({ lost: ['tenant'], local: 0, databases: 1, isReported: true });
+});
+
+test('mutant: without reading the log, that recovery deletes the last copy', async () => {
+  const withoutReading = (id) => mutate(GroupDatabases, 'idOfIntactLog', async () => id);
+  expect(await afterCorruptLog(withoutReading)).toMatchObject({ databases: 0 });
 });

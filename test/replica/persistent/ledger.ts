@@ -1,5 +1,5 @@
 import { onTestFinished, vi } from 'vitest';
-import { PersistentStateMachine } from '../../../src/host/index.js';
+import { PersistentStateMachine, Replica } from '../../../src/host/index.js';
 
 /** The file of a simulated database: its states since the last sync, of which a power cut leaves the first. */
 export class DatabaseFile {
@@ -135,6 +135,15 @@ export function inMemory(ledger = new Ledger()) {
       ledger.rows = [...chunks].map((chunk) => JSON.parse(Buffer.from(chunk).toString()));
     },
   };
+}
+
+/** The options with which a `Cluster` runs this machine in place of a map. */
+export function memberWith(machine, type = Replica) {
+  async function start(options) {
+    const replica = await type.start(options);
+    return { replica, set: (command) => replica.propose(command) };
+  }
+  return { release: { start }, machine };
 }
 
 export function diskFull(): never {

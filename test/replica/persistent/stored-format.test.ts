@@ -1,0 +1,12 @@
+import { expect, test } from 'vitest';
+import { Replica } from '../../../src/host/index.js';
+import { Ledger } from './ledger.js';
+import { storedLedger } from './stored-ledger.js';
+
+test('a stored checkpoint and bookmark resume, and a second start never opens the database', async () => {
+  const options = await storedLedger();
+  await using replica = await Replica.start(options);
+  const machine = new Ledger(options.machine.file);
+  await expect(Replica.start({ ...options, machine })).rejects.toMatchObject({ code: 'LOG_LOCKED' });
+  expect([await replica.propose('third'), options.machine.count('apply'), machine.calls]).toEqual([3, 1, []]);
+});
