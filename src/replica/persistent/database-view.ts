@@ -15,6 +15,7 @@ export class DatabaseView {
   readonly #clock: Clock;
   readonly #snapshot: PersistentSnapshot;
   readonly #onClosed: (error: GraftError | undefined) => void;
+  readonly #aborts = new AbortController();
   #iteration: AsyncGenerator<Uint8Array> | undefined;
   /** Resolves when all earlier iterations have ended. */
   #ended: Promise<unknown> = Promise.resolve();
@@ -66,6 +67,7 @@ export class DatabaseView {
           (cause) => this.#onClosed(snapshotFailure('snapshot().close()', cause)),
         ),
     };
+    this.#aborts.abort(reason);
     return this.#closed.done;
   }
 
@@ -92,7 +94,7 @@ export class DatabaseView {
 
   async *#read(): AsyncGenerator<Uint8Array> {
     try {
-      for await (const chunk of this.#snapshot.read()) {
+      for await (const chunk of this.#snapshot.read(this.#aborts.signal)) {
         const bytes = toBytes(chunk);
         if (bytes === undefined) throw new TypeError(`it gave ${describeRefused(chunk)} as a chunk: give a Uint8Array`);
         this.#wasRead = true;
@@ -100,7 +102,7 @@ export class DatabaseView {
         yield new Uint8Array(bytes);
       }
     } catch (cause) {
-      throw snapshotFailure('snapshot().read()', cause);
+      throw this.#closed?.reason ?? snapshotFailure('snapshot().read()', cause);
     }
   }
 }

@@ -6,10 +6,12 @@ const PERSISTENT = Symbol.for('graft-election.persistent');
 /** A view of a database at one moment, such as a read transaction on a second connection. */
 export interface PersistentSnapshot {
   /**
-   * Yields the state, without the bookmark, in chunks of up to about a megabyte. It is called at least twice, first to
-   * measure the state, and must give the same bytes each time. Iterations do not overlap, and may be abandoned.
+   * Yields the state in chunks of up to about a megabyte. It is called first to measure the state and then to send it, and
+   * must give the same bytes each time. Iterations do not overlap, and may be abandoned. The state may include this
+   * replica's bookmark, provided that `restore` replaces it.
+   * @param signal aborts when the snapshot is to be closed, which waits for the pending chunk.
    */
-  read(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  read(signal: AbortSignal): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
   /** Releases the view. Called once, after the last iteration has ended. */
   close(): void | Promise<void>;
@@ -43,7 +45,8 @@ export abstract class PersistentStateMachine<Command, Result> {
    * Begins a transaction, calls `applyBatch` once, stores the bookmark that it returns, and commits, all synchronously. If
    * anything throws, it rolls back and rethrows. A crash may lose the latest transactions since {@link sync}, but never a
    * part of one.
-   * @param applyBatch calls {@link apply} for as many commands as fit into about 5 ms, possibly none.
+   * @param applyBatch calls {@link apply} for as many commands as fit into about 5 ms, possibly none. Batches differ between
+   *   replicas, so no outcome may depend on them, as it would with a constraint that is checked at the commit.
    * @example
    * this.db.transaction(() => this.saveBookmark.run(applyBatch()))();
    */

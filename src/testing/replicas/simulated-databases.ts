@@ -191,10 +191,12 @@ export class CheckedDatabase<Command, Machine extends TestedMachine<Command>>
     });
   }
 
-  snapshot(): PersistentSnapshot {
+  snapshot(): { read(): AsyncIterable<Uint8Array>; close(): Promise<void> } {
     const snapshot = this.inner.snapshot();
     const close = async (): Promise<void> => (this.#closers.delete(close) ? await snapshot.close() : undefined);
-    const readAll = (): Promise<Uint8Array[]> => this.#ifOpen(() => collect(snapshot.read()));
+    // Reading takes no simulated time, so there is nothing to abort.
+    const { signal } = new AbortController();
+    const readAll = (): Promise<Uint8Array[]> => this.#ifOpen(() => collect(snapshot.read(signal)));
     this.#closers.add(close);
     return {
       async *read() {

@@ -300,6 +300,15 @@ describe('backups and recovery', () => {
     expect(await backupWhileClosing()).toEqual(['NODE_CLOSED', 'close', 0]);
   });
 
+  test('closing aborts the signal of a chunk that takes long', async () => {
+    const [cluster, a] = await Ledgers.found('a');
+    ledgerOf(a).before.read = (signal) => new Promise((_, reject) => signal.addEventListener('abort', reject));
+    const outcome = codeOf(a.map.replica.snapshot());
+    await cluster.until(() => ledgerOf(a).count('read') === 1);
+    await cluster.settled(a.map.replica.close());
+    expect([await cluster.settled(outcome), ledgerOf(a).count('close'), a.codes]).toEqual(['NODE_CLOSED', 1, []]);
+  });
+
   test('mutant: an interrupted reading passes for the whole state', async () => {
     mutate(DatabaseView, 'assertComplete', () => undefined);
     expect(await backupWhileClosing()).toContain('done');

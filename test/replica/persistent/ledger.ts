@@ -97,12 +97,12 @@ export class Ledger extends PersistentStateMachine<string, number> {
     this.#note('snapshot');
     const { rows } = this.file.current;
     this.openSnapshots += 1;
-    return { read: () => this.read(rows), close: () => void this.openSnapshots-- };
+    return { read: (signal) => this.read(rows, signal), close: () => void this.openSnapshots-- };
   }
 
-  async *read(rows) {
+  async *read(rows, signal) {
     for (const row of rows) {
-      await this.#note('read');
+      await this.#note('read', signal);
       yield Buffer.from(JSON.stringify(row));
     }
   }
