@@ -2,27 +2,10 @@
 // history).
 
 import { GraftError } from '../../base/errors.js';
+import type { MapChange, MapChanges, VersionedChange } from '../../runtime/map-calls.js';
 import { MIN_RANDOM_INDEX } from '../first-index.js';
 
-/** A change that has been made. */
-export interface MapChange<Value> {
-  readonly key: string;
-  /** The new value; undefined when the key was removed. */
-  readonly value: Value | undefined;
-}
-
-/** A change, as `watch()` reports it. */
-export interface VersionedChange<Value> extends MapChange<Value> {
-  readonly version: number;
-  /** Present if the key was removed because it had expired. */
-  readonly expired?: true;
-}
-
-/** The changes of one command, in order. */
-export interface MapChanges<Value> {
-  readonly version: number;
-  readonly changes: readonly VersionedChange<Value>[];
-}
+export type { MapChange, MapChanges, VersionedChange } from '../../runtime/map-calls.js';
 
 /** The record of a key that was set is its entry in the state, so recording it allocates nothing. */
 export interface ChangeRecord<Value> extends VersionedChange<Value> {

@@ -1,19 +1,14 @@
 // The two ways in which `ReplicatedMap` reads its history of changes: `watch()` and `changes()`.
+
 import { GraftError } from '../../base/errors.js';
 import { AsyncQueue } from '../../runtime/async-queue.js';
+import type { MapWatcher } from '../../runtime/map-calls.js';
 import { untilAborted } from '../../runtime/timeouts.js';
 import type { ChangeCursor, MapChange, MapChanges } from './change-history.js';
 import type { WatchOptions } from './map-options.js';
 import type { MapStore } from './map-store.js';
 
-/** What `ReplicatedMap.watch` returns. */
-export interface MapWatcher<Value> extends AsyncIterableIterator<MapChanges<Value>> {
-  /**
-   * All matching changes up to this version have been returned. It also moves with the changes of other keys, so it is
-   * the best value of `after` for resuming. Without `after`, it is undefined until this process has caught up.
-   */
-  readonly version: number | undefined;
-}
+export type { MapWatcher } from '../../runtime/map-calls.js';
 
 /** A consumer that never waits for I/O would otherwise read the whole history in one turn of the event loop. */
 const CHANGES_PER_TURN = 2_000;

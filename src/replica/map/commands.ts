@@ -1,14 +1,8 @@
 // The commands of a map, as they are stored in the log, and their results (docs/reference/formats.md).
 
-/** The limits that callers check before they propose a command or read a page. */
-export const MAP_LIMITS = {
-  maxConditions: 128,
-  maxWrites: 128,
-  /** Ten years. */
-  maxTtlMs: 3_650 * 86_400_000,
-  defaultPageKeys: 1_000,
-  maxPageKeys: 10_000,
-} as const;
+import type { KeyVersion, MapWrite } from '../../runtime/map-calls.js';
+
+export { type KeyVersion, MAP_LIMITS, type MapWrite } from '../../runtime/map-calls.js';
 
 /** The machine version from which transactions, expiry and `limit` are applied. */
 export const TRANSACTIONS_VERSION = 2;
@@ -33,13 +27,6 @@ export interface KeyCommand<Value> extends Limited {
   readonly keepsExpiry?: boolean | undefined;
 }
 
-/** With `value` it sets the key. Without, it renews the key if it has `ttlMs`, and otherwise removes it. */
-export interface MapWrite<Value> {
-  readonly key: string;
-  readonly value?: Value | undefined;
-  readonly ttlMs?: number | undefined;
-}
-
 /** It has no `key`, so release 03c27d7 applies it as the removal of a key that does not exist. */
 export interface TransactionCommand<Value> extends Limited {
   readonly conditions: readonly { readonly key: string; readonly version: number | 'present' }[];
@@ -61,12 +48,6 @@ interface ExpireCommand {
 }
 
 export type MapCommand<Value> = KeyCommand<Value> | TransactionCommand<Value> | ExpireCommand;
-
-/** A key and one of its versions. Version 0 stands for a key that does not exist. */
-export interface KeyVersion {
-  readonly key: string;
-  readonly version: number;
-}
 
 export interface MapResult {
   /** `noSuchKey` means that the conditions were met, and no write had an effect. */

@@ -1,27 +1,10 @@
+import type { MapEntry, MapPage } from '../../runtime/map-calls.js';
 import { hashNumber } from '../checksums.js';
 import { DEADLINE_BYTES, ENTRY_BYTES, freezeAndMeasure } from './map-size.js';
 import { SharedNames } from './shared-names.js';
 import { SortedTree, type TreeView } from './sorted-tree.js';
 
-/** A key of a map, with its value. */
-export interface MapEntry<Value> {
-  readonly key: string;
-  readonly value: Value;
-  /** The index of the command that has set the value. No other value of the key ever has the same version. */
-  readonly version: number;
-  /** When the key expires, in milliseconds since 1970 by the log's time. Absent if it never does. */
-  readonly expiresAtMs?: number;
-}
-
-/** A part of a listing. */
-export interface MapPage<Value> {
-  /** In key order. */
-  readonly entries: readonly MapEntry<Value>[];
-  /** If more keys follow, the value of `after` for the next page. */
-  readonly next: string | undefined;
-  /** The version of the map at which the page was read. */
-  readonly version: number;
-}
+export type { MapEntry, MapPage } from '../../runtime/map-calls.js';
 
 export interface PageRequest {
   readonly prefixes: readonly string[];

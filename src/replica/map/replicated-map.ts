@@ -3,19 +3,10 @@
 import type { SnapshotStream } from '../../base/backups.js';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { checkWaiting, untilAborted, type Waiting } from '../../runtime/timeouts.js';
-import type { SnapshotOptions } from '../backups.js';
-import { JsonCheck } from '../json-codec.js';
-import { Replica } from '../replica.js';
-import { isThenable } from '../state-machine.js';
-import type { MapChange } from './change-history.js';
-import { HistoryWatcher, type MapWatcher, openChangeFeed } from './change-readers.js';
-import { type KeyCommand, MAP_LIMITS, type TransactionCommand } from './commands.js';
 import {
   checkKey,
   LIST_OPTIONS,
   type ListOptions,
-  type MapOptions,
   type MapTransaction,
   parseTransaction,
   RENEW_OPTIONS,
@@ -25,7 +16,16 @@ import {
   type TransactionResult,
   WATCH_OPTIONS,
   type WatchOptions,
-} from './map-options.js';
+} from '../../runtime/map-calls.js';
+import { checkWaiting, untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import type { SnapshotOptions } from '../backups.js';
+import { JsonCheck } from '../json-codec.js';
+import { Replica } from '../replica.js';
+import { isThenable } from '../state-machine.js';
+import type { MapChange } from './change-history.js';
+import { HistoryWatcher, type MapWatcher, openChangeFeed } from './change-readers.js';
+import { type KeyCommand, MAP_LIMITS, type TransactionCommand } from './commands.js';
+import type { MapOptions } from './map-options.js';
 import type { MapUsage } from './map-size.js';
 import type { MapEntry, MapPage } from './map-state.js';
 import { MapStore } from './map-store.js';
