@@ -17,7 +17,7 @@ paths:
         in: path
         required: true
         description: 1 to 1024 bytes of UTF-8, percent-encoded. A slash may be written as it is.
-        schema: { type: string, minLength: 1, maxLength: 1024 }
+        schema: { $ref: "#/components/schemas/Key" }
       - $ref: "#/components/parameters/IfMatch"
       - $ref: "#/components/parameters/IfNoneMatch"
     get:
@@ -35,6 +35,8 @@ paths:
           content:
             text/plain:
               schema: { type: string }
+            application/json:
+              schema: { $ref: "#/components/schemas/Value" }
         "304": { $ref: "#/components/responses/NotModified" }
         "404": { $ref: "#/components/responses/NoSuchKey" }
         "412": { $ref: "#/components/responses/ConditionFailed" }
@@ -101,14 +103,16 @@ paths:
       operationId: transact
       summary: Makes all writes if all conditions hold, and otherwise none.
       requestBody:
+        required: true
         description: Up to 256 KiB, whatever the Content-Type.
         content:
           application/json:
             schema:
               type: object
               required: [writes]
+              additionalProperties: false
               properties:
-                conditions: { type: array, maxItems: 128, items: { $ref: "#/components/schemas/KeyVersion" } }
+                conditions: { type: [array, "null"], maxItems: 128, items: { $ref: "#/components/schemas/KeyVersion" } }
                 writes:
                   description: At most one for each key.
                   type: array
@@ -117,10 +121,20 @@ paths:
                     oneOf:
                       - type: object
                         required: [key, value]
-                        properties: { key: { type: string }, value: { type: string }, ttl: { $ref: "#/components/schemas/Ttl" } }
+                        additionalProperties: false
+                        properties:
+                          key: { $ref: "#/components/schemas/Key" }
+                          value: { type: string, maxLength: 131072 }
+                          ttl: { oneOf: [{ $ref: "#/components/schemas/Ttl" }, { type: "null" }] }
+                          delete: { enum: [false, null] }
                       - type: object
                         required: [key, delete]
-                        properties: { key: { type: string }, delete: { const: true } }
+                        additionalProperties: false
+                        properties:
+                          key: { $ref: "#/components/schemas/Key" }
+                          value: { type: "null" }
+                          ttl: { type: "null" }
+                          delete: { const: true }
       responses:
         "200":
           description: The version of every key that was set.
@@ -199,12 +213,12 @@ components:
       name: If-Match
       in: header
       description: A list of ETags, one of which the key must have, or * if it must exist. A weak ETag counts as a strong one.
-      schema: { type: string }
+      schema: { $ref: "#/components/schemas/ETags" }
     IfNoneMatch:
       name: If-None-Match
       in: header
       description: A list of ETags, none of which the key may have, or * if it must not exist.
-      schema: { type: string }
+      schema: { $ref: "#/components/schemas/ETags" }
     Prefix:
       name: prefix
       in: query
@@ -277,12 +291,24 @@ components:
       type: integer
       minimum: 1
       description: Versions increase and are never reused.
-    Ttl: { type: string, pattern: '^[0-9.]+(ms|s|m|h)$', examples: [30s] }
+    Key: { type: string, minLength: 1, maxLength: 1024 }
+    Value:
+      description: A string, unless a ReplicatedMap that is a member of the cluster has stored another JSON value.
+    ETags:
+      type: string
+      pattern: '^(\*|[\s,]*(W/)?("[^"\s]*"|[0-9]{1,16})(\s*,[\s,]*(W/)?("[^"\s]*"|[0-9]{1,16}))*[\s,]*)$'
+    Ttl:
+      description: From 1ms to 3650d, with the largest unit first.
+      type: string
+      minLength: 2
+      pattern: '^(([0-9]+(\.[0-9]*)?|\.[0-9]+)d)?(([0-9]+(\.[0-9]*)?|\.[0-9]+)h)?(([0-9]+(\.[0-9]*)?|\.[0-9]+)m)?(([0-9]+(\.[0-9]*)?|\.[0-9]+)s)?(([0-9]+(\.[0-9]*)?|\.[0-9]+)ms)?$'
+      examples: [30s, 1h30m, 7d]
     KeyVersion:
       type: object
       required: [key, version]
+      additionalProperties: false
       properties:
-        key: { type: string }
+        key: { $ref: "#/components/schemas/Key" }
         version: { type: integer, minimum: 0, description: 0 for a key that does not exist. }
     Set:
       type: object
@@ -290,7 +316,7 @@ components:
       properties:
         kind: { const: set }
         key: { type: string }
-        value: { type: string }
+        value: { $ref: "#/components/schemas/Value" }
         version: { $ref: "#/components/schemas/Version" }
         expiresAtMs: { type: integer, description: Only in a listing. }
     Delete:
@@ -313,7 +339,7 @@ components:
             oneOf:
               - type: object
                 required: [kind, key, value]
-                properties: { kind: { const: set }, key: { type: string }, value: { type: string } }
+                properties: { kind: { const: set }, key: { type: string }, value: { $ref: "#/components/schemas/Value" } }
               - $ref: "#/components/schemas/Delete"
     Current:
       description: Follows the listing, and repeats every 5 s while the node is up to date.

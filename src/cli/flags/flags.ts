@@ -112,18 +112,17 @@ export class FlagValues {
   }
 }
 
-/** Returns the milliseconds of a duration such as 250ms, 1.5s or 2m, or undefined for any other text. */
+/** Returns the milliseconds of a duration such as 250ms, 1.5s, 1h30m or 7d, or undefined for any other text. */
 export function parseDuration(text: string): number | undefined {
-  const [, amount, unit = ''] = /^(\d{1,9}(?:\.\d{1,3})?)(ms|s|m|h)$/.exec(text) ?? [];
-  return amount === undefined ? undefined : Number(amount) * (MILLISECONDS.get(unit) ?? 1);
+  const amounts = text === '' ? null : DURATION.exec(text);
+  if (amounts === null) return undefined;
+  const ms = UNIT_MS.reduce((sum: number, unitMs, at) => sum + Number(amounts[at + 1] ?? 0) * unitMs, 0);
+  // An amount such as 1.2.3 gives NaN, which fails the comparison too.
+  return ms <= Number.MAX_SAFE_INTEGER ? ms : undefined;
 }
 
-const MILLISECONDS: ReadonlyMap<string, number> = new Map([
-  ['ms', 1],
-  ['s', 1_000],
-  ['m', 60_000],
-  ['h', 3_600_000],
-]);
+const DURATION = /^(?:([\d.]+)d)?(?:([\d.]+)h)?(?:([\d.]+)m)?(?:([\d.]+)s)?(?:([\d.]+)ms)?$/;
+const UNIT_MS = [86_400_000, 3_600_000, 60_000, 1_000, 1] as const;
 
 /** Just under the longest delay of a Node.js timer. */
 const MAX_TIMEOUT = { ms: 576 * 3_600_000, text: '576h' } as const;

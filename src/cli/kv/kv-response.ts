@@ -22,11 +22,14 @@ export function setKeyHeaders(response: ServerResponse, { version, expiresAtMs }
   if (expiresAtMs !== undefined) response.setHeader('graft-expires-at-ms', expiresAtMs);
 }
 
-export function answerValue(response: ServerResponse, { value, version, expiresAtMs }: MapEntry<string>): void {
-  const headers = headersFor('text/plain; charset=utf-8', value, version);
+/** A `ReplicatedMap` that is a member of the cluster can store any JSON value. */
+export function answerValue(response: ServerResponse, { value, version, expiresAtMs }: MapEntry<unknown>): void {
+  const isText = typeof value === 'string';
+  const body = isText ? value : JSON.stringify(value);
+  const headers = headersFor(isText ? 'text/plain; charset=utf-8' : JSON_TYPE, body, version);
   if (expiresAtMs !== undefined) headers.push('graft-expires-at-ms', `${expiresAtMs}`);
   // Node.js joins a string to the headers, and writes a Buffer as a piece of its own.
-  response.writeHead(200, headers).end(value);
+  response.writeHead(200, headers).end(body);
 }
 
 export function answerChanged(response: ServerResponse, state: KeyState): void {

@@ -17,6 +17,8 @@ const RETAINED_SHARE = 1 / 8;
 const MIN_RETAINED_BYTES = 1_048_576;
 /** Each reader has its own list of the keys that a snapshot from the leader has changed. */
 const MAX_SUMMARY_CHANGES = 10_000;
+/** Half of what the head of a request may have, and more than any key that was written over HTTP needs. */
+const MAX_AFTER_LENGTH = 4_096;
 
 export interface KvStreamLimits {
   readonly maxListings: number;
@@ -139,20 +141,20 @@ class KvStream {
   /** Returns the cursor of the changes after the listing, if they are wanted. */
   async #list(): Promise<ChangeCursor<string> | undefined> {
     const { store, request, response, writer } = this.#parts;
-    const { prefixes, after, limit } = request;
+    const { prefixes } = request;
     const meter = new RetentionMeter<string>();
     store.machine.meters.add(meter);
     try {
       const view = request.isStale ? store.machine.view(meter) : await store.view({ signal: writer.signal }, meter);
       this.#meter = meter;
       response.setHeader('graft-version', view.version);
-      const next = limit === undefined ? undefined : view.page({ prefixes, after, limit }).next;
+      const next = endOfPage(view, request);
       if (next !== undefined) response.setHeader('link', `<${request.urlAfter(next)}>; rel="next"`);
       // nginx speaks HTTP/1.0 by default, which has no chunks. Without a length, a cut listing would look complete.
       if (request.kind === 'list' && !request.isHead && response.req.httpVersion === '1.0')
-        response.setHeader('content-length', await writer.measure(entryLines(view, request)));
+        response.setHeader('content-length', await writer.measure(entryLines(view, request, next)));
       if (!this.#begin()) return undefined;
-      await writer.write(entryLines(view, request));
+      await writer.write(entryLines(view, request, next));
       if (request.kind === 'list') return undefined;
       this.#confirmed = view.version;
       return store.machine.history.cursor({ after: view.version, prefixes, acceptsGaps: true });
@@ -226,11 +228,25 @@ class KvStream {
 /** What a reader without `since` gets instead of `VERSION_TOO_OLD`. */
 const MISSED = { error: 'CHANGES_MISSED', message: 'too many changes were left unread: reconnect and start over' };
 
-function* entryLines(view: MapView<string>, { prefixes, after, limit }: KvStreamRequest): Generator<string, undefined> {
-  let count = 0;
+/**
+ * Returns the last key of the page, if more follow. A `ReplicatedMap` member can store keys that do not fit into the URL
+ * of the next page, so a page continues past those.
+ */
+function endOfPage(view: MapView<string>, { prefixes, after, limit }: KvStreamRequest): string | undefined {
+  let last = limit === undefined ? undefined : view.page({ prefixes, after, limit }).next;
+  while (last !== undefined && (/\p{Surrogate}/u.test(last) || encodeURIComponent(last).length > MAX_AFTER_LENGTH))
+    last = view.page({ prefixes, after: last, limit: 1 }).next;
+  return last;
+}
+
+function* entryLines(
+  view: MapView<string>,
+  { prefixes, after }: KvStreamRequest,
+  last: string | undefined,
+): Generator<string, undefined> {
   for (const { key, value, version, expiresAtMs } of view.entries(prefixes, after)) {
     yield lineOf({ kind: 'set', key, value, version, expiresAtMs });
-    if (++count === limit) return;
+    if (key === last) return;
   }
 }
 

@@ -21,20 +21,17 @@ export function parseTtl(ttl: unknown, name = 'ttl'): number {
   const ttlMs = Math.round((typeof ttl === 'string' ? parseDuration(ttl) : undefined) ?? 0);
   if (ttlMs >= 1 && ttlMs <= MAP_LIMITS.maxTtlMs) return ttlMs;
   const longest = `${MAP_LIMITS.maxTtlMs / 3_600_000}h`;
-  throw badRequest(`${name} is ${describe(ttl)}: give a duration such as 30s, from 1ms to ${longest}`);
+  throw badRequest(`${name} is ${describe(ttl)}: give a duration such as 30s, 1h30m or 7d, from 1ms to ${longest}`);
 }
 
 /**
- * Rejects unknown fields: a misspelt condition must not make a transaction unconditional.
+ * Rejects unknown fields: a misspelt condition must not make a transaction unconditional. An unused field may be
+ * null, as typed languages write it.
  * @throws KvError `BAD_REQUEST` or `COMMAND_TOO_LARGE`.
  */
 export function parseTransactionBody(body: string): TransactionCommand<string> {
   const fields = readFields(parseJson(body), 'the body', ['conditions', 'writes']);
-  const conditions = readList(
-    fields.has('conditions') ? fields.get('conditions') : [],
-    'conditions',
-    MAP_LIMITS.maxConditions,
-  );
+  const conditions = readList(fields.get('conditions') ?? [], 'conditions', MAP_LIMITS.maxConditions);
   const writes = readList(fields.get('writes'), 'writes', MAP_LIMITS.maxWrites).map(readWrite);
   const repeated = writes.find(({ key }, at) => writes.findIndex((other) => other.key === key) < at);
   if (repeated !== undefined) throw badRequest(`${describe(repeated.key)} is written twice: write each key once`);
@@ -61,14 +58,15 @@ function readWrite(write: unknown, at: number): MapWrite<string> {
   const name = `writes[${at}]`;
   const fields = readFields(write, name, ['key', 'value', 'ttl', 'delete']);
   const key = readKey(fields, name);
-  if (fields.has('delete')) {
-    if (fields.get('delete') === true && fields.size === 2) return { key };
+  const ttl = fields.get('ttl') ?? null;
+  if ((fields.get('delete') ?? false) !== false) {
+    if (fields.get('delete') === true && (fields.get('value') ?? ttl) === null) return { key };
     throw badRequest(`${name} has delete: give it as true, and without value or ttl`);
   }
   const value = readText(fields.get('value'), `${name}.value`);
   if (Buffer.byteLength(value) > MAX_VALUE_BYTES)
     throw new KvError('COMMAND_TOO_LARGE', `${name}.value may have at most ${MAX_VALUE_BYTES} bytes`);
-  return fields.has('ttl') ? { key, value, ttlMs: parseTtl(fields.get('ttl'), `${name}.ttl`) } : { key, value };
+  return ttl === null ? { key, value } : { key, value, ttlMs: parseTtl(ttl, `${name}.ttl`) };
 }
 
 function readKey(fields: ReadonlyMap<string, unknown>, owner: string): string {

@@ -65,7 +65,7 @@ function check(
 }
 
 test('every response is as described, and every described response occurs', async () => {
-  const { open, ask, state, server, machine } = await serve({ closingMs: 30_000, historyBytes: 1_000 });
+  const { open, ask, state, server, machine, apply } = await serve({ closingMs: 30_000, historyBytes: 1_000 });
   const seen = new Set<string>();
   const send = async (line: string, headers = {}, body?: object) => {
     if (body) expectValid(api.paths['/txn'].post.requestBody.content['application/json'].schema, body);
@@ -90,6 +90,8 @@ test('every response is as described, and every described response occurs', asyn
   await send('DELETE /kv/k');
   await send('PATCH /kv/k?ttl=1h');
   for (const method of ['PUT', 'PATCH', 'DELETE']) await send(`${method} /kv/${'k'.repeat(9_000)}`);
+  apply({ key: 'object', value: { on: true } });
+  for (const line of ['GET /kv/object', 'GET /kv']) await send(line);
   await ask('PUT /kv/long', 'x'.repeat(1_000));
   await send('GET /changes?since=0');
   state.gate = () => Promise.reject(new GraftError('NO_LEADER', 'nobody'));
@@ -127,6 +129,41 @@ test('the server accepts the described methods and query parameters, and no othe
         const status = await statusOf(`${line}?${query}`, method === 'post' ? '{"writes":[]}' : undefined);
         expect(status !== 400, `${line}?${query}`).toBe(names.includes(query.split('=')[0]));
       }
+    }
+  }
+});
+
+test('the schemas accept the transactions and conditions that the server accepts, and no others', async () => {
+  const { ask } = await serve();
+  // As published: `inline` would close the objects.
+  const { paths, components } = parse(source);
+  const { schema } = paths['/txn'].post.requestBody.content['application/json'];
+  const accepts = new Ajv2020({ strict: false }).compile({ ...schema, components });
+  const writes = [
+    ...[undefined, null, 'v', 7].flatMap((value) =>
+      [undefined, null, true, false].flatMap((flag) =>
+        [undefined, null, '1s'].map((ttl) => ({ key: 'k', value, ttl, delete: flag })),
+      ),
+    ),
+    ...['', '7d', '1m0s', '.5s', '1.2.3s', '1s1m', '5'].map((ttl) => ({ key: 'k', value: 'v', ttl })),
+    ...['', 'k'.repeat(1_025)].flatMap((key) => [
+      { key, value: 'v' },
+      { key, delete: true },
+    ]),
+    { key: 'k', value: 'v', more: 1 },
+  ];
+  const conditions = [null, [], [{}], [{ key: '', version: 0 }], [{ key: 'k', version: 0, more: 1 }]];
+  const bodies = [
+    ...writes.map((write) => ({ writes: [write] })),
+    ...conditions.map((each) => ({ conditions: each, writes: [] })),
+    { writes: [], more: 1 },
+  ];
+  for (const body of bodies.map((each) => JSON.stringify(each)))
+    expect(accepts(JSON.parse(body)), body).toBe((await ask('POST /txn', body)) === '200');
+  for (const { name, schema: header } of [api.components.parameters.IfMatch, api.components.parameters.IfNoneMatch]) {
+    for (const value of ['', ',', '*', '7', '"7", W/"9"', 'seven', '"7" "9"']) {
+      const answer = await ask('PUT /kv/k', '', { [name]: value });
+      expect(ajv.validate(header, value), `${name}: ${value}`).toBe(answer !== '400 BAD_REQUEST');
     }
   }
 });

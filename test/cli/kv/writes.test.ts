@@ -17,6 +17,18 @@ describe('a key with a ttl', () => {
     for (const line of ['GET /kv/k', 'PATCH /kv/k?ttl=1s']) expect(await ask(line)).toBe('404 NO_SUCH_KEY');
   });
 
+  test.each([
+    ['7d', 604_800_000],
+    ['1m0s', 60_000],
+    ['1d1h1m1s1ms', 90_061_001],
+    ['315360000000ms', 315_360_000_000],
+    ['29.999871s', 30_000],
+    ['.5s', 500],
+  ])('takes %s', async (ttl, expiresAtMs) => {
+    const { json } = await serve();
+    expect(await json(`PUT /kv/k?ttl=${ttl}`, 'a')).toMatchObject({ expiresAtMs });
+  });
+
   test('becomes permanent with a PUT that has none', async () => {
     const { ask, state } = await serve();
     for (const path of ['k?ttl=1s', 'k']) await ask(`PUT /kv/${path}`, 'a');
@@ -43,7 +55,17 @@ describe('a key with a ttl', () => {
 
   test('is rejected without a usable duration, and so is a renewal with a body', async () => {
     const { ask, state } = await serve();
-    for (const query of ['ttl=30', 'ttl=0s', 'ttl=', 'ttl=-1s', 'ttl=87601h', 'ttl=1s&ttl=2s'])
+    for (const query of [
+      'ttl=30',
+      'ttl=0s',
+      'ttl=',
+      'ttl=-1s',
+      'ttl=87601h',
+      'ttl=3651d',
+      'ttl=1m30',
+      'ttl=1s1s',
+      'ttl=1s&ttl=2s',
+    ])
       expect(await ask(`PUT /kv/k?${query}`), query).toBe('400 BAD_REQUEST');
     for (const line of ['PATCH /kv/k', 'DELETE /kv/k?ttl=1s']) expect(await ask(line)).toBe('400 BAD_REQUEST');
     expect(await ask('PATCH /kv/k?ttl=1s', 'new')).toBe('400 BAD_REQUEST');
@@ -74,17 +96,31 @@ describe('a transaction', () => {
     expect(values).toEqual(['404 NO_SUCH_KEY', '200 "2" v', '200 "2" v', '404 NO_SUCH_KEY']);
   });
 
+  test('takes null and false for its unused fields', async () => {
+    const { ask, json } = await serve();
+    await ask('PUT /kv/a', 'old');
+    const writes = [
+      { key: 'a', value: null, ttl: null, delete: true },
+      { key: 'b', value: '', ttl: null, delete: false },
+    ];
+    expect(await json('POST /txn', { conditions: null, writes })).toEqual({ version: 2 });
+    expect(await json('GET /kv')).toEqual({ kind: 'set', key: 'b', value: '', version: 2 });
+  });
+
   test.each([
     ['{', /not JSON/],
     [[], /the body is .*give an object/],
     [{}, /writes is undefined/],
     [{ condition: [], writes: [] }, /the body has "condition"/],
-    [{ conditions: null, writes: [] }, /conditions is null/],
+    [{ condition: null, writes: [] }, /the body has "condition"/],
+    [{ conditions: [{ key: 'k', version: null }], writes: [] }, /conditions\[0\].version is null/],
+    [{ writes: [set('k', null)] }, /writes\[0\].value is null/],
+    [{ writes: [{ ...set('k'), delete: 'false' }] }, /writes\[0\] has delete/],
     [{ conditions: [{ key: 'k' }], writes: [] }, /conditions\[0\].version is undefined/],
     [{ conditions: [{ key: 'k', version: '1' }], writes: [] }, /conditions\[0\].version is "1"/],
     [{ writes: [{ key: 'k' }] }, /writes\[0\].value is undefined/],
     [{ writes: [{ key: 'k', ttl: '1s' }] }, /writes\[0\].value is undefined/],
-    [{ writes: [{ key: 'k', delete: false }] }, /writes\[0\] has delete/],
+    [{ writes: [{ key: 'k', delete: false }] }, /writes\[0\].value is undefined/],
     [{ writes: [{ ...set('k'), delete: true }] }, /writes\[0\] has delete/],
     [{ writes: [{ ...set('k'), ttl: 30 }] }, /writes\[0\].ttl is 30/],
     [{ writes: [set('k', 7)] }, /writes\[0\].value is 7/],
@@ -127,4 +163,19 @@ test.each([1, 2])('a full map refuses growth, and serves reads and deletes, at m
   expect(await ask('HEAD /kv/stored')).toBe('200 "1"');
   expect(await ask('DELETE /kv/stored')).toBe('200');
   expect(await ask('PUT /kv/k', 'a')).toMatch(/^200/);
+});
+
+describe('what a ReplicatedMap member has stored', () => {
+  test.each([[{ on: true }], [[1, 2]], [0], [false]])('is served as JSON: %j', async (value) => {
+    const { apply, json, open } = await serve();
+    apply({ key: 'k', value });
+    for (const path of ['k', 'k?stale']) expect(await json(`GET /kv/${path}`)).toEqual(value);
+    expect((await open('HEAD /kv/k')).headers).toMatchObject({ etag: '"1"', 'content-type': 'application/json' });
+  });
+
+  test('does not end a page with a key that no URL can name', async () => {
+    const { apply, open } = await serve();
+    for (const key of ['a\ud800', 'b'.repeat(20_000), 'c', 'd']) apply({ key, value: 'v' });
+    expect((await open('GET /kv?limit=1')).headers.link).toBe('</kv?limit=1&after=c>; rel="next"');
+  });
 });
