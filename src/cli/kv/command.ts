@@ -64,7 +64,7 @@ const CLIENT_FLAGS = {
 } as const satisfies Flags;
 
 export const kvCommand: Command = {
-  summary: 'serves a replicated map over HTTP',
+  summary: 'serves a replicated map over HTTP; kv get, put, del, list and watch are its client',
   usage: '--cluster NAME (--voters IDS | --join URLS) --id ID --dir DIR --serve PORT [options]',
   details: [
     'Run three or five nodes. A write is committed once a majority has it on disk. Any node serves these requests:',
@@ -77,6 +77,7 @@ export const kvCommand: Command = {
     '  POST /txn        writes several keys at once, if conditions on their versions hold',
     '',
     'At the first start all --voters must be running. After that a majority is enough, and further nodes can --join.',
+    'For the client, see graft kv get --help, and likewise put, del, list and watch.',
     'See docs/guide/kv.md and docs/operations/membership.md.',
   ],
   examples: [

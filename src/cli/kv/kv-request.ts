@@ -1,17 +1,12 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import { describe } from '../../base/names.js';
+import { MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES } from '../../client/kv/kv-protocol.js';
 import { MAP_LIMITS, type TransactionCommand } from '../../replica/map/commands.js';
 import { type Body, type BodyLimits, readBody } from '../../transport/http/server.js';
 import { badRequest, KvError } from './kv-error.js';
 import { type Preconditions, parseEtags } from './kv-preconditions.js';
-import {
-  checkKeyLength,
-  MAX_TRANSACTION_BYTES,
-  MAX_VALUE_BYTES,
-  parseTransactionBody,
-  parseTtl,
-} from './kv-transaction.js';
+import { checkKeyLength, parseTransactionBody, parseTtl } from './kv-transaction.js';
 
 interface KvRead {
   readonly isStale: boolean;

@@ -1,14 +1,10 @@
 // The body of `POST /txn`, and the limits on keys, values and lifetimes that it shares with the other routes.
 import { causeText } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../client/kv/kv-protocol.js';
 import { type KeyVersion, MAP_LIMITS, type MapWrite, type TransactionCommand } from '../../replica/map/commands.js';
 import { parseDuration } from '../flags/flags.js';
 import { badRequest, KvError } from './kv-error.js';
-
-const MAX_KEY_BYTES = 1_024;
-/** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */
-export const MAX_VALUE_BYTES = 128 * 1_024;
-export const MAX_TRANSACTION_BYTES = 256 * 1_024;
 
 export function checkKeyLength(key: string, name = 'the key'): string {
   const bytes = Buffer.byteLength(key);

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../../scripts/free-port.mjs';
 import { allFlags, type Command } from '../../../src/cli/command.js';
-import { COMMANDS, POOL_COMMANDS, SNAPSHOT_COMMANDS } from '../../../src/cli/program.js';
+import { COMMANDS, KV_COMMANDS, POOL_COMMANDS, SNAPSHOT_COMMANDS } from '../../../src/cli/program.js';
 import { Voter } from '../../../src/pool/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { SAMPLES, UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
@@ -23,7 +23,7 @@ const SECRET = 'Zq8sVb2LmXw4Tn6RkYp0HdJc';
 const SERVICES = ['run', 'run --pool', 'kv', 'voters'];
 
 const commands = new Map<string, Command>();
-for (const [name, load] of [...COMMANDS, ...SNAPSHOT_COMMANDS, ...POOL_COMMANDS]) {
+for (const [name, load] of [...COMMANDS, ...KV_COMMANDS, ...SNAPSHOT_COMMANDS, ...POOL_COMMANDS]) {
   commands.set(commands.has(name) ? `${name} --pool` : name, await load());
 }
 

@@ -1,0 +1,115 @@
+import { TimeLimit, untilAborted } from '../../runtime/timeouts.js';
+import { type JsonObject, parseJsonObject } from '../../transport/json.js';
+import { connectionFailure, KvFailure, responseFailure } from './kv-protocol.js';
+
+/** The limit of a body that is read as a whole, and of one line of a stream. */
+const MAX_TEXT_BYTES = 64 * 1_048_576;
+const LINE_FEED = 10;
+
+export interface KvHttpRequest {
+  /** Absent for a read. */
+  readonly method?: 'PUT' | 'PATCH' | 'DELETE' | 'POST';
+  readonly path: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string | undefined;
+}
+
+/** One request to one node, and its response. Its methods reject with a {@link KvFailure}. */
+export class KvExchange {
+  readonly endpoint: string;
+  /** How long the node may be silent. Only waiting counts, so a slow consumer does not make a node look frozen. */
+  silenceMs: number;
+  readonly #stop = new AbortController();
+  #response: Response | undefined;
+  #reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
+  #unread: Uint8Array | undefined;
+
+  constructor(endpoint: string, silenceMs: number) {
+    this.endpoint = endpoint;
+    this.silenceMs = silenceMs;
+  }
+
+  get status(): number {
+    return this.#response?.status ?? 0;
+  }
+
+  /** Also reads an ETag, which a compressing gateway makes weak. */
+  numberHeader(name: string): number | undefined {
+    const digits = /^(?:W\/)?"?(\d+)"?$/.exec(this.header(name))?.[1];
+    return digits === undefined ? undefined : Number(digits);
+  }
+
+  header(name: string): string {
+    return this.#response?.headers.get(name) ?? '';
+  }
+
+  async send({ method, path, headers, body }: KvHttpRequest, token: string | undefined): Promise<void> {
+    this.#response = await this.#wait(
+      fetch(this.endpoint + path, {
+        method: method ?? 'GET',
+        headers: { ...headers, ...(token !== undefined && { authorization: `Bearer ${token}` }) },
+        body: body ?? null,
+        // Following a redirect could repeat a write, or turn it into a GET that succeeds.
+        redirect: 'manual',
+        signal: this.#stop.signal,
+      }),
+    );
+    this.#reader = this.#response.body?.getReader();
+  }
+
+  /** Keeps a byte order mark, which `Response.text()` would drop from a value. */
+  async text(): Promise<string> {
+    return (await this.#readThrough(undefined)).toString();
+  }
+
+  /** Returns the body of a success, or of one of the `expected` errors. */
+  async json(...expected: readonly string[]): Promise<JsonObject> {
+    const body = parseJsonObject(await this.#readThrough(undefined));
+    if (body !== undefined && (this.status === 200 || expected.some((code) => code === body['error']))) return body;
+    throw responseFailure(this.status, body);
+  }
+
+  /** Returns the next complete line of a stream, or undefined at its end. */
+  async line(): Promise<JsonObject | undefined> {
+    if (this.status !== 200 || !this.header('content-type').startsWith('application/x-ndjson'))
+      throw responseFailure(this.status, await this.json());
+    const bytes = await this.#readThrough(LINE_FEED);
+    if (bytes.length === 0) return undefined;
+    if (bytes.at(-1) !== LINE_FEED) throw new KvFailure('transient', 'DRIVER_FAILED', 'the response was cut short');
+    const line = parseJsonObject(bytes);
+    if (line === undefined || line['kind'] === 'error') throw responseFailure(this.status, line);
+    return line;
+  }
+
+  /** Closes the connection, unless the response is complete. */
+  abort(): void {
+    this.#stop.abort();
+  }
+
+  async #readThrough(delimiter: number | undefined): Promise<Buffer> {
+    const parts: Uint8Array[] = [];
+    for (let length = 0; length <= MAX_TEXT_BYTES; ) {
+      const chunk = this.#unread ?? (this.#reader && (await this.#wait(this.#reader.read())).value);
+      if (chunk === undefined) return Buffer.concat(parts);
+      const end = delimiter === undefined ? 0 : chunk.indexOf(delimiter) + 1;
+      this.#unread = end > 0 ? chunk.subarray(end) : undefined;
+      if (end > 0) return Buffer.concat([...parts, chunk.subarray(0, end)]);
+      parts.push(chunk);
+      length += chunk.length;
+    }
+    throw responseFailure(this.status);
+  }
+
+  async #wait<Result>(pending: Promise<Result>): Promise<Result> {
+    const { signal } = this.#stop;
+    const limit = new TimeLimit(this.silenceMs, () => this.abort());
+    try {
+      return await untilAborted(pending, signal);
+    } catch (error) {
+      if (!signal.aborted) throw connectionFailure(error);
+      throw new KvFailure('transient', 'NO_ANSWER', 'no response in time: it may be stalled, or have no leader');
+    } finally {
+      limit.end();
+    }
+  }
+}

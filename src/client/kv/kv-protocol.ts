@@ -1,0 +1,136 @@
+// What the client knows of the HTTP API of `graft kv` (docs/reference/kv.openapi.yaml): its limits, lines and errors.
+import { causeText, type GraftErrorCode, isError } from '../../base/errors.js';
+import { printable } from '../../base/names.js';
+import { type KeyVersion, MAP_LIMITS, type MapChanges, type MapEntry } from '../../runtime/map-calls.js';
+import {
+  arrayOf,
+  INVALID,
+  isRecord,
+  type JsonObject,
+  type JsonReader,
+  matching,
+  numberWhere,
+  objectWith,
+} from '../../transport/json.js';
+
+export const MAX_KEY_BYTES = 1_024;
+/** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */
+export const MAX_VALUE_BYTES = 128 * 1_024;
+export const MAX_TRANSACTION_BYTES = 256 * 1_024;
+
+/**
+ * - `final`: no other node would respond differently.
+ * - `refused`: this node will not serve the request, but another one may.
+ * - `unreachable`: no connection was made.
+ * - `transient`: a retry may succeed.
+ */
+type FailureKind = 'final' | 'refused' | 'unreachable' | 'transient';
+
+/** The failure of one request to one node. */
+export class KvFailure extends Error {
+  readonly kind: FailureKind;
+  readonly code: GraftErrorCode;
+  /** Whether the failure proves that a write was not applied, and never will be. */
+  readonly isDefinite: boolean;
+
+  constructor(kind: FailureKind, code: GraftErrorCode, message: string, { isDefinite = false } = {}) {
+    super(printable(message));
+    this.kind = kind;
+    this.code = code;
+    this.isDefinite = isDefinite;
+  }
+}
+
+/** The errors after which a node has not applied a write. Any other, such as one of a later release, leaves that open. */
+const REJECTIONS: ReadonlyMap<unknown, readonly [FailureKind, GraftErrorCode]> = new Map([
+  ['BAD_REQUEST', ['final', 'INVALID_OPTION']],
+  ['HEADERS_TOO_LARGE', ['final', 'INVALID_OPTION']],
+  ['COMMAND_TOO_LARGE', ['final', 'COMMAND_TOO_LARGE']],
+  ['UPGRADE_NEEDED', ['final', 'UPGRADE_NEEDED']],
+  ['MAP_FULL', ['final', 'MAP_FULL']],
+  ['WRONG_TOKEN', ['refused', 'DRIVER_FAILED']],
+  ['NOT_LOCAL', ['refused', 'DRIVER_FAILED']],
+  ['NO_SUCH_ROUTE', ['refused', 'DRIVER_FAILED']],
+  ['VERSION_TOO_OLD', ['refused', 'VERSION_TOO_OLD']],
+  ['BUSY', ['transient', 'BUSY']],
+  ['NO_LEADER', ['transient', 'NO_LEADER']],
+  ['NOT_LEADER', ['transient', 'NOT_LEADER']],
+  ['NO_ANSWER', ['transient', 'NO_ANSWER']],
+  ['SLOW_BODY', ['transient', 'NO_ANSWER']],
+  ['NODE_CLOSED', ['transient', 'NO_ANSWER']],
+]);
+
+/** Classifies an error response or line. A gateway's page is never quoted, since it may repeat the request's token. */
+export function responseFailure(status: number, { error, message }: JsonObject = {}): KvFailure {
+  if (typeof message === 'string') {
+    const rejection = REJECTIONS.get(error);
+    const text = error === 'WRONG_TOKEN' ? 'the token is missing or wrong: give a line of its token file' : message;
+    if (rejection !== undefined) return new KvFailure(...rejection, text, { isDefinite: true });
+    if (error === 'OUTCOME_UNKNOWN') return new KvFailure('transient', 'NO_ANSWER', text);
+    if (error === 'INTERNAL') return new KvFailure('refused', error, text);
+  }
+  const kind = status >= 500 || status === 408 || status === 429 ? 'transient' : 'refused';
+  return new KvFailure(
+    kind,
+    'DRIVER_FAILED',
+    `the response (status ${status}) is not from graft kv: check the address and its gateway`,
+  );
+}
+
+/** Classifies an error of `fetch`. A reset proves nothing, even on an idle connection: the node may have read the request. */
+export function connectionFailure(error: unknown): KvFailure {
+  const cause = (isError(error) ? error.cause : undefined) ?? error;
+  // A name with several addresses has an error for each.
+  const causes: readonly unknown[] = isRecord(cause) && Array.isArray(cause['errors']) ? cause['errors'] : [cause];
+  const isDefinite = causes.every(
+    (each) =>
+      isRecord(each) &&
+      (each['syscall'] === 'connect' ||
+        each['syscall'] === 'getaddrinfo' ||
+        each['code'] === 'UND_ERR_CONNECT_TIMEOUT'),
+  );
+  return new KvFailure(isDefinite ? 'unreachable' : 'transient', 'DRIVER_FAILED', causeText(causes[0]), { isDefinite });
+}
+
+const VERSION = numberWhere(Number.isSafeInteger);
+const KEY = matching((value) => typeof value === 'string');
+
+function expected<Value>(read: JsonReader<Value>, value: unknown): Value {
+  const result = read(value);
+  if (result === INVALID) throw responseFailure(200);
+  return result;
+}
+
+export function readKvVersion(value: unknown): number {
+  return expected(VERSION, value);
+}
+
+export function readConflicts(value: unknown): readonly KeyVersion[] {
+  return expected(arrayOf(objectWith<KeyVersion>({ key: KEY, version: VERSION }), MAP_LIMITS.maxConditions), value);
+}
+
+export function readEntryLine({ key, value, version, expiresAtMs }: JsonObject): MapEntry<string> {
+  const entry = { key: expected(KEY, key), value: valueText(value), version: readKvVersion(version) };
+  return typeof expiresAtMs === 'number' ? { ...entry, expiresAtMs } : entry;
+}
+
+/** Reads a line of `/changes?since`. A `current` line has no changes. */
+export function readCommitLine(line: JsonObject): MapChanges<string> {
+  const version = readKvVersion(line['version']);
+  const changes = line['kind'] === 'current' ? [] : expected(arrayOf(matching(isRecord), Infinity), line['changes']);
+  return {
+    version,
+    changes: changes.map(({ kind, key, value, expired }) => ({
+      key: expected(KEY, key),
+      value: kind === 'delete' ? undefined : valueText(value),
+      version,
+      ...(expired === true && { expired }),
+    })),
+  };
+}
+
+/** Another JSON value, which a `ReplicatedMap` member has stored, becomes the text that `GET /kv/KEY` returns. */
+function valueText(value: unknown): string {
+  if (value === undefined) throw responseFailure(200);
+  return typeof value === 'string' ? value : JSON.stringify(value);
+}

@@ -1,0 +1,192 @@
+// KvClient and its commands against real processes of graft kv.
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { builtRelease } from '../../../scripts/built-release.mjs';
+import { GraftProcess } from '../../cli/graft-process.js';
+import { serve } from '../../cli/kv/served-map.js';
+import { codeBlocks } from '../../docs/code-blocks.js';
+import { InstalledCommand } from '../../docs/installed-command.js';
+import { readPage } from '../../docs/pages.js';
+import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
+import { RunningService } from '../../docs/running-service.js';
+import { ShellCommand } from '../../docs/shell-command.js';
+import { UserProject } from '../../docs/user-project.js';
+import { compiledSourceDir } from '../../support/compiled.js';
+import { seededRandom } from '../../support/seeded-random.js';
+import { ReservedPorts } from '../../transport/http/reserved-ports.js';
+import { checkMapHistory, type MapCall, type MapOperation } from '../../verification/histories/map-history.js';
+import { carryOut, operateOn } from '../../verification/histories/map-workload.js';
+import { checkWatchers, type WatchHistory } from '../../verification/histories/watch-history.js';
+import { clientOf, frozen, gateway, relay } from './gateway.js';
+
+const WAIT = { timeout: 90_000, interval: 50 };
+vi.setConfig({ testTimeout: 300_000 });
+
+async function startCluster(program: string, ids: readonly string[]) {
+  await using ports = await ReservedPorts.reserve(2 * ids.length);
+  const cwd = await mkdtemp(join(tmpdir(), 'graft-kv-client-'));
+  const peers = ids.map((id, at) => `${id}=http://127.0.0.1:${ports.all[ids.length + at]}`);
+  for (const port of ports.all) await ports.take(port);
+  const nodes = ids.map((id, at) => {
+    const line = `kv -c flags --voters ${ids} --peers ${peers} --id ${id} --dir ${id} --serve ${ports.all[at]}`;
+    const start = () => GraftProcess.startProgram(program, [...line.split(' '), ...PATIENT_FLAGS], { cwd });
+    return { url: `http://127.0.0.1:${ports.all[at]}`, start, process: start() };
+  });
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((node) => node.process.end('SIGKILL')));
+    await rm(cwd, { recursive: true });
+  });
+  for (const node of nodes) await untilServing(node);
+  return nodes;
+}
+
+const untilServing = (node: { url: string }) => clientOf([node], { timeoutMs: WAIT.timeout }).get('k');
+
+/** Runs the workload of the map's simulations, with a client and a watcher that begin at each node. */
+async function startWorkload(nodes: readonly { url: string }[]) {
+  const history: MapOperation[] = [];
+  const watchers: WatchHistory[] = [];
+  const rejected: string[] = [];
+  const problems: unknown[] = [];
+  const answered = nodes.map(() => 0);
+  let [values, isRunning] = [0, true];
+  onTestFinished(() => {
+    isRunning = false;
+  });
+  const clientAt = (at: number) => clientOf([...nodes.slice(at), ...nodes.slice(0, at)], { timeoutMs: 8_000 });
+  const listing = await clientAt(0).list();
+  const watch = async (at: number) => {
+    watchers[at] = { prefix: '', listing, batches: [] };
+    for await (const batch of clientAt(at).watch({ after: listing.version })) watchers[at].batches.push(batch);
+  };
+  const workers = nodes.map(async (_, at) => {
+    watch(at).catch((error) => problems.push(error));
+    const kv = clientAt(at);
+    const random = { next: seededRandom(at + 1) };
+    const call = async (call: MapCall) => {
+      const calledAt = performance.now();
+      try {
+        const answer = await carryOut(kv, call);
+        history.push({ call, answer, calledAt, returnedAt: performance.now() });
+        answered[at] += 1;
+        return answer;
+      } catch (error) {
+        // After any other error the call is left out, so the check fails if it had an effect.
+        if (error.code === 'OUTCOME_UNKNOWN') history.push({ call, calledAt, returnedAt: undefined });
+        else rejected.push(error.code);
+        return undefined;
+      }
+    };
+    while (isRunning) {
+      await operateOn(`${Math.floor(history.length / 60)}/`, { random, newValue: () => `v${++values}`, call });
+      // A client that is ahead slows down, so that waiting for the others costs little CPU time.
+      await sleep(answered[at] > 40 ? 200 : 1);
+    }
+  });
+  /** Waits until every watcher has seen a new write, and every client has had more answers. */
+  const progress = async () => {
+    const version = await vi.waitFor(() => clientAt(1).set('mark', `v${++values}`), WAIT);
+    await vi.waitUntil(
+      () => problems.length > 0 || watchers.every(({ batches }) => batches.at(-1)?.version >= version),
+      WAIT,
+    );
+    expect(problems).toEqual([]);
+    answered.fill(0);
+    await vi.waitUntil(() => answered.every((count) => count >= 20), { ...WAIT, interval: 5 });
+  };
+  const check = async () => {
+    isRunning = false;
+    await Promise.all(workers);
+    // The log's time has whole milliseconds, and the wall clock may be slewed.
+    expect(checkMapHistory(history, { dueAt: ({ calledAt }, ttlMs) => calledAt + ttlMs - 5 })).toBeUndefined();
+    expect(checkWatchers(watchers, history)).toBeUndefined();
+    expect(rejected.filter((code) => !['NO_ANSWER', 'NO_LEADER'].includes(code))).toEqual([]);
+    const written = watchers[0].batches.flatMap(({ changes }) => changes.flatMap(({ value }) => value ?? []));
+    expect(written, 'no write is applied twice').toEqual([...new Set(written)]);
+  };
+  return { history, watchers, progress, check };
+}
+
+test('the history is linearizable and watchers have no gaps, while a node is frozen and each is killed in turn', async () => {
+  const nodes = await startCluster(`${await compiledSourceDir()}/cli/main.js`, ['a', 'b', 'c']);
+  const { history, watchers, progress, check } = await startWorkload(nodes);
+  await progress();
+  nodes[0].process.signal('SIGSTOP');
+  await progress();
+  nodes[0].process.signal('SIGCONT');
+  await untilServing(nodes[0]);
+  // Clients move to the next node, so in this order each kill hits some of them.
+  for (const node of [nodes[1], nodes[2], nodes[0]]) {
+    await progress();
+    await node.process.end('SIGKILL');
+    await progress();
+    node.process = node.start();
+    await untilServing(node);
+  }
+  await check();
+
+  // Mutant: the check notices a watcher that has skipped a batch.
+  watchers[0].batches.splice(5, 1);
+  expect(checkWatchers(watchers, history)).toMatch(/^a watcher/);
+});
+
+test('the client works with a node of release 0.3', async () => {
+  const nodes = await startCluster(join(await builtRelease('413ddf5'), 'dist/cli/main.js'), ['a']);
+  const kv = clientOf(nodes);
+  for (const key of ['..', 'a/%+ b']) {
+    const version = await kv.set(key, 'v', { ttlMs: 315_359_999_999 });
+    expect(await kv.getEntry(key)).toEqual({ key, value: 'v', version, expiresAtMs: expect.any(Number) });
+    expect(await kv.delete(key)).toBe(true);
+  }
+  const { progress, check } = await startWorkload(nodes);
+  await progress();
+  await check();
+});
+
+test('a write that gets no response is unknown, and a watcher outlasts an outage beyond the timeout', async () => {
+  const node = await gateway((await serve()).port, relay, /^PUT|changes/);
+  const kv = clientOf([node], { timeoutMs: 2_000 });
+  const watcher = kv.watch();
+  await kv.set('k', 'v');
+  await watcher.next();
+  node.fault = frozen;
+  await expect(kv.set('k', 'lost')).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+  node.server.closeAllConnections();
+  const next = watcher.next();
+  node.requests.length = 0;
+  // One timeout has room for two attempts.
+  await vi.waitUntil(() => node.requests.length >= 3, WAIT);
+  node.fault = relay;
+  await kv.set('k', 'w');
+  expect((await next).value.changes).toEqual([{ key: 'k', value: 'w', version: 2 }]);
+});
+
+test("the guide's commands and program run and exit, and pipes carry text only", async () => {
+  const { server, port, apply } = await serve();
+  const { path, text } = await readPage('docs/guide/kv.md');
+  const blocks = codeBlocks(path, text.replace(/\b750[012]\b/g, `${port}`));
+  const marked = (mark: string) => blocks.find((block) => block.mark === `runs: ${mark}`).code;
+  await using command = await InstalledCommand.create();
+  await using project = await UserProject.create();
+  const prints = async (script: string, code: number, output: RegExp) => {
+    const env = { PATH: command.path, GRAFT_KV_ENDPOINTS: server.url, SCRIPT: script };
+    await using shell = new ShellCommand('bash -eo pipefail -c "$SCRIPT"', { cwd: project.folder, env });
+    expect(await shell.end(), shell.output).toBe(code);
+    await vi.waitFor(() => expect(shell.output).toMatch(output), WAIT);
+  };
+  await prints(marked('with the client'), 0, /^\{"on":true\}\nflags\/colour=blue\n$/);
+  await prints("printf '\\377' | graft kv put k", 2, /base64/);
+  await prints('graft kv put k < /dev/zero', 5, /at most 131072 bytes/);
+  for (let at = 0; at < 2_000; at++) apply({ key: `big/${at}`, value: 'x'.repeat(200) });
+  await prints('graft kv list | head -c 6; graft kv watch --after 0 | head -c 5', 0, /^big\/0=1 put$/);
+
+  await using service = new RunningService(
+    await project.program('shown', marked('against graft kv')),
+    [],
+    project.folder,
+  );
+  expect([await service.end(), service.output]).toEqual([0, 'jobs/7 queued\njobs/7 running\n']);
+});
