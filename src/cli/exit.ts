@@ -18,6 +18,7 @@ export const EXIT = {
   tooTight: 8,
   unmeasured: 9,
   unanswered: 10,
+  missing: 11,
 } as const;
 
 /** The meaning of each exit code, as `--help` lists it. */
@@ -33,6 +34,7 @@ export const EXIT_HELP: Readonly<Record<keyof typeof EXIT, string>> = {
   tooTight: 'the timings are too tight for the measured latencies',
   unmeasured: 'not enough measurements yet',
   unanswered: 'timed out: the request may still take effect; check graft status',
+  missing: 'the key does not exist',
 };
 
 /** An invalid command line. `graft` prints the message with a pointer to `--help`. */
@@ -52,6 +54,7 @@ const ERRORS_BY_EXIT: readonly (readonly [exit: number, codes: readonly GraftErr
   [EXIT.log, ['MACHINE_TOO_OLD', 'REPLICA_DIVERGED']],
   [EXIT.unanswered, ['NO_ANSWER', 'OUTCOME_UNKNOWN']],
   [EXIT.log, ['BACKUP_CORRUPT', 'DIRECTORY_NOT_EMPTY', 'CLUSTER_REPLACED']],
+  [EXIT.refused, ['MAP_FULL', 'COMMAND_TOO_LARGE', 'VERSION_TOO_OLD']],
 ];
 
 export function exitCodeOf(error: unknown): number {

@@ -43,6 +43,14 @@ export const SNAPSHOT_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['snapshot restore', async () => (await import('./commands/recovery.js')).restoreSnapshotCommand],
 ]);
 
+export const KV_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
+  ['kv get', async () => (await import('./kv/client-commands.js')).kvGetCommand],
+  ['kv put', async () => (await import('./kv/client-commands.js')).kvPutCommand],
+  ['kv del', async () => (await import('./kv/client-commands.js')).kvDeleteCommand],
+  ['kv list', async () => (await import('./kv/client-commands.js')).kvListCommand],
+  ['kv watch', async () => (await import('./kv/client-commands.js')).kvWatchCommand],
+]);
+
 /** `graft voters`, and the `--pool` forms of the other commands. */
 export const POOL_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['voters', async () => (await import('./voters/command.js')).votersCommand],
@@ -61,7 +69,7 @@ export const POOL_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
 /** Finds the command that the arguments name, and its own arguments. */
 async function findCommand([name = '', ...args]: readonly string[]): Promise<FoundCommand> {
   const longName = `${name} ${args[0] ?? ''}`;
-  const subcommand = POOL_COMMANDS.get(longName) ?? SNAPSHOT_COMMANDS.get(longName);
+  const subcommand = POOL_COMMANDS.get(longName) ?? SNAPSHOT_COMMANDS.get(longName) ?? KV_COMMANDS.get(longName);
   if (subcommand !== undefined) return { name: longName, command: await subcommand(), args: args.slice(1) };
   const [own] = split(args, true);
   const poolForm = name === 'voters' || selectsPool(own) ? POOL_COMMANDS.get(name) : undefined;
@@ -124,7 +132,8 @@ async function execute(
   const stopListening = command.ownsSignals === true ? () => undefined : options.onExitRequest(() => end(exiting));
   try {
     // Before parsing, so that `graft run --pool --help` works although `--pool` has no value.
-    if (args.includes('--help') || args.includes('-h')) {
+    const [beforeWords] = split(args, KV_COMMANDS.has(name));
+    if (beforeWords.includes('--help') || beforeWords.includes('-h')) {
       out.write(`${commandHelp(name, command)}\n`);
       return EXIT.done;
     }

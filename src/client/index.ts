@@ -1,7 +1,7 @@
 /**
  * Queries a cluster and sends it commands from outside (`graft-election/client`). The transport is a
  * `NatsInquirer` of `graft-election/nats`, an `HttpInquirer` of `graft-election/http`, or a `GrpcInquirer` of
- * `graft-election/grpc`.
+ * `graft-election/grpc`. `KvClient` reads and writes the map of `graft kv`.
  */
 
 export type { BackupProgress, SnapshotStream } from '../base/backups.js';
@@ -37,3 +37,4 @@ export type { AddMemberRequest, ChangeLimit, ClusterMembers } from './cluster-me
 export type { ClusterStatus } from './cluster-status.js';
 export { type ClusterChange, changesBetween } from './cluster-status.js';
 export { adviseCluster, type ClusterTimings } from './cluster-timings.js';
+export { KvClient, type KvClientOptions } from './kv/kv-client.js';

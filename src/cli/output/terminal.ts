@@ -59,6 +59,12 @@ export class Terminal {
     this.#out.write(`${this.#escape(text)}\n`);
   }
 
+  /** Writes data unchanged to a pipe or a file, and as escaped lines to a terminal. */
+  verbatim(text: string): void {
+    if (this.#out.isTerminal) for (const line of text.replace(/\n$/, '').split('\n')) this.line(line);
+    else this.#out.write(text);
+  }
+
   /** Writes a result: `value` on one line with `--json`, and `lines` otherwise. */
   result(value: object, lines: readonly string[]): void {
     // JSON has no Infinity. A lease that never expires becomes null, as on the wire.
