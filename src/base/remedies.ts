@@ -10,6 +10,10 @@ const SENTENCES = Object.freeze({
   replaceData:
     'If the other replicas have a leader, move this directory away and start with an empty one, which catches up from ' +
     'them. Keep the old directory until then: it may be the last copy (docs/operations/recovery.md#replicas)',
+  /** The database of a persistent state machine belongs to another log, and this log can fill an empty one. */
+  replaceDatabase:
+    'To continue with this log, move the database away, or name it after the id that open() is given. Keep the old ' +
+    'one: it may be the last copy (docs/guide/replicas.md#a-state-machine-on-disk)',
   /** No quorum can be formed. */
   recoverCluster:
     'If a majority is lost for good, stop all replicas, and run graft force-new-cluster --dir DIR, or forceNewCluster(), ' +

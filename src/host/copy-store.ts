@@ -58,18 +58,19 @@ export class CopyStore {
     };
   }
 
-  /** Never rejects. */
-  async delete(number: GroupNumber): Promise<void> {
+  /** Never rejects. @param prepare must succeed before the log is removed. */
+  async delete(number: GroupNumber, prepare?: () => Promise<void>): Promise<void> {
     const { log } = this.#deps;
     const release = await this.#deletions.acquire();
     try {
       await log.ready();
       if (this.#isClosed) return;
+      if (prepare !== undefined) await prepare();
       await log.remove(number);
       this.#listener.stored('deleted', number);
     } catch (error) {
       this.#listener.storeFailed(number, error);
-      this.#retryLater(() => void this.delete(number));
+      this.#retryLater(() => void this.delete(number, prepare));
     } finally {
       release();
     }

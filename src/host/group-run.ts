@@ -90,6 +90,10 @@ export class GroupRun implements DriverOwner {
     this.driver = new GroupDriver(this, context.links, listener.number);
   }
 
+  get groupNumber(): GroupNumber {
+    return this.#listener.number;
+  }
+
   get policy(): ReplicaPolicy {
     return POLICY;
   }

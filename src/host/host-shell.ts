@@ -190,6 +190,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       limits: this.limits,
       peerVersions: new HostVersions(() => this.facts.isUpgraded),
       disk,
+      deleteDatabase: settings.deleteDatabase,
       usedMachines: new WeakSet(),
       options: { ...forGroups, clock: clock.watchDelay === undefined ? clock : groupClock },
       reconciler,

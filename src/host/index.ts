@@ -1,9 +1,9 @@
 /**
  * A state that several processes share, on the elections of this library (`graft-election/replica`). Each process holds all
- * of it in memory. A change is committed once a majority has it on disk.
+ * of it, in memory or on disk. A change is committed once a majority has it on disk.
  *
  * - `ReplicatedMap` is a map, ready to use.
- * - `Replica` holds a state of your own: a `StateMachine`.
+ * - `Replica` holds a state of your own: a `StateMachine`, or a `PersistentStateMachine` with a database.
  * - `ReplicaHost` runs thousands of either in one process, each with its own log.
  *
  * docs/guide/replicas.md is for users, and docs/internals/replication.md has the rules.
@@ -46,6 +46,7 @@ export { ReplicatedMap } from '../replica/map/replicated-map.js';
 export { mapScheduleStore } from '../replica/map/schedule-store.js';
 export type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from '../replica/members.js';
 export type { ReplicaOptions, ReplicationOptions } from '../replica/options.js';
+export { type PersistentSnapshot, PersistentStateMachine } from '../replica/persistent/persistent-state-machine.js';
 export type { RecoveredGroups, Recovery } from '../replica/recovering-log.js';
 export {
   type ForceNewClusterOptions,

@@ -5,10 +5,11 @@ import type { CopyLabel } from '../core/host/host-io.js';
 import { Permits } from '../runtime/concurrency.js';
 import { CopyStore, type CopyStoreListener } from './copy-store.js';
 import { type CopyContext, GroupCopy } from './group-copy.js';
+import { type GroupDatabaseDeps, GroupDatabases } from './group-databases.js';
 import type { CopyEffect } from './reconciler.js';
 
 /** What {@link LocalGroups} needs besides what it gives to its copies. */
-export interface LocalGroupsOptions<Group> extends Omit<CopyContext<Group>, 'groups'> {
+export interface LocalGroupsOptions<Group> extends Omit<CopyContext<Group>, 'groups'>, GroupDatabaseDeps {
   readonly rng: Rng;
   /** The longest startup wait of a replica. */
   readonly waitMs: number;
@@ -19,6 +20,7 @@ export class LocalGroups<Group> implements CopyStoreListener {
   readonly copies = new Map<GroupNumber, GroupCopy<Group>>();
   readonly #context: CopyContext<Group> & LocalGroupsOptions<Group>;
   readonly #store: CopyStore;
+  readonly #databases: GroupDatabases | undefined;
   /** When the last replica of a name stopped, for as long as the next one has to wait for its lease grants (rule G3). */
   readonly #stoppedAtMs = new Map<string, number>();
   /** No replica of a former process has granted anything since, because this one holds the log. */
@@ -27,6 +29,7 @@ export class LocalGroups<Group> implements CopyStoreListener {
   constructor(options: LocalGroupsOptions<Group>) {
     this.#context = { ...options, groups: this };
     this.#store = new CopyStore(options, this);
+    this.#databases = options.deleteDatabase && new GroupDatabases(options);
     this.#openedAtMs = options.clock.nowMs();
   }
 
@@ -72,7 +75,7 @@ export class LocalGroups<Group> implements CopyStoreListener {
         void copy?.stop(effect);
         return;
       case 'delete':
-        void this.#store.delete(number);
+        void this.#store.delete(number, copy && this.#databases?.delete.bind(this.#databases, number, copy.name));
         return;
       default:
         effect satisfies never;

@@ -56,6 +56,11 @@ export interface HostOptions<Group = unknown>
    * `TOO_MANY_GROUPS` if the cluster has so many. 1 to 20 000. Default 5000.
    */
   readonly maxGroups?: number | undefined;
+  /**
+   * Deletes the database of a group's `PersistentStateMachine`, once this host has no further use for it. `id` is what its
+   * `open` was given. The machine is closed, or was never opened. It is called again after an error or a crash.
+   */
+  readonly deleteDatabase?: ((id: string, name: string) => unknown) | undefined;
   /** False to leave each group with its leader, instead of handing it to its preferred host. Default true. */
   readonly balance?: boolean | undefined;
 }
@@ -107,6 +112,7 @@ export interface HostSettings {
   /** Those of the catalogue, except for its storage, which exists only once the shared log is open. */
   readonly catalogue: CatalogueSettings;
   readonly storage: HostStorage;
+  readonly deleteDatabase: HostOptions['deleteDatabase'];
   readonly maxGroups: number;
   readonly balance: boolean;
   readonly copies: number | undefined;
@@ -126,6 +132,7 @@ const HOST_OPTIONS: OptionTable<HostOptions> = {
   ...INHERITED_OPTIONS,
   storage: withMethods(['open'], 'give a SimulatedHostStorage, or a directory'),
   start: ofType('function', 'give (options, name) => Replica.start({ ...options, machine })'),
+  deleteDatabase: ofType('function', 'give (id) => rm(pathOf(id), { force: true })'),
   maxGroups: integerIn(1, MAX_GROUPS),
   balance: oneOf(true, false),
   copies: COPIES,
@@ -166,7 +173,7 @@ const UNOPENED: LogStorage = {
 export function parseHostOptions(options: HostOptions, machine: CatalogueMachine): HostSettings {
   checkOptions(options, { call: 'start', prefix: '', names: HOST_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
   const { start: _start, maxGroups = DEFAULT_MAX_GROUPS, balance = true, directory, storage, ...rest } = options;
-  const { copies, zone = options.id, repairAfterMs = DEFAULT_REPAIR_AFTER_MS, ...replication } = rest;
+  const { copies, zone = options.id, repairAfterMs = DEFAULT_REPAIR_AFTER_MS, deleteDatabase, ...replication } = rest;
   const { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs } = replication;
   const forGroups = { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs };
   // Any host may create a group, wherever the catalogue's leader is.
@@ -187,7 +194,7 @@ export function parseHostOptions(options: HostOptions, machine: CatalogueMachine
   }
   const owner = { cluster: parseClusterName(options.cluster.name), id: parseNodeId(options.id) };
   const shared = storage ?? new DirectoryHostStorage({ directory: directory ?? '', owner });
-  return { catalogue, storage: shared, maxGroups, balance, copies, zone, repairAfterMs, forGroups };
+  return { catalogue, storage: shared, deleteDatabase, maxGroups, balance, copies, zone, repairAfterMs, forGroups };
 }
 
 /** Control characters and unpaired surrogates. */

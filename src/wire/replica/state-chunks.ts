@@ -2,7 +2,7 @@
 // from the state machine. On disk and on the network, that sequence is cut into pieces at any byte.
 import { GraftError } from '../../base/errors.js';
 import type { SeatList } from '../../core/membership/seats.js';
-import { decodeStateHeader } from './codec.js';
+import { decodeStateHeader, type StateHeader } from './codec.js';
 
 const LENGTH_BYTES = 4;
 /** Small arrays are allocated faster with zeros. */
@@ -102,11 +102,16 @@ export class ChunkSplitter {
  * @throws GraftError `MALFORMED_MESSAGE`.
  */
 export async function votersIn(pieces: AsyncIterable<Uint8Array>): Promise<SeatList | undefined> {
+  return (await headerIn(pieces))?.voters;
+}
+
+/** Reads the first chunk of a state; undefined if the state is empty. @throws GraftError `MALFORMED_MESSAGE`. */
+export async function headerIn(pieces: AsyncIterable<Uint8Array>): Promise<StateHeader | undefined> {
   const splitter = new ChunkSplitter();
   for await (const piece of pieces) {
     splitter.push(piece);
     const header = splitter.next();
-    if (header !== undefined) return decodeStateHeader(header).voters;
+    if (header !== undefined) return decodeStateHeader(header);
   }
   splitter.end();
   return undefined;
