@@ -64,6 +64,7 @@ describe('graft', () => {
       'log',
       'kv',
       'members',
+      'groups',
       'snapshot',
       'force-new-cluster',
       'demo',
