@@ -12,6 +12,7 @@ import type { SharedLog } from '../storage/shared/host-storage.js';
 import type { LaneName } from './bundles.js';
 import { Catalogue, type CatalogueListener } from './catalogue.js';
 import { CatalogueMachine } from './catalogue-machine.js';
+import { GroupAdmin } from './group-admin.js';
 import { GroupBackups } from './group-backups.js';
 import { GroupCalls } from './group-calls.js';
 import { GroupRestores } from './group-restores.js';
@@ -25,6 +26,7 @@ import { HostVersions } from './host-versions.js';
 import { LiveFacts } from './live-facts.js';
 import { LocalGroups } from './local-groups.js';
 import { type GroupOptions, type HostOptions, type HostSettings, parseHostOptions } from './options.js';
+import { PlacementCensus } from './placement-census.js';
 import type { HostTask } from './rationed-queue.js';
 import { RANK, type Ration, RationedQueue } from './rationed-queue.js';
 import { type CopyEffect, type Performer, Reconciler } from './reconciler.js';
@@ -71,6 +73,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   readonly #work: RationedQueue<HostTask>;
   /** The groups that have to be told of a change to their covers. That takes no turn, only time. */
   readonly #notices: RationedQueue<GroupRun>;
+  readonly #census: PlacementCensus;
   #isReviewDue = false;
   #closing: Promise<void> | undefined;
 
@@ -102,7 +105,13 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
         if (host?.catalogue.listener === undefined)
           throw new GraftError('BUSY', `host ${own.id} is starting: try again`);
         const { members, backups } = host;
-        return { settings: own, members, snapshot: (group, given) => backups.snapshotForOperator(group, given) };
+        const groups = new GroupAdmin(host, host.calls);
+        return {
+          settings: own,
+          members,
+          groups,
+          snapshot: (group, given) => backups.snapshotForOperator(group, given),
+        };
       },
     };
     try {
@@ -156,6 +165,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       hasRoom: (host) => disk.shortageOf(host) === 0 && !this.limits.heaps.shortageOf((other) => other === host),
       viewOf: (number) => this.groups.copies.get(number)?.view,
     });
+    this.#census = new PlacementCensus(this.facts);
     const { balance, zone, maxGroups: limit, repairAfterMs } = settings;
     const placement = { zone, limit, repairAfterMs, usesCopies: settings.copies !== undefined };
     const reconciler = new Reconciler(this.facts, { clock, balance, placement, abandonAfterMs: turnMs }, this);
@@ -222,7 +232,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
 
   status(): GroupsStatus {
     return {
-      ...summarizeGroups(this.facts, this.groups.copies.values()),
+      ...summarizeGroups(this.facts, this.groups.copies.values(), this.#census),
       maxGroups: this.settings.maxGroups,
       queued: this.#elections.waiting + this.#work.waiting,
       diskBytes: this.log.diskBytes,

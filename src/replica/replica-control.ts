@@ -1,6 +1,6 @@
 import type { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
-import type { GroupProblem } from '../base/states.js';
+import type { GroupProblem, ReplicaMember } from '../base/states.js';
 import { memberAt } from '../core/membership/configuration.js';
 import type { MemberStep, MembershipView } from '../core/membership/membership-view.js';
 import type { SeatList } from '../core/membership/seats.js';
@@ -159,6 +159,10 @@ export class ReplicaControl {
   get committed(): SeatList | undefined {
     const saved = this.shell.group.replicator?.configuration.saved;
     return saved?.isInForce ? saved : undefined;
+  }
+
+  get members(): readonly ReplicaMember[] {
+    return this.shell.members.peek();
   }
 
   get clusterId(): number {

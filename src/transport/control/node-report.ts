@@ -174,14 +174,22 @@ const readReplica = objectWith<ReplicaStatus>({
 });
 
 const errorCode = matching((value): value is string => typeof value === 'string' && /^[A-Z_]{1,64}$/.test(value));
+const name: JsonReader<string> = (value) =>
+  typeof value === 'string' ? sanitizeRemoteText(value.slice(0, MAX_NAME_LENGTH)) : INVALID;
 const readUnhealthy = objectWith<UnhealthyGroup>({
-  name: (value) => (typeof value === 'string' ? sanitizeRemoteText(value.slice(0, MAX_NAME_LENGTH)) : INVALID),
+  name,
   problem: memberOf(GROUP_PROBLEMS),
   code: lenient(errorCode),
 });
 const readGroups = objectWith<GroupsStatus>({
   listed: count,
   maxGroups: count,
+  maxListed: lenient(count),
+  moving: lenient(count),
+  underReplicated: lenient(count),
+  hosts: lenient(
+    arrayOf(objectWith<NonNullable<GroupsStatus['hosts']>[number]>({ id, zone: lenient(name), copies: count }), 255),
+  ),
   local: count,
   leading: count,
   resting: count,
