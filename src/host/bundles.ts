@@ -98,10 +98,13 @@ export class BundleLane {
     return limit === undefined ? undefined : limit - BUNDLE_OVERHEAD_BYTES - FRAME_OVERHEAD_BYTES;
   }
 
-  /** Nothing may change `payload` afterwards. */
-  send(to: NodeId, group: GroupNumber, payload: Uint8Array): void {
+  /**
+   * Nothing may change `payload` afterwards.
+   * @param onBehalfOf the group as whose traffic the frame counts.
+   */
+  send(to: NodeId, group: GroupNumber, payload: Uint8Array, onBehalfOf: GroupNumber = group): void {
     if (this.#channel === undefined) return;
-    this.#scheduleFlush(group);
+    this.#scheduleFlush(onBehalfOf);
     const bytes = payload.length + FRAME_OVERHEAD_BYTES;
     const open = this.#open.get(to);
     if (open !== undefined && bytes <= open.freeBytes) {

@@ -8,9 +8,10 @@ import { Beats, type BeatsEffect, type BeatsInput } from '../core/covers/beats.j
 import { toGraftError } from '../replica/replica-log.js';
 import { type Clock, instantOf } from '../runtime/clock.js';
 import { StepLoop } from '../runtime/step-loop.js';
-import type { Bundle } from '../wire/host/codec.js';
+import { type Bundle, SESSION_FRAMES } from '../wire/host/codec.js';
 import { BundleLane, type BundleLaneOptions, type LaneName } from './bundles.js';
 import type { HostHeaps } from './host-heaps.js';
+import { HostRequests } from './host-requests.js';
 import { HostPace } from './pace.js';
 
 /** Receives what the other hosts mean for this one's groups. */
@@ -42,6 +43,7 @@ export class HostLinks {
   readonly beats: Beats;
   readonly pace: HostPace;
   readonly lanes: Readonly<Record<LaneName, BundleLane>>;
+  readonly requests: HostRequests;
   /** The other hosts. */
   peers: readonly NodeId[] = [];
   readonly #options: HostLinksOptions;
@@ -61,6 +63,11 @@ export class HostLinks {
     this.beats = beats;
     this.pace = new HostPace(leaseDurationMs(timings.electionTimeoutMinMs, timings.maxClockDrift));
     this.lanes = { beats: lane('beats'), groups: lane('groups') };
+    this.requests = new HostRequests({
+      ...{ id, incarnation, clock, lane: this.lanes.groups },
+      silenceMs: 2 * timings.electionTimeoutMaxMs,
+      isReachable: (peer) => beats.isReachable(peer),
+    });
     this.#loop = new StepLoop<BeatsInput, BeatsEffect>(clock, {
       handle: (input) => beats.handle({ ...instantOf(clock), ...input }),
       perform: (effect) => this.#perform(effect),
@@ -70,6 +77,7 @@ export class HostLinks {
         // The timer also fires when a promise or a record runs out.
         if (beats.ownSupport.sent === this.#tickedAt) return;
         this.#tickedAt = beats.ownSupport.sent;
+        this.requests.tick();
         listener.onTick();
       },
       failureText: `the beats of host ${id} have failed, and the host closes`,
@@ -84,7 +92,11 @@ export class HostLinks {
   }
 
   setPeers(ids: readonly NodeId[]): void {
-    for (const id of this.peers) if (!ids.includes(id)) this.pace.forget(id);
+    for (const id of this.peers) {
+      if (ids.includes(id)) continue;
+      this.pace.forget(id);
+      this.requests.forget(id);
+    }
     this.peers = ids;
     this.#loop.post({ kind: 'peers', ids });
   }
@@ -114,6 +126,7 @@ export class HostLinks {
 
   async close(): Promise<void> {
     this.#loop.stop();
+    this.requests.close();
     await Promise.all([this.lanes.beats.close(), this.lanes.groups.close()]);
   }
 
@@ -122,6 +135,7 @@ export class HostLinks {
     if (beat !== undefined) this.#loop.post({ kind: 'beat', from, beat });
     if (answer !== undefined) {
       this.pace.answered(from, answer.beatNumber, this.#options.clock.nowMs());
+      if (this.peers.includes(from)) this.requests.onAnswer(from, answer);
       this.#loop.post({ kind: 'answer', from, answer });
       this.#options.listener.onAnswer();
     }
@@ -131,7 +145,8 @@ export class HostLinks {
   #deliver(lane: LaneName, from: NodeId, group: GroupNumber, payload: Uint8Array): void {
     const { listener, report } = this.#options;
     try {
-      listener.onFrame(lane, from, group, payload);
+      if (group === SESSION_FRAMES) this.requests.receive(from, payload);
+      else listener.onFrame(lane, from, group, payload);
     } catch (cause) {
       report(toGraftError(cause, `a message from host ${from} could not be handled`));
     }
@@ -143,8 +158,10 @@ export class HostLinks {
       if (this.beats.isReachable(effect.to)) this.pace.sent(effect.to, effect.beat.number, clock.nowMs());
       else this.pace.forget(effect.to);
       this.lanes.beats.sendNow(effect.to, { beat: { heapShortage: this.#options.heaps.ownLevel, ...effect.beat } });
-    } else if (effect.kind === 'sendAnswer') this.lanes.beats.sendNow(effect.to, effect);
-    else if (effect.kind === 'reachability') listener.onReachability();
+    } else if (effect.kind === 'sendAnswer') {
+      const session = this.requests.sessions.offer(effect.to, effect.answer.beatIncarnation);
+      this.lanes.beats.sendNow(effect.to, { answer: { session, ...effect.answer } });
+    } else if (effect.kind === 'reachability') listener.onReachability();
     else listener.onCovers(effect);
   }
 }

@@ -20,6 +20,7 @@ import { HostDisk } from './host-disk.js';
 import { HostLimits } from './host-limits.js';
 import { HostLinks, type LinkListener } from './host-links.js';
 import { HostMembers } from './host-members.js';
+import type { HostRequests } from './host-requests.js';
 import { summarizeGroups } from './host-status.js';
 import { HostVersions } from './host-versions.js';
 import { LiveFacts } from './live-facts.js';
@@ -60,6 +61,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   readonly groups: LocalGroups<Group>;
   readonly facts: LiveFacts;
   readonly reconciler: Reconciler;
+  readonly requests: HostRequests;
   readonly restoring: RationedQueue<HostTask>;
   readonly members = new HostMembers<Group>(this);
   readonly calls = new GroupCalls<Group>(this);
@@ -146,6 +148,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       ended: (error) => this.fail(error),
     });
     this.#links = links;
+    this.requests = links.requests;
     this.#strangers = new StrangerWatch(catalogue, links.beats, clock, electionTimeoutMaxMs);
     this.facts = new LiveFacts({
       id,

@@ -1,6 +1,8 @@
 // Generated from proto/host.proto by `npm run generate`. Do not edit.
-import { readId, readInteger, readPositive, refuse } from '../fields.js';
+import { readEnum, readId, readInteger, readPositive, refuse } from '../fields.js';
 import type { WireInteger, WireReader, WireWriter } from '../protobuf.js';
+
+export const SESSION_STEPS = ['request', 'answer', 'notRun', 'unknown', 'running', 'closing', 'release'] as const;
 
 export interface Bundle {
   from: string; clusterId: number; frames: readonly GroupFrame[]; beat?: Beat | undefined;
@@ -146,10 +148,11 @@ export function checkCoverRefusal(what: string, m: RawCoverRefusal) {
 
 export interface BeatAnswer {
   beatIncarnation: number; beatNumber: number; epoch: EpochName; acknowledged: number; notices: readonly CoverNotice[];
+  session?: number | undefined;
 }
 export interface RawBeatAnswer {
   beatIncarnation: WireInteger; beatNumber: WireInteger; epoch: RawEpochName | undefined; acknowledged: WireInteger;
-  notices: RawCoverNotice[];
+  notices: RawCoverNotice[]; session: WireInteger;
 }
 export function writeBeatAnswer(w: WireWriter, m: BeatAnswer): WireWriter {
   if (m.beatIncarnation) w.tag(8).integer(m.beatIncarnation);
@@ -157,10 +160,11 @@ export function writeBeatAnswer(w: WireWriter, m: BeatAnswer): WireWriter {
   if (m.epoch) writeEpochName(w.begin(26), m.epoch).ldelim();
   if (m.acknowledged) w.tag(32).integer(m.acknowledged);
   for (const each of m.notices) writeCoverNotice(w.begin(42), each).ldelim();
+  if (m.session) w.tag(48).integer(m.session);
   return w;
 }
 export function readBeatAnswer(r: WireReader, m?: RawBeatAnswer): RawBeatAnswer {
-  m ??= { beatIncarnation: 0, beatNumber: 0, epoch: undefined, acknowledged: 0, notices: [] };
+  m ??= { beatIncarnation: 0, beatNumber: 0, epoch: undefined, acknowledged: 0, notices: [], session: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.beatIncarnation = r.integer();
@@ -168,6 +172,7 @@ export function readBeatAnswer(r: WireReader, m?: RawBeatAnswer): RawBeatAnswer 
     else if (tag === 26) m.epoch = r.nested(readEpochName, m.epoch);
     else if (tag === 32) m.acknowledged = r.integer();
     else if (tag === 42) m.notices.push(r.nested(readCoverNotice, undefined));
+    else if (tag === 48) m.session = r.integer();
     else r.skipField(tag);
   }
   return m;
@@ -179,6 +184,7 @@ export function checkBeatAnswer(what: string, m: RawBeatAnswer) {
     epoch: checkEpochName(what, m.epoch ?? refuse(what, 'Epoch', undefined, 'a EpochName')),
     acknowledged: readInteger(what, 'Acknowledged', m.acknowledged),
     notices: m.notices.map((each) => checkCoverNotice(what, each)),
+    session: m.session ? readInteger(what, 'Session', m.session) : undefined,
   };
 }
 
@@ -205,5 +211,49 @@ export function checkCoverNotice(what: string, m: RawCoverNotice) {
   return {
     group: readPositive(what, 'Group', m.group), term: readInteger(what, 'Term', m.term),
     incarnation: readInteger(what, 'Incarnation', m.incarnation),
+  };
+}
+
+export interface SessionMessage {
+  incarnation: number; session: number; step: (typeof SESSION_STEPS)[number]; slot: number; serial: number;
+  kind: string; group: number; payload: Uint8Array;
+}
+export interface RawSessionMessage {
+  incarnation: WireInteger; session: WireInteger; step: number; slot: number; serial: WireInteger; kind: string;
+  group: WireInteger; payload: Uint8Array | undefined;
+}
+export function writeSessionMessage(w: WireWriter, m: SessionMessage): WireWriter {
+  if (m.incarnation) w.tag(8).integer(m.incarnation);
+  if (m.session) w.tag(16).integer(m.session);
+  if (m.step !== 'request') w.tag(24).int32(SESSION_STEPS.indexOf(m.step));
+  if (m.slot) w.tag(32).uint32(m.slot);
+  if (m.serial) w.tag(40).integer(m.serial);
+  if (m.kind) w.tag(50).string(m.kind);
+  if (m.group) w.tag(56).integer(m.group);
+  if (m.payload?.length) w.tag(66).bytes(m.payload);
+  return w;
+}
+export function readSessionMessage(r: WireReader, m?: RawSessionMessage): RawSessionMessage {
+  m ??= { incarnation: 0, session: 0, step: 0, slot: 0, serial: 0, kind: '', group: 0, payload: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.incarnation = r.integer();
+    else if (tag === 16) m.session = r.integer();
+    else if (tag === 24) m.step = r.int32();
+    else if (tag === 32) m.slot = r.uint32();
+    else if (tag === 40) m.serial = r.integer();
+    else if (tag === 50) m.kind = r.text();
+    else if (tag === 56) m.group = r.integer();
+    else if (tag === 66) m.payload = r.bytes();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkSessionMessage(what: string, m: RawSessionMessage) {
+  return {
+    incarnation: readPositive(what, 'Incarnation', m.incarnation), session: readPositive(what, 'Session', m.session),
+    step: readEnum(what, 'SessionStep', m.step, SESSION_STEPS), slot: m.slot,
+    serial: readInteger(what, 'Serial', m.serial), kind: m.kind, group: readInteger(what, 'Group', m.group),
+    payload: m.payload ?? new Uint8Array(),
   };
 }
