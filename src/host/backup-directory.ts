@@ -7,8 +7,8 @@ import { causeText, GraftError } from '../base/errors.js';
 import { describe, isNodeId, type NodeId } from '../base/names.js';
 import { invalidOption } from '../base/options.js';
 import { MAX_MEMBERS } from '../core/membership/roster.js';
+import { inspectBackup } from '../replica/backup-reader.js';
 import { hashOf } from '../replica/recovering-log.js';
-import { verifySnapshot } from '../replica/recovery.js';
 import { errnoOf, logFailure, unlessMissing } from '../storage/files/file-system.js';
 import { makeDirectory, syncDirectory } from '../storage/files/node-file-system.js';
 import {
@@ -31,8 +31,10 @@ export interface SavedGroup {
   readonly bytes: number;
   /** Of the file, in hexadecimal. The file's own checksum cannot tell that it belongs to another group or backup. */
   readonly sha256: string;
-  /** The hosts on which the group was placed. Absent for all hosts. */
+  /** The hosts on which the group was placed. Absent for all hosts, and with `copies`. */
   readonly voters?: readonly NodeId[] | undefined;
+  /** Set if the cluster chose its hosts. A restore chooses new ones. */
+  readonly copies?: number | undefined;
 }
 
 /** The error of one group among many. */
@@ -45,7 +47,7 @@ export interface GroupFailure {
 /** What `ReplicaHost.backup` has saved. Its manifest has the same fields. */
 export interface HostBackup {
   readonly groups: readonly SavedGroup[];
-  /** The groups that the backup lacks. Back up those with the code `NOT_HERE` on one of their hosts. */
+  /** The groups that the backup lacks. `NOT_HERE` means that all their hosts are down or run release 0.3. */
   readonly missing: readonly GroupFailure[];
   /**
    * Set if it was taken with `stale: true`. It may then lack writes, placements and whole groups that the host did not know
@@ -73,7 +75,7 @@ export interface HostRestore extends Pick<HostBackup, 'missing' | 'isStale' | 'i
   readonly existing: readonly string[];
   /** The groups whose replica cannot start on the backup, or that no majority of their hosts could take. */
   readonly failed: readonly GroupFailure[];
-  /** The groups whose `voters` named a host that this cluster lacks. They are placed on all hosts. */
+  /** The groups whose `voters` named a host that this cluster lacks. They are placed like new groups. */
   readonly unpinned: readonly string[];
 }
 
@@ -89,6 +91,7 @@ const readGroup = objectWith<SavedGroup>({
   bytes: count,
   sha256: text,
   voters: optional(arrayOf(matching(isNodeId), MAX_MEMBERS)),
+  copies: optional(memberOf([1, 3, 5])),
 });
 const readIncomplete = objectWith<IncompleteGroup>({
   name,
@@ -131,9 +134,19 @@ export class BackupDirectory {
   }
 
   /** @throws GraftError `LOG_WRITE_FAILED`; the error of the stream. No file is left then. */
-  async add(at: number, stream: SnapshotStream): Promise<Omit<SavedGroup, 'name' | 'voters'>> {
+  async add(at: number, stream: SnapshotStream): Promise<Omit<SavedGroup, 'name' | 'voters' | 'copies'>> {
     const file = `${at}.snapshot`;
     return { file, bytes: stream.bytes, sha256: await this.#write(file, stream) };
+  }
+
+  /** Checks the checksum of a file that came from another host. @throws GraftError `BACKUP_CORRUPT`. No file is left then. */
+  async checkAdded(file: string, signal: AbortSignal | undefined): Promise<void> {
+    try {
+      await inspectBackup(this.pathOf(file), signal);
+    } catch (error) {
+      await this.#remove(file);
+      throw error;
+    }
   }
 
   /** Makes the backup complete and durable. @throws GraftError `LOG_WRITE_FAILED`. The groups' files are kept then. */
@@ -183,12 +196,12 @@ export class BackupDirectory {
   }
 
   /** Checks a file against its checksum and the manifest. @throws GraftError `BACKUP_CORRUPT`, `LOG_READ_FAILED`. */
-  async verify(group: SavedGroup): Promise<void> {
+  async verify(group: SavedGroup, signal?: AbortSignal): Promise<void> {
     const path = this.pathOf(group.file);
     const what = `the file ${group.file} of group ${describe(group.name)}`;
     if ((await unlessMissing(stat(path)).catch(this.#unreadable)) === undefined)
       throw this.#corrupt(`${what} is missing`);
-    await verifySnapshot(path);
+    await inspectBackup(path, signal);
     if ((await hashOf(createReadStream(path)).catch(this.#unreadable)) !== group.sha256) {
       throw this.#corrupt(`${what} is not the one that was saved`);
     }

@@ -2,7 +2,8 @@ import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { GraftError } from '../base/errors.js';
 import { parseClusterName, parseNodeId } from '../base/names.js';
-import { checkOptions } from '../base/options.js';
+import { checkOptions, oneOf } from '../base/options.js';
+import { type Listing, nameSome } from '../core/host/catalogue-records.js';
 import { RecoveringLog, type Recovery } from '../replica/recovering-log.js';
 import { FORCE_OPTIONS, type ForceNewClusterOptions } from '../replica/recovery.js';
 import { openFailure } from '../storage/files/denied-access.js';
@@ -11,16 +12,48 @@ import { FileLock } from '../storage/lock/lock.js';
 import { inspectLog, LOCKED_NAME } from '../storage/segments/directory-log-storage.js';
 import type { LogOwner } from '../storage/segments/log-storage.js';
 import { DirectoryHostStorage, readHostOwner } from '../storage/shared/directory-host-storage.js';
-import { recoverHost } from './host-recovery.js';
+import { type HostRecoveryOptions, recoverHost } from './host-recovery.js';
 
 /**
  * Makes a surviving directory a new cluster whose only member is its replica. It keeps the whole log, since acknowledged
  * writes can lie beyond what is known to be committed. Start the replica as usual, and let the others join it with empty
  * directories. After a crash, call it again. In the directory of a `ReplicaHost`, it recovers the catalogue and all groups.
- * @throws GraftError `LOG_LOCKED` while the replica runs; `LOG_READ_FAILED` if the directory has no entries; `LOG_*`.
+ * @throws GraftError `LOG_LOCKED` while the replica runs; `LOG_READ_FAILED` if the directory has no entries; `LOG_*`;
+ *   `UNSAFE_CHANGE`, before anything has changed, if the host lacks groups with `copies`. Give `force: true` to drop them.
  */
-export async function forceNewCluster(options: ForceNewClusterOptions): Promise<Recovery> {
-  checkOptions(options, { call: 'forceNewCluster', prefix: '', names: FORCE_OPTIONS });
+export async function forceNewCluster(
+  options: ForceNewClusterOptions & { readonly force?: boolean | undefined },
+): Promise<Recovery> {
+  checkOptions(options, {
+    call: 'forceNewCluster',
+    prefix: '',
+    names: { ...FORCE_OPTIONS, force: oneOf(true, false) },
+  });
+  return await recoverSurvivor(
+    options,
+    options.force === true ? undefined : (lost) => checkDropped(lost, 'force: true'),
+  );
+}
+
+/**
+ * Rule G30: a survivor lacks most groups with `copies`, which may be intact on other hosts. Other groups need no consent, as in
+ * release 0.3.
+ * @param consent the option or flag that overrides this check.
+ */
+export function checkDropped(lost: readonly Listing[], consent: string): void {
+  if (lost.every(({ copies }) => copies === undefined)) return;
+  const names = nameSome(lost.map(({ name }) => name).sort());
+  const text = `nothing was changed: the recovery would drop ${lost.length} of the groups (${names}), which this host lacks`;
+  const advice =
+    'First call host.backup(directory, { stale: true }) on the other survivors, and keep their directories';
+  throw new GraftError('UNSAFE_CHANGE', `${text}. ${advice}. Then repeat this with ${consent}`);
+}
+
+/** {@link forceNewCluster}, with the caller's own review of the groups that a host would drop. */
+export async function recoverSurvivor(
+  options: ForceNewClusterOptions,
+  review: HostRecoveryOptions['review'],
+): Promise<Recovery> {
   const { directory, storage } = options;
   if (directory === undefined && storage === undefined) {
     throw new GraftError('MISSING_LOG', "directory is undefined: give the path of a surviving replica's directory");
@@ -30,7 +63,7 @@ export async function forceNewCluster(options: ForceNewClusterOptions): Promise<
   const cluster = parseClusterName(options.name ?? found?.cluster, 'name');
   const owner = { cluster, id: parseNodeId(options.id ?? found?.id) };
   if (directory !== undefined && host !== undefined) {
-    return await recoverHost(new DirectoryHostStorage({ directory, owner }), owner, options);
+    return await recoverHost(new DirectoryHostStorage({ directory, owner }), owner, { ...options, review });
   }
   await using log = await RecoveringLog.open(options, owner);
   return await log.force();

@@ -3,6 +3,7 @@ import { describe, type NodeId } from '../base/names.js';
 import type { CheckedPlacement, Listing } from '../core/host/catalogue-records.js';
 import { unknownGroup } from '../core/host/catalogue-state.js';
 import { obstacleOf, placementRefusal, refillRefusal, stalledRefill, upgradeRefusal } from '../core/host/refusals.js';
+import { discardRefusal } from '../core/host/restore-refusals.js';
 import { choiceOf } from '../core/host/target.js';
 import { within } from '../runtime/timeouts.js';
 import { type GroupCopy, notReady } from './group-copy.js';
@@ -15,11 +16,13 @@ import {
   settlingMs,
 } from './host-parts.js';
 import { notHere } from './local-groups.js';
-import { type MoveOptions, type OpenOptions, parsePlacement } from './options.js';
+import { type MoveOptions, type OpenOptions, parsePlacement, type RemoveOptions } from './options.js';
 import type { WaitLimits } from './reconciler.js';
 
 /** The calls of a `ReplicaHost` that find, create, remove and refill a group (docs/internals/groups.md, rules G2 and G24). */
 export class GroupCalls<Group> {
+  /** Each call of `restoreAll` on this host says here which names it needs, as long as the catalogue does not protect them. */
+  readonly creationBlocks = new Set<(name: string) => boolean>();
   readonly #host: HostParts<Group>;
   #hasAwaitedHosts = false;
 
@@ -35,7 +38,7 @@ export class GroupCalls<Group> {
     if (voters !== undefined || !catalogue.isCurrent) await catalogue.read({ signal });
     catalogue.seatsFor(voters);
     if (voters !== undefined || copies === undefined) return { voters, seenIndex: catalogue.machine.index };
-    if (!this.#hasAwaitedHosts) await this.#untilRegistered(signal);
+    await this.untilRegistered(signal);
     const check = (): GraftError | undefined =>
       placementRefusal(facts, catalogue.machine.listings.get(name) ?? { name, number: 0 }, copies);
     // Only the current catalogue may refuse.
@@ -46,7 +49,8 @@ export class GroupCalls<Group> {
   }
 
   /** The first groups would otherwise all go to the hosts that happen to register or answer first, and then have to move. */
-  async #untilRegistered(signal: AbortSignal | undefined): Promise<void> {
+  async untilRegistered(signal: AbortSignal | undefined): Promise<void> {
+    if (this.#hasAwaitedHosts) return;
     const { catalogue, facts, id, reconciler, settings } = this.#host;
     const { machine } = catalogue;
     const limits = { signal, timeoutMs: settlingMs(settings) };
@@ -94,26 +98,73 @@ export class GroupCalls<Group> {
     const { signal } = options;
     // The command creates nothing while a restore is pending, so it is repeated if that is abandoned.
     while (!catalogue.machine.listings.has(name)) {
+      if (catalogue.machine.awaited.has(name) || this.#isBlocked(name)) {
+        await this.#untilRestored(name, signal);
+        continue;
+      }
       const placement = await this.checkHosts(name, options);
       const { choice, voters } = placement;
       const seats = catalogue.seatsFor(choice?.hosts ?? voters);
       const [what, hosts] = [`the new group ${describe(name)}`, seats.map(({ voter }) => voter)];
       const noRoom = choice ? undefined : (limits.heaps.refusal(what, voters) ?? disk.refusal(what, hosts));
       if (noRoom !== undefined) throw noRoom;
-      await catalogue.propose({ op: 'create', name, seats, ...placement, limit: settings.maxGroups }, { signal });
+      const command = { op: 'create', name, seats, ...placement, limit: settings.maxGroups } as const;
+      if ((await catalogue.propose(command, { signal })) === undefined) continue;
       if (catalogue.machine.pendingOf(name) === undefined) break;
       await this.#until(name, () => catalogue.machine.pendingOf(name) === undefined, signal);
     }
   }
 
+  #isBlocked(name: string): boolean {
+    return [...this.creationBlocks].some((isBlocked) => isBlocked(name));
+  }
+
+  /** Rule G29. @throws GraftError `BUSY` after `timeoutMs`, or if the restore is given up: the caller expects the saved data. */
+  async #untilRestored(name: string, signal: AbortSignal | undefined): Promise<void> {
+    const { catalogue, reconciler, settings } = this.#host;
+    const { awaited, listings } = await catalogue.read({ signal });
+    let wasAwaited = false;
+    const hasEnded = (): boolean => {
+      wasAwaited ||= awaited.has(name);
+      return listings.has(name) || !(awaited.has(name) || this.#isBlocked(name));
+    };
+    const isInTime = await reconciler.until(name, hasEnded, { signal, timeoutMs: settings.catalogue.timeoutMs });
+    assertOpen(this.#host, 'open');
+    if (!isInTime) throw awaitsRestore(name);
+    if (wasAwaited && !listings.has(name)) {
+      const text = `the restore of group ${describe(name)} was given up while this request waited for it`;
+      throw new GraftError('BUSY', `${text}. Restore it, or repeat the request to create it empty`);
+    }
+  }
+
+  /** Rule G27: returns the reason why a group may be removed or replaced only with `force`. */
+  async findDiscardRefusal(
+    name: string,
+    action: 'removed' | 'replaced',
+    { force, signal }: RemoveOptions,
+  ): Promise<GraftError | undefined> {
+    const { catalogue, facts } = this.#host;
+    if (force === true || catalogue.machine.listings.get(name)?.copies === undefined) return undefined;
+    await confirmReachability(this.#host, { signal });
+    return await lastingRefusal(this.#host, () => discardRefusal(facts, name, action), { signal });
+  }
+
   /** See `ReplicaHost.remove`. */
-  async remove(name: string, signal: AbortSignal | undefined): Promise<boolean> {
+  async remove(name: string, options: RemoveOptions): Promise<boolean> {
     const { catalogue, groups, reconciler } = this.#host;
+    const { signal } = options;
+    // Hosts register before the first group with `copies` is created.
+    if (!catalogue.isCurrent || catalogue.machine.profiles.size > 0) {
+      await catalogue.read({ signal });
+      const refusal = await this.findDiscardRefusal(name, 'removed', options);
+      if (refusal !== undefined) throw refusal;
+    }
+    const wasAwaited = catalogue.machine.awaited.has(name);
     const removed = await catalogue.propose({ op: 'remove', name }, { signal });
     const copy = removed && groups.copies.get(removed.number);
     await reconciler.until(name, () => copy?.phase === undefined || copy.storeFailure !== undefined, { signal });
     if (copy?.storeFailure !== undefined) throw copy.storeFailure;
-    return removed !== undefined;
+    return removed !== undefined || wasAwaited;
   }
 
   /** See `ReplicaHost.refill`. A move or the removal of a host cancels a refill, which is then checked and begun again. */
@@ -235,6 +286,12 @@ export class GroupCalls<Group> {
     await reading;
     return undefined;
   }
+}
+
+export function awaitsRestore(name: string): GraftError {
+  const text = `group ${describe(name)} awaits its restore from a backup: try again later`;
+  const advice = `If no restore is running, call restoreAll() or restore(). To do without its data, call remove(${describe(name)})`;
+  return new GraftError('BUSY', `${text}. ${advice}`);
 }
 
 function refillCancelled(name: string): GraftError {

@@ -1,37 +1,37 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import { describe } from '../base/names.js';
-import type { CatalogueResult, CheckedPlacement, Restored } from '../core/host/catalogue-records.js';
+import { type CatalogueResult, MAX_GROUPS, type Placement, type Restored } from '../core/host/catalogue-records.js';
 import { restoreOvertaken } from '../core/host/catalogue-state.js';
-import { restoreRefusal, upgradeRefusal } from '../core/host/refusals.js';
-import { targetVoters, votersAmong } from '../core/host/target.js';
+import { placementRefusal, restoreRefusal, upgradeRefusal } from '../core/host/refusals.js';
+import { choiceOf, targetVoters, votersAmong } from '../core/host/target.js';
 import { type OpenBackup, openBackup } from '../replica/backup-reader.js';
 import { restoreBackup, restoreSnapshot } from '../replica/recovery.js';
 import type { Clock } from '../runtime/clock.js';
 import { calendarMs } from '../runtime/clock.js';
-import { forEachAtOnce, Permits } from '../runtime/concurrency.js';
+import { Permits } from '../runtime/concurrency.js';
 import { warn } from '../runtime/warnings.js';
 import type { SharedLog } from '../storage/shared/host-storage.js';
-import { BackupDirectory, type GroupFailure, type HostRestore } from './backup-directory.js';
-import { byName, FILES_AT_ONCE, failureOf } from './group-backups.js';
-import type { GroupCalls } from './group-calls.js';
-import { assertOpen, type HostParts, lastingRefusal, settlingMs } from './host-parts.js';
-import { parseGroupName, type RestoreAllOptions, type RestoreGroupOptions } from './options.js';
-import { MAX_SLOTS } from './pace.js';
+import type { HostRestore } from './backup-directory.js';
+import { ClusterRestore, type ClusterRestoreHost } from './cluster-restore.js';
+import { assertOpen, lastingRefusal, settlingMs } from './host-parts.js';
+import { parseGroupName, parsePlacement, type RestoreAllOptions, type RestoreGroupOptions } from './options.js';
 import { type HostTask, RANK, type RationedQueue } from './rationed-queue.js';
 
-export interface RestoreHost<Group> extends HostParts<Group> {
+export interface RestoreHost<Group> extends ClusterRestoreHost<Group> {
   readonly log: SharedLog;
-  readonly calls: GroupCalls<Group>;
   /** Limits the restores in progress. */
   readonly restoring: RationedQueue<HostTask>;
 }
 
-interface RestorePlan extends CheckedPlacement {
+interface RestorePlan extends Pick<Placement, 'voters' | 'copies'> {
+  /** The index of the catalogue when `voters` were checked. */
+  readonly seenIndex: number | undefined;
   readonly name: string;
   readonly file: string | OpenBackup;
   readonly bytes: number;
   readonly replace: boolean;
+  readonly force: boolean | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -40,6 +40,8 @@ const WRITES_AT_ONCE = 16;
 /** A pending restore is abandoned after this many times `timeoutMs`, plus the time for its bytes at 256 KiB a second. */
 const TIMEOUTS_PER_RESTORE = 3;
 const SLOWEST_BYTES_PER_MS = 262;
+/** The codes with which the catalogue refuses to choose hosts, if other groups have taken the room since the check. */
+const NO_HOSTS: ReadonlySet<string> = new Set(['TOO_MANY_GROUPS', 'UNSAFE_CHANGE', 'BUSY']);
 
 /** Restores the groups of a running host (docs/internals/groups.md, rule G27, restoring). */
 export class GroupRestores<Group> {
@@ -55,41 +57,26 @@ export class GroupRestores<Group> {
 
   /** See `ReplicaHost.restore`. */
   async restore(name: string, file: string | Uint8Array, options: RestoreGroupOptions): Promise<void> {
-    const { replace = false, signal } = options;
+    const { calls, catalogue } = this.#host;
+    const { replace = false, force, signal } = options;
     parseGroupName(name);
-    const placement = await this.#host.calls.checkHosts(name, options);
+    const isDefault = parsePlacement(options) === undefined && options.copies === undefined;
+    // A group with `copies` keeps that policy, whatever the default of this host is.
+    const copies =
+      replace && isDefault ? (await catalogue.read({ signal })).listings.get(name)?.copies : options.copies;
+    const { voters, choice, seenIndex } = await calls.checkHosts(name, { ...options, copies });
     await using backup = await openBackup(file);
-    const failure = await this.#restore({ name, file: backup, bytes: backup.bytes, ...placement, replace, signal });
+    const plan = { name, voters, copies: choice?.copies, seenIndex, replace, force, signal };
+    const failure = await this.#restore({ ...plan, file: backup, bytes: backup.bytes });
     if (failure !== undefined) throw failure;
   }
 
   /** See `ReplicaHost.restoreAll`. */
-  async restoreAll(path: string, { replace = false, signal, onProgress }: RestoreAllOptions): Promise<HostRestore> {
-    const { catalogue } = this.#host;
-    const directory = new BackupDirectory(path);
-    const { groups, ...gaps } = await directory.read();
-    await forEachAtOnce(groups, FILES_AT_ONCE, async (group) => {
-      this.#checkRunning('restoreAll', signal);
-      await directory.verify(group);
-    });
-    const { listings } = await catalogue.read({ signal });
-    const [restored, existing, unpinned, failed]: [string[], string[], string[], GroupFailure[]] = [[], [], [], []];
-    await forEachAtOnce(groups, MAX_SLOTS, async ({ name, file, bytes, voters: pinned }) => {
-      const hasHosts =
-        pinned === undefined || (pinned.length > 0 && catalogue.placementOf({ voters: pinned }).size === pinned.length);
-      if (!replace && listings.has(name)) existing.push(name);
-      else {
-        const plan = { voters: hasHosts ? pinned : undefined, seenIndex: catalogue.machine.index, replace, signal };
-        const failure = await this.#restore({ name, file: directory.pathOf(file), bytes, ...plan });
-        if (failure === undefined) restored.push(name);
-        else failed.push(failureOf(name, failure));
-        if (!hasHosts) unpinned.push(name);
-      }
-      this.#checkRunning('restoreAll', signal);
-      onProgress?.({ name, groups: restored.length + existing.length + failed.length, totalGroups: groups.length });
-    });
-    for (const names of [restored, existing, unpinned]) names.sort();
-    return { restored, existing, failed: failed.sort(byName), unpinned, ...gaps };
+  async restoreAll(path: string, options: RestoreAllOptions): Promise<HostRestore> {
+    const { replace = false, force, signal } = options;
+    return await new ClusterRestore(this.#host, path, options).run((group) =>
+      this.#restore({ ...group, seenIndex: this.#host.catalogue.machine.index, replace, force, signal }),
+    );
   }
 
   /**
@@ -113,25 +100,30 @@ export class GroupRestores<Group> {
 
   /** @throws GraftError `UPGRADE_NEEDED`. */
   async #findRefusal(plan: RestorePlan): Promise<GraftError | undefined> {
-    const { catalogue, facts } = this.#host;
+    const { calls, catalogue, facts, id } = this.#host;
+    const { name, voters, copies } = plan;
     const { listings } = await catalogue.read({ signal: plan.signal });
     const refusal =
       plan.replace &&
       listings.has(plan.name) &&
       (await lastingRefusal(this.#host, () => upgradeRefusal(facts, 'replacing a group'), plan));
     if (refusal) throw refusal;
-    // The first copy runs here, wherever the group is placed.
-    const hosts = plan.voters && [this.#host.id, ...plan.voters];
+    const needsForce = plan.replace && (await calls.findDiscardRefusal(name, 'replaced', plan));
+    if (needsForce) return needsForce;
+    // The first copy runs here, wherever the group is placed. The catalogue chooses no host that is short of heap.
+    const hosts = copies === undefined ? voters && [id, ...voters] : [id];
     const heapFull = this.#host.limits.heaps.refusal(`the restore of group ${describe(plan.name)}`, hosts);
     if (heapFull !== undefined) return heapFull;
-    return await lastingRefusal(this.#host, () => restoreRefusal(facts, plan.name, plan), plan);
+    const check = (): GraftError | undefined =>
+      copies === undefined ? restoreRefusal(facts, name, plan) : placementRefusal(facts, { name, number: 0 }, copies);
+    return await lastingRefusal(this.#host, check, plan);
   }
 
   /** The core abandons the restore if this ends before it is committed. @returns as {@link #restore}. */
   async #run(plan: RestorePlan): Promise<unknown> {
     const { catalogue, facts, id, reconciler, settings } = this.#host;
-    const { name, bytes, voters, choice, seenIndex, replace, signal } = plan;
-    const hosts = targetVoters(catalogue.placementOf(plan));
+    const { name, bytes, voters, copies, seenIndex, replace, signal } = plan;
+    const hosts = copies !== undefined ? [id] : targetVoters(catalogue.placementOf(plan));
     const noSpace = this.#host.disk.refusal(`the restore of group ${describe(name)}`, hosts, bytes, this.#bytes);
     if (noSpace !== undefined) return noSpace;
     let reserved: CatalogueResult;
@@ -139,13 +131,18 @@ export class GroupRestores<Group> {
     reconciler.post({ kind: 'restoreBegun', name });
     try {
       reserved = await catalogue.propose(
-        { op: 'reserve', name, by: id, replace, limit: settings.maxGroups },
+        { op: 'reserve', name, by: id, replace, limit: copies === undefined ? settings.maxGroups : MAX_GROUPS },
         { signal },
       );
       if (reserved === undefined) throw restoreOvertaken(name);
       const release = await this.#writes.acquire();
       const firstTerm = await this.#write(plan, reserved).finally(release);
-      const restored = { name, number: reserved.number, firstTerm, voters, choice, seenIndex, replace };
+      // Hosts may have failed or filled up while the copy was written.
+      const placement =
+        copies === undefined
+          ? { voters, seenIndex }
+          : { choice: choiceOf(facts, copies), seenIndex: catalogue.machine.index };
+      const restored = { name, number: reserved.number, firstTerm, ...placement, replace };
       return await (facts.isUpgraded ? this.#stage(restored, signal) : this.#publish(restored, signal));
     } finally {
       this.#bytes -= bytes;
@@ -174,7 +171,12 @@ export class GroupRestores<Group> {
     const { listings, reservations } = catalogue.machine;
     const { name, number } = restored;
     const [copy, replaced] = [groups.copies.get(number), listings.get(name)?.number];
-    await catalogue.propose({ op: 'stage', ...restored }, { signal });
+    try {
+      await catalogue.propose({ op: 'stage', ...restored }, { signal });
+    } catch (error) {
+      if (restored.choice !== undefined && error instanceof GraftError && NO_HOSTS.has(error.code)) return error;
+      throw error;
+    }
     const limitMs =
       drainTimeoutMs + settlingMs(settings) + TIMEOUTS_PER_RESTORE * timeoutMs + this.#bytes / SLOWEST_BYTES_PER_MS;
     const restore = { number, majorityAtMs: clock.nowMs() + timeoutMs, abandonAtMs: clock.nowMs() + limitMs };
@@ -222,14 +224,10 @@ export class GroupRestores<Group> {
       const copy = groups.copies.get(restored.number);
       if (copy === undefined || copy.failure !== undefined) return true;
       const members = copy.replica?.view().members;
-      return members !== undefined && catalogue.placementOf(restored).has(id) && areEnough(votersAmong(members));
+      const placed = catalogue.machine.listings.get(restored.name) ?? restored;
+      return members !== undefined && catalogue.placementOf(placed).has(id) && areEnough(votersAmong(members));
     };
     await reconciler.until(restored.name, isSettled, { signal, timeoutMs: settings.catalogue.timeoutMs });
-  }
-
-  #checkRunning(call: string, signal: AbortSignal | undefined): void {
-    signal?.throwIfAborted();
-    assertOpen(this.#host, call);
   }
 }
 

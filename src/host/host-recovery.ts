@@ -23,6 +23,11 @@ const COPIES_AT_ONCE = 128;
 
 type CopyOutcome = 'recovered' | 'incomplete' | 'lost';
 
+export interface HostRecoveryOptions extends Pick<RecoveryTarget, 'clock' | 'rng'> {
+  /** Gets the groups that would be dropped, before anything is written. It throws to prevent the recovery. */
+  readonly review?: ((lost: readonly Listing[]) => void) | undefined;
+}
+
 /**
  * Makes a stopped host a cluster of one (docs/internals/groups.md, rule G19, backup and recovery). Each step appends the entry
  * of rule 43 to a log, so all of it can be repeated.
@@ -35,7 +40,7 @@ type CopyOutcome = 'recovered' | 'incomplete' | 'lost';
 export async function recoverHost(
   storage: HostStorage,
   owner: LogOwner,
-  { clock = systemClock, rng = { next: Math.random } }: Pick<RecoveryTarget, 'clock' | 'rng'>,
+  { clock = systemClock, rng = { next: Math.random }, review }: HostRecoveryOptions,
 ): Promise<Recovery> {
   // A fault that matters also fails the next read or write.
   const ignore = (): void => undefined;
@@ -47,13 +52,23 @@ export async function recoverHost(
   };
   try {
     const listings = await withLog(0, (log) => readListings(log, clock));
-    const { lastIndex, formerMembers } = await withLog(0, (log) => log.force());
     const outcomes = new Map<Listing, CopyOutcome>();
-    await forEachAtOnce(listings, COPIES_AT_ONCE, async (listing) => {
-      const { number } = listing;
-      const outcome = shared.has(number) && withLog(number, (log) => recoverCopy(log, owner.id)).catch(lostIfDamaged);
-      outcomes.set(listing, (await outcome) || 'lost');
-    });
+    const visitCopies = (action: (log: RecoveringLog) => Promise<unknown>): Promise<void> =>
+      forEachAtOnce(listings, COPIES_AT_ONCE, async (listing) => {
+        const visit = async (log: RecoveringLog): Promise<CopyOutcome> => {
+          const outcome = judgeCopy(log, owner.id);
+          if (outcome !== 'lost') await action(log);
+          return outcome;
+        };
+        const { number } = listing;
+        outcomes.set(listing, shared.has(number) ? await withLog(number, visit).catch(lostIfDamaged) : 'lost');
+      });
+    if (review !== undefined) {
+      await visitCopies((log) => log.readContent());
+      review(listings.filter((listing) => outcomes.get(listing) === 'lost'));
+    }
+    const { lastIndex, formerMembers } = await withLog(0, (log) => log.force());
+    await visitCopies((log) => log.force());
     const lost = listings.filter((listing) => outcomes.get(listing) === 'lost');
     const kept = listings.filter((listing) => outcomes.get(listing) !== 'lost');
     const command = { op: 'recover', id: owner.id, lost: lost.map(({ number }) => number) } as const;
@@ -92,11 +107,10 @@ async function readListings(log: RecoveringLog, clock: Clock): Promise<readonly 
 }
 
 /** A copy without entries is lost even if it has a seat, since the others may have committed without it. */
-async function recoverCopy(log: RecoveringLog, id: NodeId): Promise<CopyOutcome> {
+function judgeCopy(log: RecoveringLog, id: NodeId): CopyOutcome {
   const { storageId, nextIndex, snapshot, voters } = log.stored;
   if (nextIndex === 1 && snapshot === undefined) return 'lost';
   const role = voters && memberAt(voters, { voter: id, storageId })?.role;
-  await log.force();
   return role === 'voter' || role === 'learner' ? 'recovered' : 'incomplete';
 }
 

@@ -47,10 +47,16 @@ describe('backup', () => {
     for (const name of names) expect(await others.get('a', name, 'name')).toBe(name);
   });
 
-  test('groups that are elsewhere or have failed are named, also when the backup is restored', async () => {
+  test('groups that no host can deliver are named, also when the backup is restored', async () => {
     const hosts = await Hosts.start({ start: failingOn('b', 'g1') });
     await hosts.create(2);
     await hosts.settle(hosts.host('c').open('far', { voters: ['c'] }));
+    const whole = await settle(hosts, hosts.host('b').backup(await scratchDirectory()));
+    expect(whole.groups.map(({ name }) => name)).toEqual(['far', 'g0', 'g1']);
+    await hosts.settle(hosts.host('a').remove('g1'));
+    await expect(hosts.settle(hosts.host('b').open('g1', { voters: ['b'] }))).rejects.toThrow('no schema');
+    hosts.kill('c');
+    await hosts.clock.advance(2_500);
     const directory = await scratchDirectory();
     const { groups, missing } = await settle(hosts, hosts.host('b').backup(directory));
     expect(groups.map(({ name }) => name)).toEqual(['g0']);

@@ -1,5 +1,5 @@
 import type { Term } from '../../base/messages.js';
-import type { GroupNumber, NodeId } from '../../base/names.js';
+import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
 import type { MemberRole } from '../membership/membership-view.js';
 import type { ReplicaSeat } from '../membership/seats.js';
 
@@ -65,6 +65,9 @@ export interface Reservation extends Pick<Listing, 'name' | 'number' | 'turn' | 
   /** Set once the first copy is written. The group then replicates, and the one that it replaces is stopped (rule G27). */
   readonly isPending?: true | undefined;
 }
+
+/** A name that awaits its restore, and the ticket of the call that may withdraw it, or 0 (rule G29, backups of a cluster). */
+export type AwaitedGroup = readonly [name: string, ticket: number];
 
 /** A host that is being removed (rule G18, removing a host). */
 export interface Retirement {
@@ -140,7 +143,12 @@ export type CatalogueCommand =
   | ({ readonly op: 'refill' | 'emptied'; readonly id: NodeId; readonly revision: number } & GroupId)
   | ({ readonly op: 'register'; readonly seenIndex: number } & HostProfile)
   | { readonly op: 'place'; readonly changes: readonly PlannedChange[]; readonly seenIndex: number }
+  /** `ticket` is a positive random number, which identifies a call of `restoreAll`. */
+  | { readonly op: 'await'; readonly names: readonly string[]; readonly ticket: number }
+  | { readonly op: 'withdraw'; readonly ticket: number }
   | { readonly op: 'drained'; readonly id: NodeId };
+
+export type CommandOf<Op extends CatalogueCommand['op']> = Extract<CatalogueCommand, { readonly op: Op }>;
 
 /** The group that the command has dealt with, if there is one. */
 export type CatalogueResult = Pick<Listing, 'number' | 'turn' | 'firstTerm'> | undefined;
@@ -161,4 +169,18 @@ export interface CatalogueHead {
   readonly hostsRevision?: number | undefined;
   readonly profiles?: readonly HostProfile[] | undefined;
   readonly departures?: readonly Departure[] | undefined;
+  readonly awaited?: readonly AwaitedGroup[] | undefined;
+}
+
+/** How many groups an error names. */
+const MAX_NAMED = 5;
+
+/** Lists the first few of these groups, for an error message. */
+export function nameSome(names: readonly string[], format: (name: string) => string = describe): string {
+  const shown = names.slice(0, MAX_NAMED).map((name) => format(name));
+  return shown.join(', ') + (names.length > MAX_NAMED ? ', …' : '');
+}
+
+export function hasReports({ machineVersion = 1 }: CatalogueEntry): boolean {
+  return machineVersion >= CATALOGUE_VERSION;
 }

@@ -1,17 +1,18 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
+import { AwaitedGroups } from './awaited-groups.js';
 import {
-  CATALOGUE_VERSION,
   type CatalogueCommand,
   type CatalogueEntry,
   type CatalogueHead,
   type CatalogueResult,
   type CheckedPlacement,
-  type Departure,
+  type CommandOf as Command,
   type GroupId,
   type GroupReport,
   type HostProfile,
+  hasReports,
   type Listing,
   MAX_GROUPS,
   type Placement,
@@ -20,17 +21,14 @@ import {
   type Restored,
   type Retirement,
 } from './catalogue-records.js';
-import { chooseHosts, chooseLeader, groupsWithoutRoom } from './choosing.js';
+import { CatalogueRemovals } from './catalogue-removals.js';
+import { chooseHosts, chooseLeader } from './choosing.js';
 import { CountedGroups, HostLoads } from './host-loads.js';
 
-type Command<Op extends CatalogueCommand['op']> = Extract<CatalogueCommand, { readonly op: Op }>;
+export { nameSome } from './catalogue-records.js';
 
 /** How many terms a group may use while the log's time does not advance, as it does after a wall clock was set back. */
 const SPARE_TERMS = 1_000;
-/** How many groups an error names. */
-const MAX_NAMED = 5;
-/** How many removed hosts are remembered, for the commands that were in flight during their removal. */
-const MAX_DEPARTURES = 32;
 
 /**
  * Says which groups exist, where they should be, and where they are (docs/internals/groups.md, rules G2 and G20). While
@@ -44,12 +42,14 @@ export class CatalogueState {
     this.loads,
     ({ voters }) => voters !== undefined,
   );
-  readonly retirements = new Map<NodeId, Retirement>();
+  readonly awaited = new AwaitedGroups();
+  readonly #removals: CatalogueRemovals = new CatalogueRemovals(this, {
+    retarget: (listing, target, entry) => this.#retarget(listing, target, entry),
+    mayCancel: (retirement) => this.mayCancel(retirement),
+  });
+  readonly retirements: Map<NodeId, Retirement> = this.#removals.retirements;
   /** The index of the last command. A group with a number up to this that is not listed or reserved has been removed. */
   index = 0;
-  /** The index of the last command that took a host away from the groups that are on all hosts. */
-  #hostsRevision: number | undefined;
-  #departures: readonly Departure[] | undefined;
   #turns = new Set<number>();
   /** No lower turn is free. */
   #freeTurn = 0;
@@ -63,25 +63,25 @@ export class CatalogueState {
       leastTerm: this.#leastTerm,
       reservations,
       retirements,
-      hostsRevision: this.#hostsRevision,
-      departures: this.#departures,
+      hostsRevision: this.#removals.hostsRevision,
+      departures: this.#removals.departures,
       profiles: this.profiles.size > 0 ? [...this.profiles.values()] : undefined,
+      awaited: this.awaited.stored,
     };
   }
 
   /** Replaces the whole state. */
   load(head: CatalogueHead, listings: readonly Listing[]): void {
-    for (const map of [this.listings, this.reservations, this.retirements, this.profiles]) map.clear();
+    for (const map of [this.listings, this.reservations, this.profiles]) map.clear();
     for (const profile of head.profiles ?? []) this.profiles.set(profile.id, profile);
     for (const listing of listings) this.listings.set(listing.name, listing);
     for (const reservation of head.reservations) this.reservations.set(reservation.name, reservation);
-    for (const retirement of head.retirements) this.retirements.set(retirement.id, retirement);
     this.#turns = new Set([...listings, ...head.reservations].map(({ turn }) => turn));
     this.#freeTurn = 0;
     this.index = head.index;
     this.#leastTerm = head.leastTerm;
-    this.#hostsRevision = head.hostsRevision;
-    this.#departures = head.departures;
+    this.#removals.load(head);
+    this.awaited.load(head.awaited);
   }
 
   // ---------------------------------------------------------------- queries
@@ -94,7 +94,7 @@ export class CatalogueState {
 
   /** Rises whenever a host leaves the group's target. */
   revisionOf({ revision = 0, voters }: Listing): number {
-    return voters === undefined ? Math.max(revision, this.#hostsRevision ?? 0) : revision;
+    return voters === undefined ? Math.max(revision, this.#removals.hostsRevision ?? 0) : revision;
   }
 
   /**
@@ -142,6 +142,7 @@ export class CatalogueState {
       case 'create':
         return this.listings.get(command.name) ?? this.pendingOf(command.name) ?? this.#create(command, entry);
       case 'remove':
+        this.awaited.delete(command.name);
         this.#drop(this.reservations, command.name);
         this.#spareTermsOf(command.name);
         return this.#drop(this.listings, command.name);
@@ -159,6 +160,10 @@ export class CatalogueState {
       case 'cancel':
         if (this.reservations.get(command.name)?.number !== command.number) return undefined;
         return this.#drop(this.reservations, command.name);
+      case 'await':
+        return this.#await(command);
+      case 'withdraw':
+        return this.awaited.withdraw(command.ticket);
       case 'report':
         return this.#report(command);
       case 'refill':
@@ -171,13 +176,13 @@ export class CatalogueState {
         for (const change of command.changes) this.#place(change, command.seenIndex, entry);
         return undefined;
       case 'retire':
-        return this.#retire(command, entry);
+        return this.#removals.retire(command, entry);
       case 'confirm':
-        return this.#confirm(command);
+        return this.#removals.confirm(command);
       case 'drained':
-        return this.#drained(command);
+        return this.#removals.drained(command);
       case 'release':
-        return this.#release(command, entry);
+        return this.#removals.release(command, entry);
       case 'recover':
         return this.#recover(command.id, new Set(command.lost));
       default:
@@ -186,8 +191,9 @@ export class CatalogueState {
     }
   }
 
-  #create(command: Command<'create'>, entry: CatalogueEntry): Listing {
+  #create(command: Command<'create'>, entry: CatalogueEntry): Listing | undefined {
     const { name, seats, choice, limit, seenIndex } = command;
+    if (this.awaited.has(name)) return undefined;
     this.#checkLimit(name, choice === undefined ? limit : MAX_GROUPS);
     const voters = this.#checkedHosts({ name, number: entry.index }, command);
     const staying = seats.filter(({ voter }) => (choice ? voters?.includes(voter) : !this.isRetired(voter, seenIndex)));
@@ -265,6 +271,12 @@ export class CatalogueState {
 
   // ---------------------------------------------------------------- restores
 
+  #await({ names, ticket }: Command<'await'>): undefined {
+    const unlisted = names.filter((name) => !this.listings.has(name));
+    this.awaited.checkLimit(unlisted, this.listings.size);
+    for (const name of unlisted) this.awaited.add(name, ticket);
+  }
+
   #reserve({ name, by, replace, limit }: Command<'reserve'>, entry: CatalogueEntry): Reservation {
     if (this.listings.has(name) && !replace) throw groupExists(name);
     if (!this.listings.has(name) && !this.reservations.has(name)) this.#checkLimit(name, limit);
@@ -297,6 +309,7 @@ export class CatalogueState {
     const { turn, firstTerm, voters, copies, leader } = pending;
     this.#drop(this.listings, name);
     this.reservations.delete(name);
+    this.awaited.delete(name);
     return this.#put({ name, number, turn, firstTerm, seats: [], voters, copies, leader });
   }
 
@@ -304,86 +317,6 @@ export class CatalogueState {
 
   #register({ id, zone, limit, seenIndex }: Command<'register'>): undefined {
     if (!this.isRetired(id, seenIndex)) this.profiles.set(id, { id, zone, limit });
-  }
-
-  #retire({ ids, voters: voting }: Command<'retire'>, entry: CatalogueEntry): undefined {
-    const stays = (id: NodeId): boolean => !ids.includes(id);
-    const refuse = (why: string): GraftError =>
-      new GraftError('UNSAFE_CHANGE', `cannot remove ${ids.join(', ')}: ${why}`);
-    if (!voting.some((id) => stays(id) && !this.retirements.has(id))) {
-      throw refuse('all other voting hosts are being removed. Add a host first');
-    }
-    const namesOne = ({ voters }: Pick<Listing, 'voters'>): boolean => voters?.every(stays) === false;
-    const pinned = [...this.listings.values()].filter((listing) => listing.copies === undefined && namesOne(listing));
-    const orphans = pinned.filter(({ voters }) => voters?.some(stays) === false).map(({ name }) => name);
-    if (orphans.length > 0) {
-      throw refuse(
-        `no other host has ${orphans.length} of the groups (${nameSome(orphans)}). Move or remove them first`,
-      );
-    }
-    const added = ids.filter((id) => !this.retirements.has(id));
-    const leaving = added.length > 0 ? [...added, ...this.retirements.keys()] : [];
-    const stranded = groupsWithoutRoom(this, { leaving, candidates: [...this.profiles.keys()] });
-    if (stranded.length > 0) {
-      const advice = 'Add a host first, or move them with fewer copies';
-      throw refuse(
-        `no other host can take over a copy of ${stranded.length} of the groups (${nameSome(stranded)}). ${advice}`,
-      );
-    }
-    const restoring = [...this.reservations.values()].filter(namesOne).map(({ name }) => name);
-    if (restoring.length > 0)
-      throw refuse(`groups are being restored there (${nameSome(restoring)}). Try again afterwards`);
-    for (const listing of pinned) {
-      this.#retarget(
-        listing,
-        { voters: listing.voters?.filter(stays), policy: listing.policy ?? listing.voters },
-        entry,
-      );
-    }
-    for (const id of added) this.retirements.set(id, { id, confirmedBy: [] });
-    if (added.length === 0 || !hasReports(entry)) return;
-    this.#hostsRevision = entry.index;
-    for (const listing of this.listings.values()) {
-      if (listing.voters === undefined && listing.refilling !== undefined) this.#retarget(listing, listing, entry);
-    }
-  }
-
-  #confirm({ id, by }: Command<'confirm'>): undefined {
-    const retirement = this.retirements.get(id);
-    if (retirement === undefined || retirement.confirmedBy.includes(by)) return;
-    this.retirements.set(id, { ...retirement, confirmedBy: [...retirement.confirmedBy, by] });
-  }
-
-  /** Checks again, since the removal may have been cancelled and repeated while the command was in flight. */
-  #drained({ id }: Command<'drained'>): undefined {
-    const retirement = this.retirements.get(id);
-    if (retirement !== undefined && this.groupsKeeping(id).next().done) {
-      this.retirements.set(id, { ...retirement, isDrained: true });
-    }
-  }
-
-  #release({ id, stays }: Command<'release'>, entry: CatalogueEntry): undefined {
-    const retirement = this.retirements.get(id);
-    if (retirement === undefined) return;
-    if (stays && !this.mayCancel(retirement)) {
-      throw new GraftError(
-        'BUSY',
-        `host ${id} has left all its groups, and is being removed: add it again when it is gone`,
-      );
-    }
-    this.retirements.delete(id);
-    if (!stays) {
-      this.profiles.delete(id);
-      if (hasReports(entry))
-        this.#departures = [...(this.#departures ?? []), { id, index: entry.index }].slice(-MAX_DEPARTURES);
-      return;
-    }
-    for (const listing of this.listings.values()) {
-      const { policy } = listing;
-      if (!policy?.includes(id)) continue;
-      const voters = policy.filter((each) => each === id || listing.voters?.includes(each));
-      this.#put({ ...listing, voters, policy: voters.length < policy.length ? policy : undefined });
-    }
   }
 
   /** Rule G18: the request to remove a drained host may be in flight. Groups that took it back would lose that voter. */
@@ -397,6 +330,8 @@ export class CatalogueState {
       const { name, number, turn, firstTerm, copies } = listing;
       const pinned = isPinnedToOthers(listing, survivor) ? undefined : listing.voters;
       const voters = copies === undefined ? pinned : [survivor];
+      // Programs of release 0.3, which have no `copies`, may rely on creating a lost group again.
+      if (lost.has(number) && copies !== undefined) this.awaited.add(name);
       if (lost.has(number)) this.#drop(this.listings, name);
       else this.#put({ name, number, turn, firstTerm, seats: [], voters, copies });
     }
@@ -440,7 +375,8 @@ export class CatalogueState {
    */
   protected isRetired(id: NodeId, seenIndex: number = this.index): boolean {
     return (
-      this.retirements.has(id) || this.#departures?.some((each) => each.id === id && each.index > seenIndex) === true
+      this.retirements.has(id) ||
+      this.#removals.departures?.some((each) => each.id === id && each.index > seenIndex) === true
     );
   }
 
@@ -496,14 +432,4 @@ export function isNewerReport({ version, revision }: GroupReport, known: GroupRe
   return (
     version >= known.version && revision >= known.revision && (version > known.version || revision > known.revision)
   );
-}
-
-/** Lists the first few of these groups, for an error message. */
-export function nameSome(names: readonly string[], format: (name: string) => string = describe): string {
-  const shown = names.slice(0, MAX_NAMED).map((name) => format(name));
-  return shown.join(', ') + (names.length > MAX_NAMED ? ', …' : '');
-}
-
-function hasReports({ machineVersion = 1 }: CatalogueEntry): boolean {
-  return machineVersion >= CATALOGUE_VERSION;
 }

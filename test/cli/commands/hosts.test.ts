@@ -75,7 +75,7 @@ test('hosts are inspected, backed up, changed and recovered', async () => {
   const b = await start('b', { cluster: { name: 'shop' }, join: cluster.peers['a'] });
   await until(['members'], printing(0, /b +voter/));
   await b.open('far', { voters: ['b'] });
-  await until(['snapshot', 'save', file, '--group', 'far', '--from', 'a'], failing(5, /but on b.*--from/));
+  await until(['snapshot', 'save', file, '--group', 'far', '--from', 'a'], printing(0, /saved and verified/));
   await until(['members', 'remove', 'b'], failing(5, /no other host has 1 of the groups \("far"\)/));
 
   const force = () => graftHere(['force-new-cluster', '--dir', join(folder, 'a')]);

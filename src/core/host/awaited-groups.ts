@@ -1,0 +1,51 @@
+import { GraftError } from '../../base/errors.js';
+import { type AwaitedGroup, MAX_GROUPS } from './catalogue-records.js';
+
+/** The ticket of a name that no call may withdraw. */
+const NO_TICKET = 0;
+
+/**
+ * The names whose data is in a backup and not yet in the cluster (docs/internals/groups.md, rule G29, backups of a cluster). The
+ * catalogue creates no group under such a name: it would be empty, and a restore would then skip it as an existing one.
+ */
+export class AwaitedGroups {
+  readonly #tickets = new Map<string, number>();
+
+  get stored(): readonly AwaitedGroup[] | undefined {
+    return this.#tickets.size > 0 ? [...this.#tickets] : undefined;
+  }
+
+  get names(): readonly string[] {
+    return [...this.#tickets.keys()];
+  }
+
+  load(stored: readonly AwaitedGroup[] = []): void {
+    this.#tickets.clear();
+    for (const [name, ticket] of stored) this.#tickets.set(name, ticket);
+  }
+
+  has(name: string): boolean {
+    return this.#tickets.has(name);
+  }
+
+  /** @throws GraftError `TOO_MANY_GROUPS` unless the cluster could hold these names as well as its `listed` groups. */
+  checkLimit(names: readonly string[], listed: number): void {
+    const added = names.filter((name) => !this.has(name)).length;
+    if (added === 0 || listed + this.#tickets.size + added <= MAX_GROUPS) return;
+    const text = `nothing was restored: with this backup, the cluster would have more than ${MAX_GROUPS} groups`;
+    throw new GraftError('TOO_MANY_GROUPS', `${text}. Remove groups, or restore it into another cluster`);
+  }
+
+  /** A name that is added twice loses its ticket, so a call with a corrupt backup cannot end the protection of another call. */
+  add(name: string, ticket: number = NO_TICKET): void {
+    this.#tickets.set(name, this.has(name) ? NO_TICKET : ticket);
+  }
+
+  delete(name: string): void {
+    this.#tickets.delete(name);
+  }
+
+  withdraw(ticket: number): undefined {
+    for (const [name, own] of this.#tickets) if (own === ticket) this.#tickets.delete(name);
+  }
+}

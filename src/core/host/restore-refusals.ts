@@ -1,0 +1,48 @@
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
+import type { Listing } from './catalogue-records.js';
+import type { HostFacts } from './host-io.js';
+import { knownVoters, placementRefusal } from './refusals.js';
+import { availableHosts, hasReachableQuorum, silentAmong } from './target.js';
+
+// The checks before groups with `copies` are restored, replaced or removed.
+
+/** Rule G27: a majority that is only cut off does not learn that its group is gone, and goes on acknowledging writes. */
+export function discardRefusal(facts: HostFacts, name: string, action: 'removed' | 'replaced'): GraftError | undefined {
+  const listing = facts.catalogue.listings.get(name);
+  if (listing?.copies === undefined) return undefined;
+  const voters = knownVoters(facts, listing);
+  if (hasReachableQuorum(facts, voters)) return undefined;
+  const silent = silentAmong(facts, voters).join(', ');
+  const text = `group ${describe(name)} was not ${action}: there is no answer from ${silent}, which may still be serving it`;
+  const advice = 'Start or reconnect those hosts. If they are stopped for good, give force: true';
+  return new GraftError('UNSAFE_CHANGE', `${text}. ${advice}`);
+}
+
+/**
+ * Rule G29: whether the hosts can take all these groups. It compares totals, since trying each placement would block the event
+ * loop. In a cluster that is nearly full, single groups may therefore still fail.
+ */
+export function capacityRefusal(
+  facts: HostFacts,
+  groups: readonly Pick<Listing, 'name' | 'voters' | 'copies'>[],
+): GraftError | undefined {
+  const { catalogue } = facts;
+  for (const [copies, name] of new Map(groups.map((group) => [group.copies, group.name]))) {
+    const refusal = copies === undefined ? undefined : placementRefusal(facts, { name, number: 0 }, copies);
+    if (refusal !== undefined) return new GraftError(refusal.code, `nothing was restored: ${refusal.message}`);
+  }
+  const loads = catalogue.loads.clone();
+  let [count, needed, room] = [0, 0, 0];
+  for (const group of groups) {
+    if (catalogue.listings.has(group.name) || catalogue.pendingOf(group.name) !== undefined) continue;
+    if (group.copies === undefined) loads.replace(undefined, group);
+    else [count, needed] = [count + 1, needed + group.copies];
+  }
+  for (const id of availableHosts(facts)) {
+    room += Math.max(0, Math.min(count, (catalogue.profiles.get(id)?.limit ?? 0) - loads.copiesOn(id)));
+  }
+  if (needed <= room) return undefined;
+  const text = `nothing was restored: ${count} groups need ${needed} copies, and maxGroups leaves room for ${room}`;
+  return new GraftError('TOO_MANY_GROUPS', `${text}. Add hosts, or raise maxGroups and the memory`);
+}

@@ -1,0 +1,162 @@
+import { GraftError } from '../base/errors.js';
+import { capacityRefusal } from '../core/host/restore-refusals.js';
+import { drawStorageId } from '../replica/replica-log.js';
+import { forEachAtOnce } from '../runtime/concurrency.js';
+import { warn } from '../runtime/warnings.js';
+import { BackupDirectory, type GroupFailure, type HostRestore, type SavedGroup } from './backup-directory.js';
+import { ForeignCopies } from './foreign-copies.js';
+import { byName, FILES_AT_ONCE, failureOf } from './group-backups.js';
+import type { GroupCalls } from './group-calls.js';
+import { assertOpen, type HostParts, lastingRefusal, settlingMs } from './host-parts.js';
+import type { RestoreAllOptions } from './options.js';
+import { MAX_SLOTS } from './pace.js';
+
+export interface ClusterRestoreHost<Group> extends HostParts<Group> {
+  readonly calls: GroupCalls<Group>;
+}
+
+/** Restores one group, whose `file` is a path. @returns the error if it cannot be restored, though others may be. */
+type RestoreOne = (group: SavedGroup) => Promise<unknown>;
+
+/** With the longest names, a command has less than 128 KiB. */
+const NAMES_PER_COMMAND = 128;
+const COMMANDS_AT_ONCE = 32;
+
+/** One call of `ReplicaHost.restoreAll` (docs/internals/groups.md, rule G29, backups of a cluster). */
+export class ClusterRestore<Group> {
+  readonly #host: ClusterRestoreHost<Group>;
+  readonly #directory: BackupDirectory;
+  readonly #options: RestoreAllOptions;
+  /** The names that this host must not create, and the catalogue does not protect. All, until the manifest has been read. */
+  #unprotected: Set<string> | undefined;
+  /** Set once names may have been marked in the catalogue. */
+  #ticket: number | undefined;
+
+  constructor(host: ClusterRestoreHost<Group>, path: string, options: RestoreAllOptions) {
+    this.#host = host;
+    this.#directory = new BackupDirectory(path);
+    this.#options = options;
+  }
+
+  async run(restoreOne: RestoreOne): Promise<HostRestore> {
+    const { calls, reconciler } = this.#host;
+    const isBlocked = (name: string): boolean => this.#unprotected?.has(name) ?? true;
+    calls.creationBlocks.add(isBlocked);
+    try {
+      const { groups, ...gaps } = await this.#directory.read();
+      this.#unprotected = new Set(groups.map(({ name }) => name));
+      reconciler.wakeAll();
+      await this.#prepare(groups);
+      return { ...(await this.#restoreGroups(groups, restoreOne)), ...gaps };
+    } finally {
+      calls.creationBlocks.delete(isBlocked);
+      reconciler.wakeAll();
+    }
+  }
+
+  /** A backup that is rejected changes nothing. After an interruption, in contrast, the names go on awaiting their restore. */
+  async #prepare(groups: readonly SavedGroup[]): Promise<void> {
+    const { catalogue } = this.#host;
+    const { signal } = this.#options;
+    try {
+      await this.#protect(groups.map(({ name }) => name));
+      await this.#checkCapacity(groups);
+      await forEachAtOnce(groups, FILES_AT_ONCE, async (group) => {
+        this.#checkRunning();
+        await this.#directory.verify(group);
+      });
+    } catch (error) {
+      if (this.#ticket !== undefined && this.#host.isOpen && !signal?.aborted) {
+        // If this fails too, the error of open() says how to release a name.
+        await catalogue.propose({ op: 'withdraw', ticket: this.#ticket }, { signal }).catch(() => undefined);
+      }
+      throw error;
+    }
+    await catalogue.read({ signal });
+  }
+
+  async #protect(names: readonly string[]): Promise<void> {
+    const { catalogue, facts, reconciler, settings } = this.#host;
+    const { signal } = this.#options;
+    if (!catalogue.isCurrent) await catalogue.read({ signal });
+    // A cluster that has just been founded needs a moment for its upgrade.
+    if (!(await reconciler.until(undefined, () => facts.isUpgraded, { signal, timeoutMs: settlingMs(settings) }))) {
+      this.#checkRunning();
+      const text = 'until all hosts are upgraded, a request to another host can create a group before it is restored';
+      warn(new GraftError('UPGRADE_NEEDED', `${text}: send no requests until restoreAll() has succeeded`));
+      return;
+    }
+    const ticket = drawStorageId(settings.catalogue.rng);
+    this.#ticket = ticket;
+    const batches: (readonly string[])[] = [];
+    for (let at = 0; at < names.length; at += NAMES_PER_COMMAND) batches.push(names.slice(at, at + NAMES_PER_COMMAND));
+    await forEachAtOnce(batches, COMMANDS_AT_ONCE, async (batch) => {
+      await catalogue.propose({ op: 'await', names: batch, ticket }, { signal });
+    });
+    this.#unprotected?.clear();
+    reconciler.wakeAll();
+  }
+
+  async #checkCapacity(groups: readonly SavedGroup[]): Promise<void> {
+    const { calls, facts } = this.#host;
+    const { signal } = this.#options;
+    const wanted = groups.filter((group) => !this.#isSkipped(group)).map((group) => this.#placed(group));
+    if (wanted.every(({ copies }) => copies === undefined)) return;
+    await calls.untilRegistered(signal);
+    const refusal = await lastingRefusal(this.#host, () => capacityRefusal(facts, wanted), { signal });
+    if (refusal !== undefined) throw refusal;
+  }
+
+  async #restoreGroups(groups: readonly SavedGroup[], restoreOne: RestoreOne): Promise<Omit<HostRestore, 'missing'>> {
+    const { signal, onProgress } = this.#options;
+    const [restored, existing, unpinned, failed]: [string[], string[], string[], GroupFailure[]] = [[], [], [], []];
+    const foreign = new ForeignCopies(this.#host);
+    const failures: unknown[] = [];
+    const handle = async (saved: SavedGroup): Promise<void> => {
+      const { name, file } = saved;
+      if (this.#isSkipped(saved)) existing.push(name);
+      else {
+        const group = { ...this.#placed(saved), file: this.#directory.pathOf(file) };
+        // The groups that are waiting for room must not begin once the call is bound to reject.
+        const begin = (): Promise<unknown> => (failures.length > 0 ? Promise.reject(failures[0]) : restoreOne(group));
+        const failure = await (group.copies === undefined ? begin() : foreign.admit(name, signal, begin));
+        if (failure === undefined) restored.push(name);
+        else failed.push(failureOf(name, failure));
+        if (group.voters !== saved.voters) unpinned.push(name);
+      }
+      this.#checkRunning();
+      onProgress?.({ name, groups: restored.length + existing.length + failed.length, totalGroups: groups.length });
+    };
+    const hasCopies = (group: SavedGroup): boolean => this.#placed(group).copies !== undefined;
+    // Only groups with `copies` can be added to a cluster that has `maxGroups`, and their hosts depend on the load of the others.
+    for (const phase of [groups.filter((group) => !hasCopies(group)), groups.filter(hasCopies)]) {
+      await forEachAtOnce(phase, MAX_SLOTS, (group) =>
+        handle(group).catch((error: unknown) => {
+          failures.push(error);
+          throw error;
+        }),
+      );
+    }
+    for (const names of [restored, existing, unpinned]) names.sort();
+    return { restored, existing, failed: failed.sort(byName), unpinned };
+  }
+
+  #isSkipped({ name }: SavedGroup): boolean {
+    return this.#options.replace !== true && this.#host.catalogue.machine.listings.has(name);
+  }
+
+  /** The group with the policy that it gets in this cluster. */
+  #placed(group: SavedGroup): SavedGroup {
+    const { catalogue, settings } = this.#host;
+    const { voters } = group;
+    if (voters === undefined) return { ...group, copies: this.#options.copies ?? group.copies };
+    if (voters.length > 0 && catalogue.placementOf({ voters }).size === voters.length)
+      return { ...group, copies: undefined };
+    return { ...group, voters: undefined, copies: this.#options.copies ?? settings.copies };
+  }
+
+  #checkRunning(): void {
+    this.#options.signal?.throwIfAborted();
+    assertOpen(this.#host, 'restoreAll');
+  }
+}
