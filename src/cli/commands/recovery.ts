@@ -3,7 +3,8 @@ import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { SNAPSHOT_LIMIT_MS } from '../../client/backups.js';
 import type { BackupProgress } from '../../client/index.js';
-import { forceNewCluster, type RecoveredGroups, type Recovery } from '../../host/index.js';
+import { checkDropped, recoverSurvivor } from '../../host/force-new-cluster.js';
+import type { RecoveredGroups, Recovery } from '../../host/index.js';
 import { parseGroupName } from '../../host/options.js';
 import { type BackupInput, inspectBackup, openBackup } from '../../replica/backup-reader.js';
 import { describeBackup, restoreBackup } from '../../replica/recovery.js';
@@ -14,6 +15,7 @@ import { isRoot } from '../../storage/files/ownership.js';
 import { FileTarget } from '../backup/file-target.js';
 import { openStreamTarget } from '../backup/stream-target.js';
 import { type BackupTarget, checkNotLock } from '../backup/target.js';
+import { verifyBackupDirectory } from '../backup/verify-directory.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
@@ -51,7 +53,7 @@ export const saveSnapshotCommand: Command = {
     'The backup has every write that was acknowledged before the command began. It is synced and verified before it',
     'replaces FILE. The member must have been started with allowAdmin (graft kv --allow-admin).',
     'FILE may be a pipe, or - for the standard output. The result then goes to the standard error. Use set -o pipefail.',
-    'A host of many groups serves one at a time, and needs --group.',
+    'A host of many groups serves one at a time, and needs --group. It fetches a group that is on other hosts.',
   ],
   examples: [
     'graft snapshot save flags.snapshot -c flags',
@@ -153,14 +155,23 @@ export function progressNotes(terminal: Pick<Terminal, 'note' | 'json'>, nowMs =
 export const verifySnapshotCommand: Command = {
   summary: 'checks the length and checksum of a backup',
   usage: 'FILE',
-  details: ["FILE is a backup, or a snapshot file from a replica's directory. Nothing is changed.", INPUT_HELP],
-  examples: ['graft snapshot verify flags.snapshot'],
+  details: [
+    "FILE is a backup, or a snapshot file from a replica's directory. Nothing is changed.",
+    INPUT_HELP,
+    'It may also be the directory of a host.backup(). The exit code is 4 if that lacks groups or entries.',
+  ],
+  examples: ['graft snapshot verify flags.snapshot', 'graft snapshot verify /backups/monday'],
   flags: [],
   takesWords: true,
-  exits: ['log', 'unanswered'],
+  exits: ['degraded', 'log', 'unanswered'],
   async run(call) {
     const { flags, terminal, signal } = call;
     const file = readFileArgument(flags);
+    if (file !== '-' && (await stat(file).catch(() => undefined))?.isDirectory()) {
+      return await verifyBackupDirectory(call, file, progressNotes(terminal)).catch(
+        failInterrupted(call, 'not all groups were verified'),
+      );
+    }
     const summary = await inspectBackup(inputOf(file), signal).catch(failInterrupted(call, 'nothing was verified'));
     const verified = describeBackup(summary);
     const { name, bytes, index } = verified;
@@ -209,20 +220,36 @@ export const restoreSnapshotCommand: Command = {
 
 export const forceNewClusterCommand: Command = {
   summary: 'recovers from a lost majority, with one surviving directory',
-  usage: '--dir DIR',
+  usage: '--dir DIR [--yes]',
   details: [
     'Makes the directory of a stopped replica a new cluster of one, with its whole log. Writes that only the lost',
     'replicas had are gone. Of several survivors take the one whose last entry has the highest term, and then the',
     'highest index (graft log DIR). The others join with empty directories. Fencing tokens and versions keep rising.',
-    'In the directory of a host, it recovers all groups, and names those of which that host has no copy.',
+    'In the directory of a host, it first lists the groups that it would drop, since that host has no copy.',
+    'If any of them was placed with copies, it changes nothing without --yes.',
     'It cannot be undone. If it is interrupted, run it again. See docs/operations/recovery.md.',
   ],
   examples: ['graft force-new-cluster --dir /var/lib/flags'],
-  flags: [{ title: 'The survivor', flags: { dir: { value: 'DIR', help: 'its directory' } } }],
-  exits: ['log'],
+  flags: [
+    {
+      title: 'The survivor',
+      flags: {
+        dir: { value: 'DIR', help: 'its directory' },
+        yes: { help: 'drop the groups with copies that this host lacks' },
+      },
+    },
+  ],
+  exits: ['refused', 'log'],
   async run({ flags, terminal }) {
     const directory = flags.required('dir');
-    showRecovery(terminal, directory, await forceNewCluster({ directory }));
+    const recovery = await recoverSurvivor({ directory }, (lost) => {
+      for (const { name, voters: hosts } of lost) {
+        const text = `to be dropped: ${describe(name)}, placed on ${hosts?.join(', ') ?? 'all hosts'}`;
+        terminal.note(terminal.json ? JSON.stringify({ drops: name, hosts }) : text);
+      }
+      if (!flags.switch('yes')) checkDropped(lost, '--yes');
+    });
+    showRecovery(terminal, directory, recovery);
     return EXIT.done;
   },
 };

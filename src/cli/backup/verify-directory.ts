@@ -1,0 +1,48 @@
+import { describe, printable } from '../../base/names.js';
+import { BackupDirectory, type HostBackup } from '../../host/backup-directory.js';
+import { FILES_AT_ONCE } from '../../host/group-backups.js';
+import type { BackupProgress } from '../../host/index.js';
+import { forEachAtOnce } from '../../runtime/concurrency.js';
+import type { CommandCall } from '../command.js';
+import { EXIT } from '../exit.js';
+
+const MAX_LINES = 20;
+
+/** Runs `graft snapshot verify` on the directory of a `host.backup()`. @returns the exit code. */
+export async function verifyBackupDirectory(
+  { terminal, signal }: CommandCall,
+  file: string,
+  onProgress: (progress: BackupProgress) => void,
+): Promise<number> {
+  const directory = new BackupDirectory(file);
+  const { groups, ...gaps } = await directory.read();
+  const totalBytes = groups.reduce((sum, group) => sum + group.bytes, 0);
+  let bytes = 0;
+  await forEachAtOnce(groups, FILES_AT_ONCE, async (group) => {
+    await directory.verify(group, signal);
+    bytes += group.bytes;
+    onProgress({ bytes, totalBytes });
+  });
+  const { missing, incomplete = [] } = gaps;
+  const headline =
+    missing.length === 0
+      ? `${file} is intact: ${groups.length} groups, ${bytes} bytes`
+      : `${file} lacks ${missing.length} of ${groups.length + missing.length} groups. The others are intact: ${bytes} bytes`;
+  const warnings = describeGaps(gaps).map((text) => terminal.paint('yellow', `! ${text}`));
+  terminal.result({ file, groups: groups.length, bytes, ...gaps }, [headline, ...warnings]);
+  return missing.length + incomplete.length === 0 ? EXIT.done : EXIT.degraded;
+}
+
+function describeGaps({ missing, incomplete = [], isStale }: Omit<HostBackup, 'groups'>): readonly string[] {
+  const lines = [
+    ...(isStale ? ['it was taken with stale: true, so it may lack recent writes and groups'] : []),
+    ...missing.map(({ name, code, message }) => printable(`${describe(name)} is missing (${code}): ${message}`)),
+    ...incomplete.map(({ name, isFilling, unappliedEntries }) =>
+      isFilling
+        ? `${describe(name)} comes from a copy that was still being filled`
+        : `${describe(name)} lacks ${unappliedEntries} entries`,
+    ),
+  ];
+  if (lines.length <= MAX_LINES) return lines;
+  return [...lines.slice(0, MAX_LINES), `and ${lines.length - MAX_LINES} more; --json lists all`];
+}
