@@ -54,6 +54,7 @@ export type GraftErrorCode =
   | 'UNKNOWN_GROUP'
   | 'GROUP_EXISTS'
   | 'TOO_MANY_GROUPS'
+  | 'CALL_FAILED'
   // Backups and recovery.
   | 'BACKUP_CORRUPT'
   | 'DIRECTORY_NOT_EMPTY'
@@ -110,6 +111,8 @@ export type GraftErrorCode =
 export class GraftError extends Error {
   override readonly name = 'GraftError';
   readonly code: GraftErrorCode;
+  /** With `NOT_HERE` from a `ReplicaHost`: the hosts on which the group is placed. */
+  declare readonly hosts?: readonly string[] | undefined;
 
   constructor(code: GraftErrorCode, message: string, options?: { readonly cause?: unknown }) {
     super(message, options);

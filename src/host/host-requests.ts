@@ -163,6 +163,7 @@ export class HostRequests {
       if (receiver !== undefined) giveUp(receiver, 'has restarted');
       receiver = this.#addReceiver(from, { incarnation, session });
     }
+    if (session === 0) this.sessions.excuse(from, incarnation);
     receiver.beatNumber = beatNumber;
     receiver.heardAtMs = this.#options.clock.nowMs();
   }
@@ -171,7 +172,9 @@ export class HostRequests {
   forget(id: NodeId): void {
     const receiver = this.#receivers.get(id);
     this.#receivers.delete(id);
-    if (receiver !== undefined) giveUp(receiver, 'has been removed');
+    if (receiver === undefined) return;
+    this.sessions.excuse(id, receiver.incarnation);
+    giveUp(receiver, 'has been removed');
   }
 
   /** @throws GraftError `MALFORMED_MESSAGE`. */

@@ -10,6 +10,8 @@ import { drawIncarnation, Host } from '../runtime/host.js';
 import { within } from '../runtime/timeouts.js';
 import type { SharedLog } from '../storage/shared/host-storage.js';
 import type { LaneName } from './bundles.js';
+import { CallRouter } from './call-router.js';
+import { CallServer } from './call-server.js';
 import { Catalogue, type CatalogueListener } from './catalogue.js';
 import { CatalogueMachine } from './catalogue-machine.js';
 import { GroupBackups } from './group-backups.js';
@@ -25,7 +27,13 @@ import { summarizeGroups } from './host-status.js';
 import { HostVersions } from './host-versions.js';
 import { LiveFacts } from './live-facts.js';
 import { LocalGroups } from './local-groups.js';
-import { type GroupOptions, type HostOptions, type HostSettings, parseHostOptions } from './options.js';
+import {
+  type GroupOptions,
+  type HostOptions,
+  type HostSettings,
+  parseHostOptions,
+  type ServeOptions,
+} from './options.js';
 import type { HostTask } from './rationed-queue.js';
 import { RANK, type Ration, RationedQueue } from './rationed-queue.js';
 import { type CopyEffect, type Performer, Reconciler } from './reconciler.js';
@@ -48,6 +56,8 @@ const NOT_PER_GROUP: ReadonlySet<GraftErrorCode> = new Set([
  *   GroupCalls, GroupRestores, HostMembers ──> Catalogue ──> LiveFacts ──> Reconciler, which runs the HostCore
  *                                                                              │ effects
  *   HostLinks <── GroupDriver <── a Replica <── GroupRun <── GroupCopy <── LocalGroups ──> CopyStore ──> SharedLog
+ *
+ *   CallRouter ──> HostRequests ──> the CallServer of a host that has the group ──> the user's `serve`
  * ```
  */
 export class HostShell<Group> implements LinkListener, CatalogueListener, Performer {
@@ -62,6 +72,8 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   readonly facts: LiveFacts;
   readonly reconciler: Reconciler;
   readonly requests: HostRequests;
+  readonly server: CallServer<Group>;
+  readonly router: CallRouter<Group>;
   readonly restoring: RationedQueue<HostTask>;
   readonly members = new HostMembers<Group>(this);
   readonly calls = new GroupCalls<Group>(this);
@@ -77,7 +89,10 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   #closing: Promise<void> | undefined;
 
   /** See `ReplicaHost.start`. */
-  static async start<Group>(options: HostOptions<Group>, startGroup: StartGroup<Group>): Promise<HostShell<Group>> {
+  static async start<Group>(
+    options: HostOptions<Group> & ServeOptions<Group>,
+    startGroup: StartGroup<Group>,
+  ): Promise<HostShell<Group>> {
     let host: HostShell<Group> | undefined;
     const machine = new CatalogueMachine();
     const parsed = parseHostOptions(options, machine);
@@ -108,12 +123,10 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       },
     };
     try {
-      host = new HostShell(
-        settings,
-        { log, disk },
-        await Catalogue.start(settings.catalogue, machine, environment),
-        startGroup,
-      );
+      host = new HostShell(settings, { log, disk }, await Catalogue.start(settings.catalogue, machine, environment), {
+        start: startGroup,
+        serve: options.serve,
+      });
       await host.#begin(signal);
       return host;
     } catch (error) {
@@ -126,7 +139,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     settings: HostSettings,
     { log, disk }: Pick<HostShell<Group>, 'log' | 'disk'>,
     catalogue: Catalogue,
-    start: StartGroup<Group>,
+    { start, serve }: ServeOptions<Group> & { readonly start: StartGroup<Group> },
   ) {
     const { clock, rng, rpc, timeoutMs } = settings.catalogue;
     const { id, membership, timings } = settings.catalogue.settings;
@@ -149,6 +162,8 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     });
     this.#links = links;
     this.requests = links.requests;
+    this.server = new CallServer(this, serve);
+    this.router = new CallRouter(this);
     this.#strangers = new StrangerWatch(catalogue, links.beats, clock, electionTimeoutMaxMs);
     this.facts = new LiveFacts({
       id,
@@ -247,7 +262,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   #review(): void {
     const { hosts, control } = this.catalogue;
     this.#isReviewDue = false;
-    if (this.#closing !== undefined) return;
+    if (this.reconciler.isStopped) return;
     this.#links.setPeers(hosts.map(({ id }) => id).filter((id) => id !== this.id));
     this.facts.noteSilentHosts();
     // Each recovered group is a cluster of one, and would take writes beside its working original (rule G19).
@@ -275,6 +290,8 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     if (request.kind === 'transfer' && this.disk.shortageOf(request.to) > 0) return undefined;
     if (request.kind === 'transfer')
       return await slots?.run(RANK.last, signal, (replica) => replica.transfer(request.to));
+    if (request.number !== 0 && request.step.action === 'remove' && this.router.isInUse)
+      await this.server.drainMember(request.number, request.step, signal);
     const change = (replica: ReplicaControl): Promise<void> => replica.changeMember(request.step, signal);
     return await (request.number === 0 ? change(catalogue.control) : slots?.run(RANK.normal, signal, change));
   }
@@ -308,7 +325,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   }
 
   onTick(): void {
-    if (this.#closing !== undefined) return;
+    if (this.reconciler.isStopped) return;
     const queues = [this.#elections, this.#work, this.restoring];
     this.#links.pace.adjust(
       queues.some(({ waiting }) => waiting > 0),
@@ -336,7 +353,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   /** Reports an error that ends the host. */
   fail(error: GraftError): void {
     if (this.isOpen) this.report(error);
-    void this.close();
+    this.#closing ??= this.#close({ drainsCalls: false });
   }
 
   /** Thousands of groups can fail alike, so each code is delivered once a second, with the number of the others. */
@@ -348,12 +365,13 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#closing ??= this.#close({ drainsCalls: this.router.isInUse && this.catalogue.control.isOpen });
     return this.#closing;
   }
 
-  async #close(): Promise<void> {
+  async #close({ drainsCalls }: { readonly drainsCalls: boolean }): Promise<void> {
     const { groups, catalogue, clock, settings } = this;
+    if (drainsCalls) await this.router.drain();
     this.limits.heaps.close();
     this.reconciler.stop();
     this.#work.close();

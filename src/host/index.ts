@@ -76,6 +76,7 @@ export type { Channel, ChannelContext, ChannelDriver } from '../transport/channe
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
 export type { RpcDriver } from '../transport/rpc-driver.js';
 export type { GroupFailure, HostBackup, HostRestore, SavedGroup } from './backup-directory.js';
+export type { GroupLocation } from './call-router.js';
 export { forceNewCluster } from './force-new-cluster.js';
 export type {
   BackupOptions,
@@ -86,5 +87,6 @@ export type {
   OpenOptions,
   RestoreAllOptions,
   RestoreGroupOptions,
+  ServeOptions,
 } from './options.js';
 export { ReplicaHost } from './replica-host.js';

@@ -149,7 +149,8 @@ export class LocalGroups<Group> implements CopyStoreListener {
   }
 }
 
-export function notHere(name: string, hosts: Iterable<NodeId>): GraftError {
-  const text = `group ${describe(name)} is not on this host, but on ${[...hosts].join(', ')}`;
-  return new GraftError('NOT_HERE', `${text}: open it there, or move it`);
+export function notHere(name: string, placement: Iterable<NodeId>): GraftError {
+  const hosts = [...placement];
+  const text = `group ${describe(name)} is not on this host, but on ${hosts.join(', ')}`;
+  return Object.assign(new GraftError('NOT_HERE', `${text}: open it there, or move it`), { hosts });
 }

@@ -60,6 +60,16 @@ export interface HostOptions<Group = unknown>
   readonly balance?: boolean | undefined;
 }
 
+// Not a part of HostOptions, or `HostOptions<Group>` would not be assignable to `HostOptions<unknown>`.
+/** The option of `ReplicaHost.start` that `call` needs. */
+export interface ServeOptions<Group = unknown, Request = unknown, Response = unknown> {
+  /**
+   * Handles a `call` of any host on this host's replica of the group, which need not be the leader. The request and the
+   * response travel as JSON. Calls run concurrently. Give all hosts the same function.
+   */
+  readonly serve?: ((group: Group, request: Request, name: string) => Response) | undefined;
+}
+
 /** The options of `ReplicaHost.move`. */
 export interface MoveOptions extends Waiting {
   /** The hosts that are to have the group. Without this and `copies`: all hosts, including future ones. */
@@ -68,7 +78,7 @@ export interface MoveOptions extends Waiting {
   readonly copies?: number | undefined;
 }
 
-/** The options of `ReplicaHost.open`. `voters` and `copies` apply only if the group is new. */
+/** The options of `ReplicaHost.open` and `call`. `voters` and `copies` apply only if the group is new. */
 export interface OpenOptions extends MoveOptions {
   /** False to reject with `UNKNOWN_GROUP` instead of creating the group. Default true. */
   readonly create?: boolean | undefined;
@@ -122,10 +132,11 @@ const DEFAULT_REPAIR_AFTER_MS = 300_000;
 const COPIES: OptionRule = { accepts: (value) => value === 1 || value === 3 || value === 5, advice: 'give 1, 3 or 5' };
 
 const { keepSnapshots: _keepSnapshots, priority: _priority, ...INHERITED_OPTIONS } = REPLICATION_OPTIONS;
-const HOST_OPTIONS: OptionTable<HostOptions> = {
+const HOST_OPTIONS: OptionTable<HostOptions & ServeOptions> = {
   ...INHERITED_OPTIONS,
   storage: withMethods(['open'], 'give a SimulatedHostStorage, or a directory'),
   start: ofType('function', 'give (options, name) => Replica.start({ ...options, machine })'),
+  serve: ofType('function', 'give (group, request) => response'),
   maxGroups: integerIn(1, MAX_GROUPS),
   balance: oneOf(true, false),
   copies: COPIES,
@@ -163,10 +174,10 @@ const UNOPENED: LogStorage = {
 };
 
 /** Validates all options before anything is opened. */
-export function parseHostOptions(options: HostOptions, machine: CatalogueMachine): HostSettings {
+export function parseHostOptions(options: HostOptions & ServeOptions<never>, machine: CatalogueMachine): HostSettings {
   checkOptions(options, { call: 'start', prefix: '', names: HOST_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
   const { start: _start, maxGroups = DEFAULT_MAX_GROUPS, balance = true, directory, storage, ...rest } = options;
-  const { copies, zone = options.id, repairAfterMs = DEFAULT_REPAIR_AFTER_MS, ...replication } = rest;
+  const { serve: _serve, copies, zone = options.id, repairAfterMs = DEFAULT_REPAIR_AFTER_MS, ...replication } = rest;
   const { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs } = replication;
   const forGroups = { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs };
   // Any host may create a group, wherever the catalogue's leader is.

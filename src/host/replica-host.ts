@@ -10,6 +10,7 @@ import { ReplicatedMap } from '../replica/map/replicated-map.js';
 import type { ReplicaMembers } from '../replica/members.js';
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { HostBackup, HostRestore } from './backup-directory.js';
+import type { GroupLocation } from './call-router.js';
 import { assertOpen } from './host-parts.js';
 import { HostShell, type StartGroup } from './host-shell.js';
 import {
@@ -25,6 +26,7 @@ import {
   RESTORE_OPTIONS,
   type RestoreAllOptions,
   type RestoreGroupOptions,
+  type ServeOptions,
 } from './options.js';
 
 /** The history of changes in each default map. That of a stand-alone map would be too much for thousands. */
@@ -34,7 +36,7 @@ const MAP_HISTORY_BYTES = 65_536;
  * Runs many replicated groups in one process, such as one for each tenant. Each group is an ordinary replica with its own
  * log and leader. All share one driver and one directory, and a group that is idle costs only memory.
  */
-export class ReplicaHost<Group> implements AsyncDisposable {
+export class ReplicaHost<Group, Request = unknown, Response = unknown> implements AsyncDisposable {
   readonly id: NodeId;
   readonly #shell: HostShell<Group>;
 
@@ -42,9 +44,13 @@ export class ReplicaHost<Group> implements AsyncDisposable {
    * Opens the directory, connects, and joins the other hosts. The groups on the disk start in the background.
    * Rejects as `Replica.start` does, and leaves nothing running then.
    */
-  static start<Group>(options: HostOptions<Group> & { readonly start: StartGroup<Group> }): Promise<ReplicaHost<Group>>;
-  static start<Value>(options: HostOptions<ReplicatedMap<Value>>): Promise<ReplicaHost<ReplicatedMap<Value>>>;
-  static async start(options: HostOptions): Promise<ReplicaHost<unknown>> {
+  static start<Group, Request = unknown, Response = unknown>(
+    options: HostOptions<Group> & ServeOptions<Group, Request, Response> & { readonly start: StartGroup<Group> },
+  ): Promise<ReplicaHost<Group, Request, Awaited<Response>>>;
+  static start<Value, Request = unknown, Response = unknown>(
+    options: HostOptions<ReplicatedMap<Value>> & ServeOptions<ReplicatedMap<Value>, Request, Response>,
+  ): Promise<ReplicaHost<ReplicatedMap<Value>, Request, Awaited<Response>>>;
+  static async start(options: HostOptions): Promise<unknown> {
     const limits = { maxBytes: defaultMaxBytes(), historyBytes: MAP_HISTORY_BYTES };
     const start: StartGroup<unknown> = options?.start ?? ((given) => ReplicatedMap.start({ ...given, ...limits }));
     return new ReplicaHost(await HostShell.start(options, start));
@@ -82,6 +88,29 @@ export class ReplicaHost<Group> implements AsyncDisposable {
   /** Returns this host's replica of a group without waiting, if it runs. The group may just have been removed. */
   peek(name: string): Group | undefined {
     return this.#shell.groups.get(name)?.handle;
+  }
+
+  /**
+   * Runs the option `serve` on a host that has the group, and resolves with its response. Creates the group as {@link open}
+   * does. It goes by this host's catalogue, so the group may just have been removed. **A call never runs twice.**
+   * @throws GraftError `CALL_FAILED` if it ran, and `serve` threw or its response cannot be delivered: see `cause`.
+   *   `OUTCOME_UNKNOWN` if it may have run, which includes an abort after it was sent. After any other error it did not run:
+   *   `NO_LEADER` if no host accepted it within `timeoutMs`; `BUSY`; `COMMAND_TOO_LARGE`; `INVALID_VALUE`; as {@link open}.
+   */
+  async call(name: string, request: Request, options?: OpenOptions): Promise<Response> {
+    if (options === undefined) assertOpen(this.#shell, 'call');
+    else this.#check('call', options, OPEN_OPTIONS);
+    return (await this.#shell.router.call(parseGroupName(name), request, options ?? {})) as Response;
+  }
+
+  /**
+   * Tells where a group is according to this host's catalogue, for programs that route requests by themselves. It asks the
+   * catalogue's leader only for a name that it does not know.
+   * @throws GraftError `UNKNOWN_GROUP`; as `Replica.read`.
+   */
+  async locate(name: string, options: Waiting = {}): Promise<GroupLocation> {
+    const signal = this.#check('locate', options);
+    return await this.#shell.router.locate(parseGroupName(name), signal);
   }
 
   /** Lists all groups, wherever they are, in the order of `<`. @throws GraftError as `Replica.read`. */
@@ -170,7 +199,10 @@ export class ReplicaHost<Group> implements AsyncDisposable {
     return this.#shell.status();
   }
 
-  /** Transfers the leadership of its groups, and closes them, the driver and the log. Idempotent, and never rejects. */
+  /**
+   * Lets calls finish, transfers the leadership of its groups, and closes them, the driver and the log. Idempotent, and never
+   * rejects.
+   */
   close(): Promise<void> {
     return this.#shell.close();
   }

@@ -1,0 +1,246 @@
+import { GraftError } from '../base/errors.js';
+import { describe, type GroupNumber, type NodeId } from '../base/names.js';
+import { preferenceOrder } from '../core/covers/group-covers.js';
+import type { Listing } from '../core/host/catalogue-records.js';
+import { unknownGroup } from '../core/host/catalogue-state.js';
+import { targetVoters, votersAmong } from '../core/host/target.js';
+import { type Waiting, within } from '../runtime/timeouts.js';
+import { CALL_KIND, CallCodec } from './call-codec.js';
+import type { CallParts, CallServer } from './call-server.js';
+import type { GroupCalls } from './group-calls.js';
+import { CallBudget } from './host-limits.js';
+import { settlingMs } from './host-parts.js';
+import { type OpenOptions, parsePlacement } from './options.js';
+import type { RequestOutcome } from './request-sessions.js';
+
+/** The result of `ReplicaHost.locate`. */
+export interface GroupLocation {
+  /** The hosts whose copies vote, best first: reachable ones, then those that stay, then the preferred leader. */
+  readonly hosts: readonly NodeId[];
+  /** The hosts that should vote, the preferred leader first. They differ from `hosts` during a move. */
+  readonly target: readonly NodeId[];
+}
+
+interface RouterParts<Group> extends CallParts<Group> {
+  readonly calls: GroupCalls<Group>;
+  readonly server: CallServer<Group>;
+}
+
+/** A group for which every host has refused a call. */
+interface RefusedGroup {
+  readonly reasons: readonly string[];
+  /** No call is sent before then. */
+  readonly untilMs: number;
+  readonly isProbed: boolean;
+}
+
+/** The pause after all hosts have refused a call. It doubles. */
+const BACKOFF = { firstMs: 5, maxMs: 250 } as const;
+/** How many hosts an error names. */
+const MAX_NAMED_HOSTS = 6;
+
+/**
+ * Takes calls to a host that has their group (docs/internals/groups.md, rule G28, calls). It goes by the local catalogue, which
+ * may be stale: a wrong guess costs only a refusal.
+ */
+export class CallRouter<Group> {
+  readonly #host: RouterParts<Group>;
+  readonly #codec: CallCodec;
+  readonly #waiting = new CallBudget();
+  /** Where groups were found that the catalogue does not show there. At most `maxGroups`. */
+  readonly #foundOn = new Map<string, NodeId>();
+  /** Only groups with waiting calls. */
+  readonly #refused = new Map<string, RefusedGroup>();
+  #hasCalled = false;
+  /** When a closing host gives up the calls that nobody has accepted. */
+  #closesAtMs = Number.POSITIVE_INFINITY;
+
+  constructor(host: RouterParts<Group>) {
+    this.#host = host;
+    this.#codec = new CallCodec(host.requests);
+  }
+
+  /** Whether this host makes or serves calls. */
+  get isInUse(): boolean {
+    return this.#hasCalled || this.#host.server.serve !== undefined;
+  }
+
+  /** See `ReplicaHost.locate`. */
+  async locate(name: string, signal: AbortSignal | undefined): Promise<GroupLocation> {
+    const { catalogue, server, reconciler, settings } = this.#host;
+    await reconciler.until(undefined, () => server.isSettled, { signal, timeoutMs: settlingMs(settings) });
+    const listing = catalogue.machine.listings.get(name) ?? (await catalogue.read({ signal })).listings.get(name);
+    if (listing === undefined) throw unknownGroup(name);
+    return this.#locationOf(listing);
+  }
+
+  /** See `ReplicaHost.call`. */
+  async call(name: string, request: unknown, options: OpenOptions): Promise<unknown> {
+    parsePlacement(options);
+    options.signal?.throwIfAborted();
+    const payload = this.#codec.encodeRequest(name, request);
+    if (!this.#waiting.tryAdd(name, payload))
+      throw new GraftError(
+        'BUSY',
+        `${didNotRun(name)}, because too many calls of this host are waiting: try again later`,
+      );
+    this.#hasCalled = true;
+    try {
+      return await this.#route(name, payload, options);
+    } finally {
+      this.#waiting.remove(name, payload);
+      if (!this.#waiting.has(name)) this.#refused.delete(name);
+    }
+  }
+
+  /** Lets the calls of this host finish, and then those that it serves. The groups must keep running meanwhile. */
+  async drain(): Promise<void> {
+    const { clock, requests, server, settings } = this.#host;
+    const { timeoutMs } = settings.catalogue;
+    this.#closesAtMs = clock.nowMs() + settlingMs(settings);
+    await within(clock, timeoutMs, this.#waiting.untilEmpty());
+    const served = requests.drain().then(() => server.running.untilEmpty());
+    await within(clock, timeoutMs, served);
+  }
+
+  async #route(name: string, payload: Uint8Array, options: OpenOptions): Promise<unknown> {
+    const { id, catalogue, clock, reconciler, settings } = this.#host;
+    const { timeoutMs } = settings.catalogue;
+    const { signal } = options;
+    const sinceMs = clock.nowMs();
+    let reasons: readonly string[] = [];
+    for (let pauseMs: number = BACKOFF.firstMs; ; pauseMs = Math.min(2 * pauseMs, BACKOFF.maxMs)) {
+      if (!catalogue.machine.listings.has(name) && catalogue.control.hasLeader) await this.#lookUp(name, options);
+      if (this.#mayAsk(name)) {
+        const result = await this.#askHosts(name, payload, { signal, sinceMs });
+        if ('response' in result) return result.response;
+        this.#refused.set(name, { reasons: result.reasons, untilMs: clock.nowMs() + pauseMs, isProbed: false });
+      }
+      reasons = this.#refused.get(name)?.reasons ?? reasons;
+      await reconciler.until(name, () => false, { signal, timeoutMs: pauseMs });
+      if (reconciler.isStopped || clock.nowMs() >= this.#closesAtMs)
+        throw new GraftError('NODE_CLOSED', `${didNotRun(name)}, because host ${id} is closing`);
+      if (clock.nowMs() - sinceMs >= timeoutMs) throw this.#unserved(name, reasons);
+    }
+  }
+
+  /** While a group is unavailable, one call probes it for all. Thousands that each asked every host would delay the beats. */
+  #mayAsk(name: string): boolean {
+    const refused = this.#refused.get(name);
+    if (refused === undefined) return true;
+    const nowMs = this.#host.clock.nowMs();
+    if (nowMs < refused.untilMs) return false;
+    // A probe that has not been refused by now is probably running.
+    if (refused.isProbed) this.#refused.delete(name);
+    else this.#refused.set(name, { ...refused, untilMs: nowMs + BACKOFF.maxMs, isProbed: true });
+    return true;
+  }
+
+  /** Offers the call to one host after another. @throws GraftError `CALL_FAILED`, `OUTCOME_UNKNOWN`. */
+  async #askHosts(
+    name: string,
+    payload: Uint8Array,
+    { signal, sinceMs }: Waiting & { readonly sinceMs: number },
+  ): Promise<{ readonly response: unknown } | Pick<RefusedGroup, 'reasons'>> {
+    const { requests, settings } = this.#host;
+    const request = { kind: CALL_KIND, group: this.#leastNumberOf(name), payload };
+    const listed = this.#listedHosts(name);
+    const reasons: string[] = [];
+    for (const host of this.#candidates(name, listed, sinceMs)) {
+      signal?.throwIfAborted();
+      const outcome = await requests.send(host, request, { signal, timeoutMs: settings.catalogue.timeoutMs });
+      if (outcome.kind === 'answer') {
+        this.#refused.delete(name);
+        if (!listed.includes(host) && this.#foundOn.size < settings.maxGroups) this.#foundOn.set(name, host);
+        return { response: this.#codec.decodeResponse(outcome.payload, { name, host }) };
+      }
+      this.#foundOn.delete(name);
+      const reason = `host ${host} ${outcome.reason}`;
+      if (!this.mayTryElsewhere(outcome)) throw mayHaveRun(name, reason, signal);
+      reasons.push(reason);
+    }
+    return { reasons };
+  }
+
+  /** A silent host may have run the call. */
+  protected mayTryElsewhere({ kind }: RequestOutcome): boolean {
+    return kind === 'notRun';
+  }
+
+  /** Asks the catalogue's leader for a group that is not listed here, or creates it. */
+  async #lookUp(name: string, options: OpenOptions): Promise<void> {
+    const { catalogue, calls } = this.#host;
+    const { create = true, signal } = options;
+    try {
+      if (!create || !catalogue.isCurrent) await catalogue.read({ signal });
+      if (create) await calls.create(name, options);
+    } catch (cause) {
+      // It is the creation whose outcome is unknown, not the call.
+      if (!(cause instanceof GraftError && cause.code === 'OUTCOME_UNKNOWN')) throw cause;
+      const text = `${didNotRun(name)}, because the catalogue has not confirmed the group's creation: try again`;
+      throw new GraftError('NO_LEADER', text, { cause });
+    }
+    const { machine } = catalogue;
+    if (!create && !machine.listings.has(name) && machine.pendingOf(name) === undefined) throw unknownGroup(name);
+  }
+
+  /** Any group of this name with a lower number has been removed. */
+  #leastNumberOf(name: string): GroupNumber {
+    const { listings, reservations, index } = this.#host.catalogue.machine;
+    return (listings.get(name) ?? reservations.get(name))?.number ?? index + 1;
+  }
+
+  /** If the catalogue may be far behind, as after a restart without its quorum, any host may have the group. */
+  #candidates(name: string, listed: readonly NodeId[], sinceMs: number): Iterable<NodeId> {
+    const { catalogue, clock, server, settings } = this.#host;
+    if (!server.isSettled) return [];
+    if (catalogue.isCurrent && catalogue.control.hasLeader && clock.nowMs() - sinceMs < settlingMs(settings))
+      return listed;
+    const found = this.#foundOn.get(name);
+    return new Set([...(found === undefined ? [] : [found]), ...listed, ...catalogue.hosts.map(({ id }) => id)]);
+  }
+
+  /** A host of the target may vote before the report says so. */
+  #listedHosts(name: string): readonly NodeId[] {
+    const listing = this.#host.catalogue.machine.listings.get(name);
+    if (listing === undefined) return [];
+    const { hosts, target } = this.#locationOf(listing);
+    return hosts.concat(target.filter((id) => !hosts.includes(id)));
+  }
+
+  #locationOf(listing: Listing): GroupLocation {
+    const { catalogue, facts, disk } = this.#host;
+    const { leader, report, turn } = listing;
+    const target = preferenceOrder(targetVoters(catalogue.placementOf(listing)), turn, leader);
+    const rank = (id: NodeId): number => {
+      if (!facts.isReachable(id)) return target.length + 2;
+      // A host whose disk is full hands over its groups, and may stop following them.
+      if (disk.shortageOf(id) > 0) return target.length + 1;
+      return target.includes(id) && id !== listing.refilling ? target.indexOf(id) : target.length;
+    };
+    const voters = report === undefined ? target : votersAmong(report.members);
+    return { hosts: [...voters].sort((one, other) => rank(one) - rank(other)), target };
+  }
+
+  #unserved(name: string, refusals: readonly string[]): GraftError {
+    const { catalogue, settings } = this.#host;
+    const reasons = refusals.slice(0, MAX_NAMED_HOSTS);
+    if (!catalogue.control.hasLeader) reasons.unshift('the catalogue has no leader');
+    const text = `${didNotRun(name)}, because no host accepted it within ${settings.catalogue.timeoutMs} ms`;
+    return new GraftError('NO_LEADER', `${text}: ${reasons.join('; ') || 'this host is still starting'}`);
+  }
+}
+
+function didNotRun(name: string): string {
+  return `the call to group ${describe(name)} did not run`;
+}
+
+function mayHaveRun(name: string, why: string, signal: AbortSignal | undefined): GraftError {
+  const text = `the call to group ${describe(name)} may have run, or may still run: ${why}`;
+  const advice = 'Repeat it only if running it twice does no harm';
+  return new GraftError(
+    'OUTCOME_UNKNOWN',
+    `${text}. ${advice}`,
+    signal?.aborted ? { cause: signal.reason } : undefined,
+  );
+}

@@ -1,0 +1,121 @@
+import { causeText, GraftError } from '../base/errors.js';
+import type { GroupNumber } from '../base/names.js';
+import type { MemberStep } from '../core/membership/membership-view.js';
+import { CALL_KIND, CallCodec } from './call-codec.js';
+import type { GroupCopy } from './group-copy.js';
+import { CallBudget } from './host-limits.js';
+import { type HostParts, settlingMs } from './host-parts.js';
+import { type HostRequests, notRun } from './host-requests.js';
+import type { ServeOptions } from './options.js';
+import { RANK } from './rationed-queue.js';
+import type { PeerRequest, RequestOutcome } from './request-sessions.js';
+
+/** Asks a host to finish the calls on its copy. The payload is the version of the configuration, in decimal digits. */
+const DRAIN_KIND = 'drain';
+
+export interface CallParts<Group> extends HostParts<Group> {
+  readonly requests: HostRequests;
+}
+
+/**
+ * Runs the user's `serve` for the calls of all hosts (docs/internals/groups.md, rule G28, calls). Once `serve` has begun, a
+ * call cannot go elsewhere, so a copy that is unlikely to complete it refuses it before that.
+ */
+export class CallServer<Group> {
+  readonly running = new CallBudget();
+  readonly serve: ServeOptions<Group>['serve'];
+  readonly #host: CallParts<Group>;
+  readonly #codec: CallCodec;
+  readonly #settledAtMs: number;
+  /** The copies that a leader is about to remove from the configuration of that version. The removal may never happen. */
+  readonly #leaving = new WeakMap<GroupCopy<Group>, { readonly version: number; readonly untilMs: number }>();
+
+  constructor(host: CallParts<Group>, serve: ServeOptions<Group>['serve']) {
+    this.#host = host;
+    this.serve = serve;
+    this.#codec = new CallCodec(host.requests);
+    this.#settledAtMs = host.clock.nowMs() + settlingMs(host.settings);
+    host.requests.handle(CALL_KIND, (request) => this.#onCall(request));
+    host.requests.handle(DRAIN_KIND, (request) => this.#onDrain(request));
+  }
+
+  /**
+   * Whether this host may act on what it knows. After a restart that may include groups which were removed long ago, so it
+   * waits for the catalogue, but only as long as `open()` does (rule G2, catalogue).
+   */
+  get isSettled(): boolean {
+    return this.#host.catalogue.isCurrent || this.#host.clock.nowMs() >= this.#settledAtMs;
+  }
+
+  /**
+   * Called by a group's leader before it removes a member, whose pending proposals would never learn their outcome. A silent
+   * host, or a call that hangs, delays the removal by `timeoutMs` at most.
+   * @throws GraftError `BUSY` if that host may have running calls, and cannot be asked at the moment.
+   */
+  async drainMember(group: GroupNumber, { id, version }: MemberStep, signal: AbortSignal): Promise<void> {
+    const { requests, settings } = this.#host;
+    const request = { kind: DRAIN_KIND, group, payload: Buffer.from(`${version}`) };
+    const outcome = await requests.send(id, request, { signal, timeoutMs: settings.catalogue.timeoutMs });
+    signal.throwIfAborted();
+    if (outcome.kind === 'notRun' && requests.hasSession(id))
+      throw new GraftError('BUSY', `host ${id} ${outcome.reason}`);
+  }
+
+  async #onDrain({ group, payload }: PeerRequest): Promise<RequestOutcome> {
+    const { groups, clock, reconciler, settings } = this.#host;
+    const { timeoutMs } = settings.catalogue;
+    const copy = groups.copies.get(group);
+    if (copy !== undefined) {
+      const version = Math.max(Number(Buffer.from(payload).toString()), this.#leaving.get(copy)?.version ?? 0);
+      this.#leaving.set(copy, { version, untilMs: clock.nowMs() + 2 * timeoutMs });
+      await reconciler.until(copy.name, () => !this.running.has(copy.name), { timeoutMs });
+    }
+    return { kind: 'answer', payload: new Uint8Array() };
+  }
+
+  async #onCall({ group, payload }: PeerRequest): Promise<RequestOutcome> {
+    const { groups, reconciler } = this.#host;
+    const { serve } = this;
+    if (serve === undefined) return notRun('was started without the option serve');
+    if (reconciler.isStopped) return notRun('is closing');
+    const { name, request } = this.#codec.decodeRequest(payload);
+    const copy = groups.get(name);
+    if (copy === undefined || !this.isMeant(copy, group)) return notRun('has no copy');
+    const { handle, failure } = copy;
+    if (handle === undefined) {
+      if (failure !== undefined) return notRun(`has a copy that has failed (${causeText(failure)})`);
+      copy.prioritize(RANK.awaited);
+      return notRun('has a copy that is not running');
+    }
+    const obstacle = this.obstacleOf(copy);
+    if (obstacle !== undefined) {
+      copy.run?.called();
+      return notRun(obstacle);
+    }
+    if (!this.running.tryAdd(name, payload)) return notRun('has too many running calls');
+    try {
+      return { kind: 'answer', payload: this.#codec.encodeResponse(await serve(handle, request, name)) };
+    } catch (error) {
+      return { kind: 'answer', payload: this.#codec.encodeError(error, { hasReturned: false }) };
+    } finally {
+      this.running.remove(name, payload);
+      reconciler.wake(name);
+    }
+  }
+
+  /** A lower number is that of a group which the caller knows to be removed. A higher one is news to the caller. */
+  protected isMeant({ number }: GroupCopy<Group>, least: GroupNumber): boolean {
+    return number === least || (number > least && this.isSettled);
+  }
+
+  protected obstacleOf(copy: GroupCopy<Group>): string | undefined {
+    const { clock, settings } = this.#host;
+    const { replica } = copy;
+    if (replica === undefined || replica.isFilling) return 'has a copy that is joining or has left';
+    const leaving = this.#leaving.get(copy);
+    if (leaving !== undefined && clock.nowMs() < leaving.untilMs && replica.view().version <= leaving.version)
+      return 'is leaving the group';
+    if (!replica.hasLeader) return 'knows no leader of the group';
+    return settings.forGroups.forward === false && !replica.isLeader ? 'does not lead the group' : undefined;
+  }
+}
