@@ -112,17 +112,25 @@ export class ClusterRestore<Group> {
     const [restored, existing, unpinned, failed]: [string[], string[], string[], GroupFailure[]] = [[], [], [], []];
     const foreign = new ForeignCopies(this.#host);
     const failures: unknown[] = [];
-    const handle = async (saved: SavedGroup): Promise<void> => {
+    const restore = async (saved: SavedGroup): Promise<void> => {
       const { name, file } = saved;
-      if (this.#isSkipped(saved)) existing.push(name);
-      else {
-        const group = { ...this.#placed(saved), file: this.#directory.pathOf(file) };
-        // The groups that are waiting for room must not begin once the call is bound to reject.
-        const begin = (): Promise<unknown> => (failures.length > 0 ? Promise.reject(failures[0]) : restoreOne(group));
-        const failure = await (group.copies === undefined ? begin() : foreign.admit(name, signal, begin));
-        if (failure === undefined) restored.push(name);
-        else failed.push(failureOf(name, failure));
-        if (group.voters !== saved.voters) unpinned.push(name);
+      const group = { ...this.#placed(saved), file: this.#directory.pathOf(file) };
+      // The groups that are waiting for room must not begin once the call is bound to reject.
+      const begin = (): Promise<unknown> => (failures.length > 0 ? Promise.reject(failures[0]) : restoreOne(group));
+      const failure = await (group.copies === undefined ? begin() : foreign.admit(name, signal, begin));
+      if (failure === undefined) restored.push(name);
+      else failed.push(failureOf(name, failure));
+      if (group.voters !== saved.voters) unpinned.push(name);
+    };
+    const handle = async (saved: SavedGroup): Promise<void> => {
+      const { name } = saved;
+      try {
+        if (this.#isSkipped(saved)) existing.push(name);
+        else await restore(saved);
+      } catch (error) {
+        // Another call has restored or created it while this one waited for its slot.
+        if (!(error instanceof GraftError && error.code === 'GROUP_EXISTS')) throw error;
+        existing.push(name);
       }
       this.#checkRunning();
       onProgress?.({ name, groups: restored.length + existing.length + failed.length, totalGroups: groups.length });

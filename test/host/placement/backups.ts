@@ -1,5 +1,5 @@
 // What the tests of backups and restores of groups with `copies` share.
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { ZonedHosts } from './clusters.js';
@@ -11,7 +11,7 @@ export async function withFiles(hosts, promise, onStep = () => undefined) {
   promise.then(done, done);
   while (!isSettled) {
     await setImmediate();
-    if (process.getActiveResourcesInfo().some((name) => /^(?:FSReq|CloseReq)/.test(name))) continue;
+    while (process.getActiveResourcesInfo().some((name) => /^(?:FSReq|CloseReq)/.test(name))) await setTimeout(1);
     await hosts.clock.advance(10);
     onStep();
   }

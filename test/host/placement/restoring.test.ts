@@ -10,6 +10,7 @@ import { BackupDirectory } from '../../../src/host/backup-directory.js';
 import { checkDropped } from '../../../src/host/force-new-cluster.js';
 import { recoverHost } from '../../../src/host/host-recovery.js';
 import { ReplicatedMap } from '../../../src/host/index.js';
+import { LiveFacts } from '../../../src/host/live-facts.js';
 import { seededRng } from '../../../src/testing/index.js';
 import { UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
 import { backupOf, eventually, problemsOf } from '../operations/scenarios.js';
@@ -115,8 +116,32 @@ describe('a request does not create its group empty', () => {
     const { first, finish } = await pauseRestore(hosts, await backupOfGroups(3));
     const requests = Promise.all([first, read(hosts, 'b', 'g1'), hosts.host('c').call('g2', {})]);
     await hosts.settle(hosts.host('a').open('unrelated'));
+    await hosts.clock.advance(500);
     await finish();
     expect(await hosts.settle(requests)).toEqual(values);
+  });
+
+  test('on the restoring host before the upgrade, when the catalogue must get no new command', async () => {
+    const hosts = await ZonedHosts.start('a', { copies: undefined });
+    await hosts.fill(1);
+    const { directory } = await backUp(hosts, 'a');
+    await hosts.settle(hosts.any.remove('g0'));
+    vi.spyOn(LiveFacts.prototype, 'isUpgraded', 'get').mockReturnValue(false);
+    const [warn, add] = [vi.spyOn(process, 'emitWarning').mockReturnValue(), vi.spyOn(AwaitedGroups.prototype, 'add')];
+    const [, value] = await withFiles(hosts, Promise.all([hosts.any.restoreAll(directory), read(hosts, 'a', 'g0')]));
+    expect([value, add.mock.calls]).toEqual(['g0', []]);
+    expect(`${warn.mock.calls[0][0]}`).toMatch(/send no requests until/);
+  });
+
+  test('after the restoring host was lost while its groups were pending', async () => {
+    const [hosts, directory] = [await ZonedHosts.start('a b c'), await backupOfGroups(2)];
+    hosts.any.restoreAll(directory, { copies: 3 }).catch(() => undefined);
+    while (hosts.host('b').status().local === 0) await withFiles(hosts, Promise.resolve());
+    hosts.kill('a');
+    const request = read(hosts, 'c', 'g0');
+    expect((await restoreAll(hosts, 'b', directory)).restored).toEqual(['g0', 'g1']);
+    expect(await hosts.settle(request)).toMatch(/^(?:g0|BUSY|NOT_HERE)$/);
+    await hosts.expectData();
   });
 
   test('after all hosts have crashed, even if a corrupt backup is tried next', async () => {

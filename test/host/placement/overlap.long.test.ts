@@ -1,7 +1,6 @@
 // nats-server#6720, #8432: on groups with `copies`, the moves to a new host, a refill, a restore and the removal of a host overlap,
 // and hosts are killed at each step. GRAFT_KILL_STRIDE=1 leaves out no step.
 import { expect, test } from 'vitest';
-import { rounds } from '../../support/rounds.js';
 import {
   backupOf,
   eventually,
@@ -59,7 +58,7 @@ async function run(killAtStep, victims) {
   const killed = haveEnded() ? [] : victims;
   if (killed.length === 0) expect(Object.values(calls).map(({ outcome }) => outcome)).toEqual(['ok', 'ok', 'ok']);
   for (const id of killed) hosts.kill(id);
-  await hosts.clock.advance(killAtStep % 5 < 2 ? 10 : 1_500);
+  await hosts.clock.advance(killAtStep % 4 < 2 ? 10 : 1_500);
   for (const id of killed) expect(await outcomeOf(hosts.start(id))).toMatch(id === 'd' ? /ok|MEMBER_REMOVED/ : 'ok');
   await eventually(hosts, () => haveEnded(killed));
 
@@ -94,7 +93,7 @@ async function expectNothingLost(hosts, acknowledged, restored, outcome) {
 test('no acknowledged write is lost, and each group ends with three copies on the remaining hosts', {
   timeout: 600_000,
 }, async () => {
-  const stride = Number(process.env.GRAFT_KILL_STRIDE ?? rounds({ quick: 23, all: 3 }));
+  const stride = Number(process.env.GRAFT_KILL_STRIDE ?? 5);
   let kills = 0;
   for (let step = Math.ceil(stride / 2); ; step += stride, kills++) {
     const ids = VICTIMS[kills % VICTIMS.length];
@@ -103,5 +102,5 @@ test('no acknowledged write is lost, and each group ends with three copies on th
     });
     if (!hasKilled) break;
   }
-  expect(kills).toBeGreaterThanOrEqual(2);
+  expect(kills).toBeGreaterThanOrEqual(VICTIMS.length);
 });

@@ -30,7 +30,7 @@ test('verify names the groups that a backup lacks, and force-new-cluster those t
   await a.backup(partial, { stale: true });
   await a.close();
 
-  const matching = expect.stringMatching;
+  const matching = (pattern) => expect.stringMatching(pattern);
   const verify = (...args) => graftHere(['snapshot', 'verify', ...args]);
   expect(await verify(whole)).toMatchObject({ code: 0, stdout: matching(/is intact: 2 groups/) });
   expect(await verify(partial)).toMatchObject({
