@@ -1,7 +1,12 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import { describe } from '../base/names.js';
-import { type CatalogueResult, MAX_GROUPS, type Placement, type Restored } from '../core/host/catalogue-records.js';
+import {
+  type CatalogueResult,
+  MAX_LISTED_GROUPS,
+  type Placement,
+  type Restored,
+} from '../core/host/catalogue-records.js';
 import { restoreOvertaken } from '../core/host/catalogue-state.js';
 import { placementRefusal, restoreRefusal, upgradeRefusal } from '../core/host/refusals.js';
 import { choiceOf, targetVoters, votersAmong } from '../core/host/target.js';
@@ -131,7 +136,7 @@ export class GroupRestores<Group> {
     reconciler.post({ kind: 'restoreBegun', name });
     try {
       reserved = await catalogue.propose(
-        { op: 'reserve', name, by: id, replace, limit: copies === undefined ? settings.maxGroups : MAX_GROUPS },
+        { op: 'reserve', name, by: id, replace, limit: copies === undefined ? settings.maxGroups : MAX_LISTED_GROUPS },
         { signal },
       );
       if (reserved === undefined) throw restoreOvertaken(name);

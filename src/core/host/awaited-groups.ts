@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { type AwaitedGroup, MAX_GROUPS } from './catalogue-records.js';
+import { type AwaitedGroup, MAX_LISTED_GROUPS } from './catalogue-records.js';
 
 /** The ticket of a name that no call may withdraw. */
 const NO_TICKET = 0;
@@ -31,8 +31,8 @@ export class AwaitedGroups {
   /** @throws GraftError `TOO_MANY_GROUPS` unless the cluster could hold these names as well as its `listed` groups. */
   checkLimit(names: readonly string[], listed: number): void {
     const added = names.filter((name) => !this.has(name)).length;
-    if (added === 0 || listed + this.#tickets.size + added <= MAX_GROUPS) return;
-    const text = `nothing was restored: with this backup, the cluster would have more than ${MAX_GROUPS} groups`;
+    if (added === 0 || listed + this.#tickets.size + added <= MAX_LISTED_GROUPS) return;
+    const text = `nothing was restored: with this backup, the cluster would have more than ${MAX_LISTED_GROUPS} groups`;
     throw new GraftError('TOO_MANY_GROUPS', `${text}. Remove groups, or restore it into another cluster`);
   }
 

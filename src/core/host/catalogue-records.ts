@@ -19,7 +19,7 @@ export interface GroupReport {
 }
 
 /** The most groups that a catalogue lists. Every host keeps all listings in memory. */
-export const MAX_GROUPS = 20_000;
+export const MAX_LISTED_GROUPS = 20_000;
 
 /** What a host has registered about itself (rule G22, choosing). */
 export interface HostProfile {

@@ -14,7 +14,7 @@ import {
   type HostProfile,
   hasReports,
   type Listing,
-  MAX_GROUPS,
+  MAX_LISTED_GROUPS,
   type Placement,
   type PlannedChange,
   type Reservation,
@@ -194,7 +194,7 @@ export class CatalogueState {
   #create(command: Command<'create'>, entry: CatalogueEntry): Listing | undefined {
     const { name, seats, choice, limit, seenIndex } = command;
     if (this.awaited.has(name)) return undefined;
-    this.#checkLimit(name, choice === undefined ? limit : MAX_GROUPS);
+    this.#checkLimit(name, choice === undefined ? limit : MAX_LISTED_GROUPS);
     const voters = this.#checkedHosts({ name, number: entry.index }, command);
     const staying = seats.filter(({ voter }) => (choice ? voters?.includes(voter) : !this.isRetired(voter, seenIndex)));
     if (staying.length === 0)
@@ -363,7 +363,7 @@ export class CatalogueState {
     if (count < limit) return;
     const text = `group ${describe(name)} was not created: there are ${count} groups`;
     const advice =
-      limit < MAX_GROUPS
+      limit < MAX_LISTED_GROUPS
         ? `and maxGroups is ${limit}. Remove groups, or raise maxGroups and the memory of all hosts`
         : 'which is the most that a cluster holds. Remove groups, or start a second cluster';
     throw new GraftError('TOO_MANY_GROUPS', `${text}, ${advice}`);

@@ -3,7 +3,7 @@ import { truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { AwaitedGroups } from '../../../src/core/host/awaited-groups.js';
-import { MAX_GROUPS } from '../../../src/core/host/catalogue-records.js';
+import { MAX_LISTED_GROUPS } from '../../../src/core/host/catalogue-records.js';
 import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
 import { LeaderRules } from '../../../src/core/host/leader-rules.js';
 import { BackupDirectory } from '../../../src/host/backup-directory.js';
@@ -190,7 +190,10 @@ describe('a request does not create its group empty', () => {
       new CatalogueState(),
       { index: 1, timeMs: 0, machineVersion: 2 },
     ];
-    before.apply({ op: 'await', names: Array.from({ length: MAX_GROUPS }, (_, at) => `g${at}`), ticket: 7 }, entry);
+    before.apply(
+      { op: 'await', names: Array.from({ length: MAX_LISTED_GROUPS }, (_, at) => `g${at}`), ticket: 7 },
+      entry,
+    );
     state.load(JSON.parse(JSON.stringify(before.head)), []);
     state.apply({ op: 'create', name: 'g0', seats: [{ voter: 'a', storageId: 1 }], limit: 9 }, entry);
     expect(state.listings.size).toBe(0);
