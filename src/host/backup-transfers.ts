@@ -37,8 +37,8 @@ const PART_BYTES = 128 * 1_024;
 const HEADER_BYTES = 64;
 /** Enough for two backups of the cluster at once. */
 const MAX_UPLOADS = 16;
-/** The time for encoding a state or sending a part, on top of `timeoutMs`. A host that falls silent is given up much sooner. */
-const RESPONSE_MS = 60_000;
+/** The time for computing the checksum of a large database, on top of `timeoutMs`. A host that falls silent is given up much sooner. */
+const RESPONSE_MS = 900_000;
 
 const count = numberWhere((value) => Number.isSafeInteger(value) && value >= 0);
 const readOpened = objectWith<Omit<SnapshotStream, typeof Symbol.asyncIterator> & Pick<GroupSnapshot, 'isFilling'>>({
