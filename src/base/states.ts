@@ -164,6 +164,8 @@ export interface GroupsStatus {
   readonly problems: Readonly<Record<GroupProblem, number>>;
   /** The first 20 of them, the worst problems first. */
   readonly unhealthy: readonly UnhealthyGroup[];
+  /** Up to 20 names that no request can create until they are restored or removed. Absent if there are none. */
+  readonly awaitingRestore?: readonly string[] | undefined;
   /** The hosts that are being removed, and still have groups. */
   readonly retiring: readonly NodeId[];
   /** The size of the shared log, without snapshots. */

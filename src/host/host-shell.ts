@@ -229,6 +229,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.limits.heaps.start(this.id, catalogue.control);
     await this.#links.open(signal);
     this.groups.start();
+    this.backups.transfers.start();
     catalogue.listener = this;
     this.#review();
     void catalogue.catchUp();
@@ -377,6 +378,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.reconciler.stop();
     this.#work.close();
     this.restoring.close();
+    this.backups.transfers.close();
     if (catalogue.control.isOpen) {
       const { drainTimeoutMs, timeoutMs } = settings.catalogue;
       await within(clock, drainTimeoutMs + timeoutMs, groups.handOver());

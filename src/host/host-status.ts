@@ -31,11 +31,14 @@ export function summarizeGroups(
     if (problem !== undefined) add({ name, problem, ...(problem === 'failed' && { code }) });
   }
   for (const name of unreachableGroups(facts)) if (!byName.has(name)) add({ name, problem: 'noLeader' });
+  const awaited = facts.catalogue.awaited.names;
+  if (facts.leadsCatalogue) for (const name of awaited) if (!byName.has(name)) add({ name, problem: 'noLeader' });
   unhealthy.sort((one, other) => GROUP_PROBLEMS.indexOf(one.problem) - GROUP_PROBLEMS.indexOf(other.problem));
   const { listings, retirements } = facts.catalogue;
   return {
     ...{ listed: listings.size, local: byName.size, leading, resting, problems },
     unhealthy: unhealthy.slice(0, MAX_NAMED_GROUPS),
+    ...(awaited.length > 0 && { awaitingRestore: awaited.slice(0, MAX_NAMED_GROUPS) }),
     retiring: [...retirements.keys()],
   };
 }

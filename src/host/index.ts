@@ -86,6 +86,7 @@ export type {
   HostOptions,
   MoveOptions,
   OpenOptions,
+  RemoveOptions,
   RestoreAllOptions,
   RestoreGroupOptions,
   ServeOptions,

@@ -12,7 +12,7 @@ import {
   withMethods,
 } from '../base/options.js';
 import { TIMINGS_GROUP } from '../base/timings.js';
-import { MAX_GROUPS } from '../core/host/catalogue-records.js';
+import { MAX_LISTED_GROUPS } from '../core/host/catalogue-records.js';
 import {
   parseReplicaOptions,
   REPLICA_CLUSTER,
@@ -89,8 +89,17 @@ export interface OpenOptions extends MoveOptions {
   readonly create?: boolean | undefined;
 }
 
+/** The options of `ReplicaHost.remove`. */
+export interface RemoveOptions extends Waiting {
+  /**
+   * True to remove or replace a group with `copies` although no majority of its hosts answers. Stop those hosts first: if they
+   * are only cut off, they go on acknowledging writes, which are lost. Default false.
+   */
+  readonly force?: boolean | undefined;
+}
+
 /** The options of `ReplicaHost.restore`. */
-export interface RestoreGroupOptions extends MoveOptions {
+export interface RestoreGroupOptions extends MoveOptions, RemoveOptions {
   /** True to replace a group of that name, which is lost then. Default false. */
   readonly replace?: boolean | undefined;
 }
@@ -105,14 +114,16 @@ export interface GroupsProgress {
 
 /** The options of `ReplicaHost.backup`. */
 export interface BackupOptions extends Waiting {
-  /** True to take what this host has applied, without asking any leader. Default false. */
+  /** True to take what one host of each group has applied, without asking any leader. Default false. */
   readonly stale?: boolean | undefined;
   /** Called after each group. */
   readonly onProgress?: ((progress: GroupsProgress) => void) | undefined;
 }
 
 /** The options of `ReplicaHost.restoreAll`. */
-export interface RestoreAllOptions extends Omit<BackupOptions, 'stale'> {
+export interface RestoreAllOptions extends Omit<BackupOptions, 'stale'>, RemoveOptions {
+  /** Places all groups with so many copies, except those that keep their `voters`. Default: as in the backup. */
+  readonly copies?: number | undefined;
   /** True to replace the groups that exist, which are lost then. Default false. */
   readonly replace?: boolean | undefined;
 }
@@ -144,7 +155,7 @@ const HOST_OPTIONS: OptionTable<HostOptions & ServeOptions> = {
   start: ofType('function', 'give (options, name) => Replica.start({ ...options, machine })'),
   serve: ofType('function', 'give (group, request) => response'),
   deleteDatabase: ofType('function', 'give (id) => rm(pathOf(id), { force: true })'),
-  maxGroups: integerIn(1, MAX_GROUPS),
+  maxGroups: integerIn(1, MAX_LISTED_GROUPS),
   balance: oneOf(true, false),
   copies: COPIES,
   zone: { accepts: isGroupName, advice: `give 1 to ${MAX_NAME_LENGTH} characters, and no control character` },
@@ -156,10 +167,12 @@ export const MOVE_OPTIONS: WaitingGroups = { group: { prefix: '', names: MOVE_TA
 export const OPEN_OPTIONS: WaitingGroups = {
   group: { prefix: '', names: { ...MOVE_TABLE, create: oneOf(true, false) } satisfies OptionTable<OpenOptions> },
 };
+const REMOVE_TABLE: OptionTable<RemoveOptions> = { force: oneOf(true, false), signal: true };
+export const REMOVE_OPTIONS: WaitingGroups = { group: { prefix: '', names: REMOVE_TABLE } };
 export const RESTORE_OPTIONS: WaitingGroups = {
   group: {
     prefix: '',
-    names: { ...MOVE_TABLE, replace: oneOf(true, false) } satisfies OptionTable<RestoreGroupOptions>,
+    names: { ...MOVE_TABLE, ...REMOVE_TABLE, replace: oneOf(true, false) } satisfies OptionTable<RestoreGroupOptions>,
   },
 };
 
@@ -170,7 +183,12 @@ export const BACKUP_OPTIONS: WaitingGroups = {
 export const RESTORE_ALL_OPTIONS: WaitingGroups = {
   group: {
     prefix: '',
-    names: { ...ALL_GROUPS_TABLE, replace: oneOf(true, false) } satisfies OptionTable<RestoreAllOptions>,
+    names: {
+      ...ALL_GROUPS_TABLE,
+      ...REMOVE_TABLE,
+      copies: COPIES,
+      replace: oneOf(true, false),
+    } satisfies OptionTable<RestoreAllOptions>,
   },
 };
 

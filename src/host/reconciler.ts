@@ -139,6 +139,10 @@ export class Reconciler {
     for (const check of this.#waiters.get(subject) ?? []) check();
   }
 
+  wakeAll(): void {
+    for (const subject of this.#waiters.keys()) this.wake(subject);
+  }
+
   /** Decides nothing more, cancels the requests, and ends all waits. */
   stop(): void {
     this.#isStopped = true;
@@ -146,7 +150,7 @@ export class Reconciler {
     this.#confirmation?.cancel();
     for (const timer of this.#deadlines.values()) timer.cancel();
     for (const request of this.#requests.values()) request.abort();
-    for (const subject of this.#waiters.keys()) this.wake(subject);
+    this.wakeAll();
   }
 
   #flush(): void {

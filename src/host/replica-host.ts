@@ -22,8 +22,10 @@ import {
   OPEN_OPTIONS,
   type OpenOptions,
   parseGroupName,
+  REMOVE_OPTIONS,
   RESTORE_ALL_OPTIONS,
   RESTORE_OPTIONS,
+  type RemoveOptions,
   type RestoreAllOptions,
   type RestoreGroupOptions,
   type ServeOptions,
@@ -121,12 +123,12 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
 
   /**
    * Deletes a group with its data, on all hosts. Those that are down do it when they return. The name may be used again.
-   * @returns whether there was such a group.
-   * @throws GraftError as `Replica.propose`.
+   * @returns whether there was such a group, or the name awaited a restore.
+   * @throws GraftError `UNSAFE_CHANGE` if it needs `force`; as `Replica.propose`.
    */
-  async remove(name: string, options: Waiting = {}): Promise<boolean> {
-    const signal = this.#check('remove', options);
-    return await this.#shell.calls.remove(parseGroupName(name), signal);
+  async remove(name: string, options: RemoveOptions = {}): Promise<boolean> {
+    this.#check('remove', options, REMOVE_OPTIONS);
+    return await this.#shell.calls.remove(parseGroupName(name), options);
   }
 
   /**
@@ -173,8 +175,8 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
   }
 
   /**
-   * Backs up all groups of this host into an empty directory, which is made if it is missing. Each group is consistent by
-   * itself, but there is no common instant. **Check `missing`**, which names the groups that are elsewhere or have failed.
+   * Backs up all groups of the cluster into an empty directory, which is made if it is missing. Each group is consistent by
+   * itself, but there is no common instant. **Check `missing`**, which names the groups that no host could deliver.
    * With `stale`, check `incomplete` too.
    * @throws GraftError `DIRECTORY_NOT_EMPTY`; `LOG_WRITE_FAILED`; as `Replica.read`. Its files are removed then, unless all
    *   groups were written or the host has closed.
@@ -186,8 +188,10 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
 
   /**
    * Verifies a whole {@link backup}, and then restores its groups. Without `replace` it leaves existing groups alone, so after
-   * an interruption it can be repeated. The hosts may have other ids than those of the backup.
-   * @throws GraftError `BACKUP_CORRUPT` or `LOG_READ_FAILED`, before anything has changed; as {@link restore}.
+   * an interruption it can be repeated. The hosts may differ from those of the backup. No request can create a group of the
+   * backup until it is restored or {@link remove} is called, even if this call is interrupted.
+   * @throws GraftError `BACKUP_CORRUPT`, `LOG_READ_FAILED`, or as {@link move} for `copies`, before anything has changed; as
+   *   {@link restore}.
    */
   async restoreAll(directory: string, options: RestoreAllOptions = {}): Promise<HostRestore> {
     this.#check('restoreAll', options, RESTORE_ALL_OPTIONS);

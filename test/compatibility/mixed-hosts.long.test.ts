@@ -1,4 +1,5 @@
 // Operations on groups and hosts during a rolling upgrade from 413ddf5 (docs/internals/groups.md, rule G31, upgrade).
+
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import {
   addHost,
@@ -15,6 +16,7 @@ import {
   votingHosts,
   write,
 } from '../host/operations/scenarios.js';
+import { backUp, restoreAll } from '../host/placement/backups.js';
 import { installRelease } from './rolling-upgrade/installation.js';
 import { CURRENT, libraryOf, MixedHosts } from './rolling-upgrade/mixed-hosts.js';
 
@@ -326,3 +328,15 @@ async function stallSnapshot(hosts, id) {
     });
   });
 }
+
+test('a backup fetches groups from upgraded hosts and names those of old ones, and either release restores it', async () => {
+  const { hosts } = await mixed('a');
+  for (const id of ['a', 'c']) await write(hosts, id, `on-${id}`, 'live', { voters: [id] });
+  const { directory, missing } = await backUp(hosts, 'b');
+  expect(missing).toMatchObject([{ name: 'on-c', code: 'NOT_HERE' }]);
+  for (const id of ['b', 'c']) {
+    await hosts.settle(hosts.host(id).remove('on-a'));
+    expect((await restoreAll(hosts, id, directory)).restored).toEqual(['on-a']);
+    await expectPlan(hosts, 'on-a', 'live', ['a']);
+  }
+});

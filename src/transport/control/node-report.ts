@@ -174,8 +174,10 @@ const readReplica = objectWith<ReplicaStatus>({
 });
 
 const errorCode = matching((value): value is string => typeof value === 'string' && /^[A-Z_]{1,64}$/.test(value));
+const groupName = (value: unknown): string | typeof INVALID =>
+  typeof value === 'string' ? sanitizeRemoteText(value.slice(0, MAX_NAME_LENGTH)) : INVALID;
 const readUnhealthy = objectWith<UnhealthyGroup>({
-  name: (value) => (typeof value === 'string' ? sanitizeRemoteText(value.slice(0, MAX_NAME_LENGTH)) : INVALID),
+  name: groupName,
   problem: memberOf(GROUP_PROBLEMS),
   code: lenient(errorCode),
 });
@@ -203,6 +205,7 @@ const readGroups = objectWith<GroupsStatus>({
           .map(readUnhealthy)
           .filter((group) => group !== INVALID)
       : INVALID,
+  awaitingRestore: lenient(arrayOf(groupName, MAX_UNHEALTHY)),
   retiring: arrayOf(id, 255),
   diskBytes: count,
   diskUsage: lenient(numberWhere((share) => share >= 0)),
