@@ -77,6 +77,7 @@ export type { Channel, ChannelContext, ChannelDriver } from '../transport/channe
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
 export type { RpcDriver } from '../transport/rpc-driver.js';
 export type { GroupFailure, HostBackup, HostRestore, SavedGroup } from './backup-directory.js';
+export type { GroupLocation } from './call-router.js';
 export { forceNewCluster } from './force-new-cluster.js';
 export type {
   BackupOptions,
@@ -85,7 +86,9 @@ export type {
   HostOptions,
   MoveOptions,
   OpenOptions,
+  RemoveOptions,
   RestoreAllOptions,
   RestoreGroupOptions,
+  ServeOptions,
 } from './options.js';
 export { ReplicaHost } from './replica-host.js';

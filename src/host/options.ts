@@ -12,7 +12,7 @@ import {
   withMethods,
 } from '../base/options.js';
 import { TIMINGS_GROUP } from '../base/timings.js';
-import { MAX_GROUPS } from '../core/host/catalogue-records.js';
+import { MAX_LISTED_GROUPS } from '../core/host/catalogue-records.js';
 import {
   parseReplicaOptions,
   REPLICA_CLUSTER,
@@ -65,6 +65,16 @@ export interface HostOptions<Group = unknown>
   readonly balance?: boolean | undefined;
 }
 
+// Not a part of HostOptions, or `HostOptions<Group>` would not be assignable to `HostOptions<unknown>`.
+/** The option of `ReplicaHost.start` that `call` needs. */
+export interface ServeOptions<Group = unknown, Request = unknown, Response = unknown> {
+  /**
+   * Handles a `call` of any host on this host's replica of the group, which need not be the leader. The request and the
+   * response travel as JSON. Calls run concurrently. Give all hosts the same function.
+   */
+  readonly serve?: ((group: Group, request: Request, name: string) => Response) | undefined;
+}
+
 /** The options of `ReplicaHost.move`. */
 export interface MoveOptions extends Waiting {
   /** The hosts that are to have the group. Without this and `copies`: all hosts, including future ones. */
@@ -73,14 +83,23 @@ export interface MoveOptions extends Waiting {
   readonly copies?: number | undefined;
 }
 
-/** The options of `ReplicaHost.open`. `voters` and `copies` apply only if the group is new. */
+/** The options of `ReplicaHost.open` and `call`. `voters` and `copies` apply only if the group is new. */
 export interface OpenOptions extends MoveOptions {
   /** False to reject with `UNKNOWN_GROUP` instead of creating the group. Default true. */
   readonly create?: boolean | undefined;
 }
 
+/** The options of `ReplicaHost.remove`. */
+export interface RemoveOptions extends Waiting {
+  /**
+   * True to remove or replace a group with `copies` although no majority of its hosts answers. Stop those hosts first: if they
+   * are only cut off, they go on acknowledging writes, which are lost. Default false.
+   */
+  readonly force?: boolean | undefined;
+}
+
 /** The options of `ReplicaHost.restore`. */
-export interface RestoreGroupOptions extends MoveOptions {
+export interface RestoreGroupOptions extends MoveOptions, RemoveOptions {
   /** True to replace a group of that name, which is lost then. Default false. */
   readonly replace?: boolean | undefined;
 }
@@ -95,14 +114,16 @@ export interface GroupsProgress {
 
 /** The options of `ReplicaHost.backup`. */
 export interface BackupOptions extends Waiting {
-  /** True to take what this host has applied, without asking any leader. Default false. */
+  /** True to take what one host of each group has applied, without asking any leader. Default false. */
   readonly stale?: boolean | undefined;
   /** Called after each group. */
   readonly onProgress?: ((progress: GroupsProgress) => void) | undefined;
 }
 
 /** The options of `ReplicaHost.restoreAll`. */
-export interface RestoreAllOptions extends Omit<BackupOptions, 'stale'> {
+export interface RestoreAllOptions extends Omit<BackupOptions, 'stale'>, RemoveOptions {
+  /** Places all groups with so many copies, except those that keep their `voters`. Default: as in the backup. */
+  readonly copies?: number | undefined;
   /** True to replace the groups that exist, which are lost then. Default false. */
   readonly replace?: boolean | undefined;
 }
@@ -128,12 +149,13 @@ const DEFAULT_REPAIR_AFTER_MS = 300_000;
 const COPIES: OptionRule = { accepts: (value) => value === 1 || value === 3 || value === 5, advice: 'give 1, 3 or 5' };
 
 const { keepSnapshots: _keepSnapshots, priority: _priority, ...INHERITED_OPTIONS } = REPLICATION_OPTIONS;
-const HOST_OPTIONS: OptionTable<HostOptions> = {
+const HOST_OPTIONS: OptionTable<HostOptions & ServeOptions> = {
   ...INHERITED_OPTIONS,
   storage: withMethods(['open'], 'give a SimulatedHostStorage, or a directory'),
   start: ofType('function', 'give (options, name) => Replica.start({ ...options, machine })'),
+  serve: ofType('function', 'give (group, request) => response'),
   deleteDatabase: ofType('function', 'give (id) => rm(pathOf(id), { force: true })'),
-  maxGroups: integerIn(1, MAX_GROUPS),
+  maxGroups: integerIn(1, MAX_LISTED_GROUPS),
   balance: oneOf(true, false),
   copies: COPIES,
   zone: { accepts: isGroupName, advice: `give 1 to ${MAX_NAME_LENGTH} characters, and no control character` },
@@ -145,10 +167,12 @@ export const MOVE_OPTIONS: WaitingGroups = { group: { prefix: '', names: MOVE_TA
 export const OPEN_OPTIONS: WaitingGroups = {
   group: { prefix: '', names: { ...MOVE_TABLE, create: oneOf(true, false) } satisfies OptionTable<OpenOptions> },
 };
+const REMOVE_TABLE: OptionTable<RemoveOptions> = { force: oneOf(true, false), signal: true };
+export const REMOVE_OPTIONS: WaitingGroups = { group: { prefix: '', names: REMOVE_TABLE } };
 export const RESTORE_OPTIONS: WaitingGroups = {
   group: {
     prefix: '',
-    names: { ...MOVE_TABLE, replace: oneOf(true, false) } satisfies OptionTable<RestoreGroupOptions>,
+    names: { ...MOVE_TABLE, ...REMOVE_TABLE, replace: oneOf(true, false) } satisfies OptionTable<RestoreGroupOptions>,
   },
 };
 
@@ -159,7 +183,12 @@ export const BACKUP_OPTIONS: WaitingGroups = {
 export const RESTORE_ALL_OPTIONS: WaitingGroups = {
   group: {
     prefix: '',
-    names: { ...ALL_GROUPS_TABLE, replace: oneOf(true, false) } satisfies OptionTable<RestoreAllOptions>,
+    names: {
+      ...ALL_GROUPS_TABLE,
+      ...REMOVE_TABLE,
+      copies: COPIES,
+      replace: oneOf(true, false),
+    } satisfies OptionTable<RestoreAllOptions>,
   },
 };
 
@@ -170,10 +199,17 @@ const UNOPENED: LogStorage = {
 };
 
 /** Validates all options before anything is opened. */
-export function parseHostOptions(options: HostOptions, machine: CatalogueMachine): HostSettings {
+export function parseHostOptions(options: HostOptions & ServeOptions<never>, machine: CatalogueMachine): HostSettings {
   checkOptions(options, { call: 'start', prefix: '', names: HOST_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
   const { start: _start, maxGroups = DEFAULT_MAX_GROUPS, balance = true, directory, storage, ...rest } = options;
-  const { copies, zone = options.id, repairAfterMs = DEFAULT_REPAIR_AFTER_MS, deleteDatabase, ...replication } = rest;
+  const {
+    serve: _serve,
+    copies,
+    zone = options.id,
+    repairAfterMs = DEFAULT_REPAIR_AFTER_MS,
+    deleteDatabase,
+    ...replication
+  } = rest;
   const { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs } = replication;
   const forGroups = { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs };
   // Any host may create a group, wherever the catalogue's leader is.

@@ -1,6 +1,6 @@
 import type { NodeId } from '../base/names.js';
 import type { GroupsStatus } from '../base/states.js';
-import { type Listing, MAX_GROUPS } from '../core/host/catalogue-records.js';
+import { type Listing, MAX_LISTED_GROUPS } from '../core/host/catalogue-records.js';
 import type { HostFacts } from '../core/host/host-io.js';
 import { isReachable, type Target, targetOf, targetVoters } from '../core/host/target.js';
 
@@ -47,7 +47,7 @@ export class PlacementCensus {
     }
     // The limit depends on how the next group is created, and the existing ones are the best guess for that.
     const usesCopies = profiles.size > 0 && 2 * withCopies >= listings.size;
-    return { moving, underReplicated, hosts: [...hosts.values()], ...(usesCopies && { maxListed: MAX_GROUPS }) };
+    return { moving, underReplicated, hosts: [...hosts.values()], ...(usesCopies && { maxListed: MAX_LISTED_GROUPS }) };
   }
 }
 

@@ -10,6 +10,7 @@ import { ReplicatedMap } from '../replica/map/replicated-map.js';
 import type { ReplicaMembers } from '../replica/members.js';
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { HostBackup, HostRestore } from './backup-directory.js';
+import type { GroupLocation } from './call-router.js';
 import { assertOpen } from './host-parts.js';
 import { HostShell, type StartGroup } from './host-shell.js';
 import {
@@ -21,10 +22,13 @@ import {
   OPEN_OPTIONS,
   type OpenOptions,
   parseGroupName,
+  REMOVE_OPTIONS,
   RESTORE_ALL_OPTIONS,
   RESTORE_OPTIONS,
+  type RemoveOptions,
   type RestoreAllOptions,
   type RestoreGroupOptions,
+  type ServeOptions,
 } from './options.js';
 
 /** The history of changes in each default map. That of a stand-alone map would be too much for thousands. */
@@ -34,7 +38,7 @@ const MAP_HISTORY_BYTES = 65_536;
  * Runs many replicated groups in one process, such as one for each tenant. Each group is an ordinary replica with its own
  * log and leader. All share one driver and one directory, and a group that is idle costs only memory.
  */
-export class ReplicaHost<Group> implements AsyncDisposable {
+export class ReplicaHost<Group, Request = unknown, Response = unknown> implements AsyncDisposable {
   readonly id: NodeId;
   readonly #shell: HostShell<Group>;
 
@@ -42,9 +46,13 @@ export class ReplicaHost<Group> implements AsyncDisposable {
    * Opens the directory, connects, and joins the other hosts. The groups on the disk start in the background.
    * Rejects as `Replica.start` does, and leaves nothing running then.
    */
-  static start<Group>(options: HostOptions<Group> & { readonly start: StartGroup<Group> }): Promise<ReplicaHost<Group>>;
-  static start<Value>(options: HostOptions<ReplicatedMap<Value>>): Promise<ReplicaHost<ReplicatedMap<Value>>>;
-  static async start(options: HostOptions): Promise<ReplicaHost<unknown>> {
+  static start<Group, Request = unknown, Response = unknown>(
+    options: HostOptions<Group> & ServeOptions<Group, Request, Response> & { readonly start: StartGroup<Group> },
+  ): Promise<ReplicaHost<Group, Request, Awaited<Response>>>;
+  static start<Value, Request = unknown, Response = unknown>(
+    options: HostOptions<ReplicatedMap<Value>> & ServeOptions<ReplicatedMap<Value>, Request, Response>,
+  ): Promise<ReplicaHost<ReplicatedMap<Value>, Request, Awaited<Response>>>;
+  static async start(options: HostOptions): Promise<unknown> {
     const limits = { maxBytes: defaultMaxBytes(), historyBytes: MAP_HISTORY_BYTES };
     const start: StartGroup<unknown> = options?.start ?? ((given) => ReplicatedMap.start({ ...given, ...limits }));
     return new ReplicaHost(await HostShell.start(options, start));
@@ -84,6 +92,29 @@ export class ReplicaHost<Group> implements AsyncDisposable {
     return this.#shell.groups.get(name)?.handle;
   }
 
+  /**
+   * Runs the option `serve` on a host that has the group, and resolves with its response. Creates the group as {@link open}
+   * does. It goes by this host's catalogue, so the group may just have been removed. **A call never runs twice.**
+   * @throws GraftError `CALL_FAILED` if it ran, and `serve` threw or its response cannot be delivered: see `cause`.
+   *   `OUTCOME_UNKNOWN` if it may have run, which includes an abort after it was sent. After any other error it did not run:
+   *   `NO_LEADER` if no host accepted it within `timeoutMs`; `BUSY`; `COMMAND_TOO_LARGE`; `INVALID_VALUE`; as {@link open}.
+   */
+  async call(name: string, request: Request, options?: OpenOptions): Promise<Response> {
+    if (options === undefined) assertOpen(this.#shell, 'call');
+    else this.#check('call', options, OPEN_OPTIONS);
+    return (await this.#shell.router.call(parseGroupName(name), request, options ?? {})) as Response;
+  }
+
+  /**
+   * Tells where a group is according to this host's catalogue, for programs that route requests by themselves. It asks the
+   * catalogue's leader only for a name that it does not know.
+   * @throws GraftError `UNKNOWN_GROUP`; as `Replica.read`.
+   */
+  async locate(name: string, options: Waiting = {}): Promise<GroupLocation> {
+    const signal = this.#check('locate', options);
+    return await this.#shell.router.locate(parseGroupName(name), signal);
+  }
+
   /** Lists all groups, wherever they are, in the order of `<`. @throws GraftError as `Replica.read`. */
   async names(options: Waiting = {}): Promise<readonly string[]> {
     const signal = this.#check('names', options);
@@ -92,12 +123,12 @@ export class ReplicaHost<Group> implements AsyncDisposable {
 
   /**
    * Deletes a group with its data, on all hosts. Those that are down do it when they return. The name may be used again.
-   * @returns whether there was such a group.
-   * @throws GraftError as `Replica.propose`.
+   * @returns whether there was such a group, or the name awaited a restore.
+   * @throws GraftError `UNSAFE_CHANGE` if it needs `force`; as `Replica.propose`.
    */
-  async remove(name: string, options: Waiting = {}): Promise<boolean> {
-    const signal = this.#check('remove', options);
-    return await this.#shell.calls.remove(parseGroupName(name), signal);
+  async remove(name: string, options: RemoveOptions = {}): Promise<boolean> {
+    this.#check('remove', options, REMOVE_OPTIONS);
+    return await this.#shell.calls.remove(parseGroupName(name), options);
   }
 
   /**
@@ -144,8 +175,8 @@ export class ReplicaHost<Group> implements AsyncDisposable {
   }
 
   /**
-   * Backs up all groups of this host into an empty directory, which is made if it is missing. Each group is consistent by
-   * itself, but there is no common instant. **Check `missing`**, which names the groups that are elsewhere or have failed.
+   * Backs up all groups of the cluster into an empty directory, which is made if it is missing. Each group is consistent by
+   * itself, but there is no common instant. **Check `missing`**, which names the groups that no host could deliver.
    * With `stale`, check `incomplete` too.
    * @throws GraftError `DIRECTORY_NOT_EMPTY`; `LOG_WRITE_FAILED`; as `Replica.read`. Its files are removed then, unless all
    *   groups were written or the host has closed.
@@ -157,8 +188,10 @@ export class ReplicaHost<Group> implements AsyncDisposable {
 
   /**
    * Verifies a whole {@link backup}, and then restores its groups. Without `replace` it leaves existing groups alone, so after
-   * an interruption it can be repeated. The hosts may have other ids than those of the backup.
-   * @throws GraftError `BACKUP_CORRUPT` or `LOG_READ_FAILED`, before anything has changed; as {@link restore}.
+   * an interruption it can be repeated. The hosts may differ from those of the backup. No request can create a group of the
+   * backup until it is restored or {@link remove} is called, even if this call is interrupted.
+   * @throws GraftError `BACKUP_CORRUPT`, `LOG_READ_FAILED`, or as {@link move} for `copies`, before anything has changed; as
+   *   {@link restore}.
    */
   async restoreAll(directory: string, options: RestoreAllOptions = {}): Promise<HostRestore> {
     this.#check('restoreAll', options, RESTORE_ALL_OPTIONS);
@@ -170,7 +203,10 @@ export class ReplicaHost<Group> implements AsyncDisposable {
     return this.#shell.status();
   }
 
-  /** Transfers the leadership of its groups, and closes them, the driver and the log. Idempotent, and never rejects. */
+  /**
+   * Lets calls finish, transfers the leadership of its groups, and closes them, the driver and the log. Idempotent, and never
+   * rejects.
+   */
   close(): Promise<void> {
     return this.#shell.close();
   }

@@ -211,6 +211,7 @@ const readGroups = objectWith<GroupsStatus>({
           .map(readUnhealthy)
           .filter((group) => group !== INVALID)
       : INVALID,
+  awaitingRestore: lenient(arrayOf(name, MAX_UNHEALTHY)),
   retiring: arrayOf(id, 255),
   diskBytes: count,
   diskUsage: lenient(numberWhere((share) => share >= 0)),
