@@ -112,7 +112,7 @@ paths:
               required: [writes]
               additionalProperties: false
               properties:
-                conditions: { type: [array, "null"], maxItems: 128, items: { $ref: "#/components/schemas/KeyVersion" } }
+                conditions: { type: array, maxItems: 128, items: { $ref: "#/components/schemas/KeyVersion" } }
                 writes:
                   description: At most one for each key.
                   type: array

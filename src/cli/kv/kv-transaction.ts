@@ -21,13 +21,17 @@ export function parseTtl(ttl: unknown, name = 'ttl'): number {
 }
 
 /**
- * Rejects unknown fields: a misspelt condition must not make a transaction unconditional. An unused field may be
- * null, as typed languages write it.
+ * Rejects unknown fields: a misspelt condition must not make a transaction unconditional. Nor must null conditions,
+ * which a failed lookup gives in jq or Python. An unused field of a write may be null, as typed languages write it.
  * @throws KvError `BAD_REQUEST` or `COMMAND_TOO_LARGE`.
  */
 export function parseTransactionBody(body: string): TransactionCommand<string> {
   const fields = readFields(parseJson(body), 'the body', ['conditions', 'writes']);
-  const conditions = readList(fields.get('conditions') ?? [], 'conditions', MAP_LIMITS.maxConditions);
+  const conditions = readList(
+    fields.has('conditions') ? fields.get('conditions') : [],
+    'conditions',
+    MAP_LIMITS.maxConditions,
+  );
   const writes = readList(fields.get('writes'), 'writes', MAP_LIMITS.maxWrites).map(readWrite);
   const repeated = writes.find(({ key }, at) => writes.findIndex((other) => other.key === key) < at);
   if (repeated !== undefined) throw badRequest(`${describe(repeated.key)} is written twice: write each key once`);

@@ -103,7 +103,7 @@ describe('a transaction', () => {
       { key: 'a', value: null, ttl: null, delete: true },
       { key: 'b', value: '', ttl: null, delete: false },
     ];
-    expect(await json('POST /txn', { conditions: null, writes })).toEqual({ version: 2 });
+    expect(await json('POST /txn', { writes })).toEqual({ version: 2 });
     expect(await json('GET /kv')).toEqual({ kind: 'set', key: 'b', value: '', version: 2 });
   });
 
@@ -112,6 +112,7 @@ describe('a transaction', () => {
     [[], /the body is .*give an object/],
     [{}, /writes is undefined/],
     [{ condition: [], writes: [] }, /the body has "condition"/],
+    [{ conditions: null, writes: [] }, /conditions is null/],
     [{ condition: null, writes: [] }, /the body has "condition"/],
     [{ conditions: [{ key: 'k', version: null }], writes: [] }, /conditions\[0\].version is null/],
     [{ writes: [set('k', null)] }, /writes\[0\].value is null/],
