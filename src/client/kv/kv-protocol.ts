@@ -69,7 +69,8 @@ export function responseFailure(status: number, { error, message }: JsonObject =
     if (error === 'OUTCOME_UNKNOWN') return new KvFailure('transient', 'NO_ANSWER', text);
     if (error === 'INTERNAL') return new KvFailure('refused', error, text);
   }
-  const kind = status >= 500 || status === 408 || status === 429 ? 'transient' : 'refused';
+  // A gateway that discovers its upstreams may have no route while they are down, and then responds with 404.
+  const kind = status >= 500 || [404, 408, 429].includes(status) ? 'transient' : 'refused';
   return new KvFailure(
     kind,
     'DRIVER_FAILED',

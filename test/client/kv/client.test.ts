@@ -268,6 +268,14 @@ describe('a watcher', () => {
     await watcher.return();
   });
 
+  test('outlasts a gateway that has no route while its nodes are down', async () => {
+    const { port, apply } = await serve();
+    apply(transaction('v'));
+    const faults: Fault[] = [(response) => response.writeHead(200, NDJSON).end(CURRENT), page(404)];
+    const node = await gateway(port, (response, forward) => (faults.shift() ?? relay)(response, forward));
+    expect((await clientOf([node]).watch({ after: 0 }).next()).value).toEqual(batch(1, 'v'));
+  });
+
   test('fails for compacted history only if no node has it', async () => {
     const { server, port, apply } = await serve({ historyBytes: 1 });
     for (const value of ['v', 'w']) apply(transaction(value));
