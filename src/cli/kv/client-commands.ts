@@ -88,7 +88,7 @@ export const kvListCommand: Command = clientCommand({
   async run(client, { flags, terminal, signal }) {
     for await (const { entries } of client.pages({ prefix: flags.words[0], signal })) {
       for (const entry of entries) terminal.result(entry, [`${entry.key}=${entry.value}`]);
-      await terminal.resultsRead(signal);
+      await terminal.resultsDelivered(signal);
     }
     return EXIT.done;
   },
@@ -110,7 +110,7 @@ export const kvWatchCommand: Command = clientCommand({
         value === undefined ? `${version} ${expired ? 'expired' : 'del'} ${key}` : `${version} put ${key}=${value}`,
       );
       terminal.result(batch, lines);
-      await terminal.resultsRead(signal);
+      await terminal.resultsDelivered(signal);
     }
     return EXIT.done;
   },
@@ -119,6 +119,7 @@ export const kvWatchCommand: Command = clientCommand({
 function clientCommand({ words, flags, exits = [], isEndless = false, run, ...help }: ClientCommand): Command {
   return {
     ...help,
+    details: [...help.details, `It exits with ${EXIT.log} if its output cannot be written, as on a full disk.`],
     usage: `${words.join(' ')} --endpoints URLS [options]`,
     flags: [{ title: 'Options', flags: { ...flags, ...CONNECTION_FLAGS } }],
     exits: ['noLeader', 'refused', 'unreachable', ...(isEndless ? [] : ['unanswered' as const]), ...exits],
@@ -137,7 +138,7 @@ function clientCommand({ words, flags, exits = [], isEndless = false, run, ...he
       try {
         await using client = await openKvClient(call);
         const code = await run(client, call);
-        await call.terminal.resultsRead(call.signal);
+        await call.terminal.resultsDelivered(call.signal);
         call.signal.throwIfAborted();
         return code;
       } catch (cause) {

@@ -1,4 +1,5 @@
-import { constants, openSync } from 'node:fs';
+import { constants, openSync, writeFileSync } from 'node:fs';
+import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import { WriteStream } from 'node:tty';
 import { pause } from '../../runtime/timeouts.js';
@@ -9,7 +10,7 @@ const FLUSH_GRACE_MS = 1_000;
 /** The errors of a pipe, a socket and a terminal whose reader has gone. */
 const READER_GONE: ReadonlySet<string> = new Set(['EPIPE', 'ECONNRESET', 'EIO']);
 
-type OutputStream = Writable & { readonly isTTY?: boolean; readonly columns?: number };
+type OutputStream = Writable & { readonly isTTY?: boolean; readonly columns?: number; readonly fd?: number };
 
 /**
  * The standard output or error. If the reader is slow, stopped or gone, or the disk is full, output is lost and nothing
@@ -18,10 +19,11 @@ type OutputStream = Writable & { readonly isTTY?: boolean; readonly columns?: nu
 export class Output {
   readonly #stream: OutputStream;
   readonly #gone = new AbortController();
+  #failure: unknown;
 
   constructor(stream: OutputStream) {
     this.#stream = stream;
-    // Without a listener, the error would end the process. Other errors are ignored: a full disk may recover.
+    // Without a listener, the error would end the process.
     stream.on('error', ({ code = '' }: NodeJS.ErrnoException) => {
       if (READER_GONE.has(code)) this.#gone.abort();
     });
@@ -45,8 +47,23 @@ export class Output {
     return this.#stream.writableLength;
   }
 
+  /** The first error of a write to a file, which is incomplete from then on. */
+  get failure(): unknown {
+    return this.#failure;
+  }
+
   write(text: string): void {
-    this.#stream.write(text);
+    const { fd } = this.#stream;
+    if (fd === undefined || this.#stream instanceof Socket) {
+      this.#stream.write(text);
+      return;
+    }
+    // Node's stream for a file is synchronous too, but takes the short write that fills a disk for a success.
+    try {
+      writeFileSync(fd, text);
+    } catch (error) {
+      this.#failure ??= error;
+    }
   }
 
   /**

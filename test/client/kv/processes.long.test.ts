@@ -182,6 +182,10 @@ test("the guide's commands and program run and exit, and pipes carry text only",
   await prints('graft kv put k < /dev/zero', 5, /at most 131072 bytes/);
   for (let at = 0; at < 2_000; at++) apply({ key: `big/${at}`, value: 'x'.repeat(200) });
   await prints('graft kv list | head -c 6; graft kv watch --after 0 | head -c 5', 0, /^big\/0=1 put$/);
+  // As on a disk that fills up, the write that crosses the limit is short, and only the next one fails.
+  apply({ key: 'long', value: 'x'.repeat(2_000) });
+  for (const line of ['get long', 'watch --after 0'])
+    await prints(`ulimit -f 1; graft kv ${line} > out`, 7, /output is incomplete.*EFBIG/);
 
   await using service = new RunningService(
     await project.program('shown', marked('against graft kv')),
