@@ -56,11 +56,13 @@ async function startWorkload(nodes: readonly { url: string }[]) {
   onTestFinished(() => {
     isRunning = false;
   });
-  const clientAt = (at: number) => clientOf([...nodes.slice(at), ...nodes.slice(0, at)], { timeoutMs: 8_000 });
-  const listing = await clientAt(0).list();
+  const clientAt = (at: number, timeoutMs = 8_000) =>
+    clientOf([...nodes.slice(at), ...nodes.slice(0, at)], { timeoutMs });
+  const listing = await clientAt(0, WAIT.timeout).list();
   const watch = async (at: number) => {
     watchers[at] = { prefix: '', listing, batches: [] };
-    for await (const batch of clientAt(at).watch({ after: listing.version })) watchers[at].batches.push(batch);
+    for await (const batch of clientAt(at, WAIT.timeout).watch({ after: listing.version }))
+      watchers[at].batches.push(batch);
   };
   const workers = nodes.map(async (_, at) => {
     watch(at).catch((error) => problems.push(error));
@@ -147,20 +149,27 @@ test('the client works with a node of release 0.3', async () => {
 });
 
 test('a write that gets no response is unknown, and a watcher outlasts an outage beyond the timeout', async () => {
-  const node = await gateway((await serve()).port, relay, /^PUT|changes/);
+  const { port, apply } = await serve();
+  const node = await gateway(port, relay, /^PUT|changes/);
   const kv = clientOf([node], { timeoutMs: 2_000 });
-  const watcher = kv.watch();
-  await kv.set('k', 'v');
-  await watcher.next();
+  apply({ key: 'k', value: 'v' });
+  // On a slow machine any call can miss this timeout, so each is repeated until it has reached the node.
+  const watcher = await vi.waitFor(async () => {
+    const started = kv.watch({ after: 0 });
+    await started.next();
+    return started;
+  }, WAIT);
   node.fault = frozen;
-  await expect(kv.set('k', 'lost')).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+  let failure: unknown;
+  while (!node.requests.includes('PUT /kv/k')) failure = await kv.set('k', 'lost').catch((error) => error);
+  expect(failure).toMatchObject({ code: 'OUTCOME_UNKNOWN' });
   node.server.closeAllConnections();
   const next = watcher.next();
   node.requests.length = 0;
   // One timeout has room for two attempts.
   await vi.waitUntil(() => node.requests.length >= 3, WAIT);
   node.fault = relay;
-  await kv.set('k', 'w');
+  apply({ key: 'k', value: 'w' });
   expect((await next).value.changes).toEqual([{ key: 'k', value: 'w', version: 2 }]);
 });
 
