@@ -66,7 +66,7 @@ export class SnapshotReceiver {
   }
 
   async #accept(part: SnapshotPart): Promise<void> {
-    const { clock, group, log } = this.#deps;
+    const { clock, group, log, persistence } = this.#deps;
     const { term, last, length } = part;
     if (term !== group.elector.term || group.elector.state === 'LEADER') return;
     // The term has to be durable first (rule 16, one owner). Otherwise this replica could restart in an older term, and
@@ -81,6 +81,7 @@ export class SnapshotReceiver {
     if (this.#isClosed) return;
     if (incoming.writer !== undefined && incoming.received.bytes === length) {
       this.#incoming = undefined;
+      if (persistence !== undefined) await persistence.expectSnapshot(last);
       await this.#install(incoming.writer, incoming.index);
     } else this.#expiry = clock.setTimer(EXPIRY_MS, () => this.#discard());
     this.#respond(part, incoming.received.bytes);

@@ -12,6 +12,8 @@ export interface Bookmark extends StatePosition {
   readonly logId: string;
   /** The checksum of outcomes, the only part of the replica's own state that the log does not determine (rule 47). */
   readonly outcomes: { readonly since: number; readonly value: number };
+  /** The last entry of a snapshot from the leader that is about to replace this state. */
+  readonly expects?: LogPosition | undefined;
 }
 
 /** What a replica with a persistent state machine finds at its start. */
@@ -24,7 +26,7 @@ export interface ResumeFacts {
   readonly database: Omit<Bookmark, 'outcomes'> | undefined;
 }
 
-export type ResumeRefusal = 'foreign' | 'ahead' | 'forked' | 'missing' | 'tooOld';
+export type ResumeRefusal = 'foreign' | 'ahead' | 'forked' | 'unproven' | 'missing' | 'tooOld';
 
 export type ResumePlan =
   /** Keep the database, and rebuild the replica's own state from the snapshot's header, or from the first entry. */
@@ -47,7 +49,9 @@ export class ResumeRules {
     }
     if (snapshot === undefined) return { kind: 'resume', from: 'firstEntry' };
     if (database !== undefined && this.covers(database, snapshot)) return { kind: 'resume', from: 'snapshot' };
-    if (this.canRestore(facts)) return { kind: 'restore' };
+    if (this.canRestore(facts)) {
+      return this.mayOverwrite(facts) ? { kind: 'restore' } : { kind: 'refuse', reason: 'unproven' };
+    }
     if (log.base.index === 0) return { kind: 'resume', from: 'firstEntry' };
     return { kind: 'refuse', reason: database === undefined ? 'missing' : 'tooOld' };
   }
@@ -70,6 +74,12 @@ export class ResumeRules {
   /** The database may have only some commands of the snapshot's last entry. */
   protected covers(database: StatePosition, snapshot: StatePosition): boolean {
     return database.index >= snapshot.index && database.commandIndex >= snapshot.commandIndex;
+  }
+
+  /** Once its entry is compacted, only the database itself can tell an interrupted restore from a fork of this log. */
+  protected mayOverwrite({ log, snapshot, database }: ResumeFacts): boolean {
+    if (database === undefined || database.index >= log.base.index) return true;
+    return database.expects?.index === snapshot?.index && database.expects?.term === snapshot?.term;
   }
 
   protected canRestore({ snapshot }: ResumeFacts): boolean {

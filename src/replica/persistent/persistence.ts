@@ -28,7 +28,16 @@ export interface PersistenceDeps {
   readonly queue: ApplyQueue;
   readonly state: Pick<
     PersistentState<unknown, unknown>,
-    'database' | 'logId' | 'position' | 'voters' | 'adopt' | 'skipUpTo' | 'endSkipping' | 'capture' | 'restore'
+    | 'database'
+    | 'logId'
+    | 'position'
+    | 'voters'
+    | 'adopt'
+    | 'skipUpTo'
+    | 'endSkipping'
+    | 'expect'
+    | 'capture'
+    | 'restore'
   >;
 }
 
@@ -78,6 +87,16 @@ export class Persistence implements LiveSource {
     if (captured.index === 0) return undefined;
     await state.database.sync();
     return captured;
+  }
+
+  /**
+   * Call it before a snapshot from the leader becomes durable, so that a start may overwrite the database with it.
+   * @throws GraftError `STATE_MACHINE_FAILED`, `NODE_CLOSED`.
+   */
+  async expectSnapshot(last: LogPosition): Promise<void> {
+    const { state } = this.#deps;
+    // After a failed transaction, the sync fails with the same error and closes the replica.
+    await this.#betweenEntries(() => state.expect(last)).finally(() => state.database.sync());
   }
 
   /** The caller closes the view. @throws GraftError `STATE_MACHINE_FAILED`, `NODE_CLOSED`. */
@@ -165,11 +184,13 @@ function refusal(reason: ResumeRefusal, facts: ResumeFacts): GraftError {
     foreign: `belongs to log ${database?.logId}, not to ${logId}: it is from another replica or group, or the log was replaced`,
     ahead: `has entry ${database?.index}, and the log ends at ${log.last.index}: the log is an older copy`,
     forked: `has entry ${database?.index} of term ${database?.term}, and the log has continued without it`,
+    unproven: `ends in entry ${database?.index}, which the log no longer has, so it may be from another copy of this directory`,
     missing: `is empty, and ${needed}`,
     tooOld: `is an older copy that ends in entry ${database?.index}, and ${needed}`,
   }[reason];
   const text = `the database of the state machine ${found}. Nothing was changed. Check the paths of both`;
-  const canRefill = reason === 'foreign' && new ResumeRules().plan({ ...facts, database: undefined }).kind !== 'refuse';
+  const isLogOlder = reason === 'ahead' || reason === 'forked';
+  const canRefill = !isLogOlder && new ResumeRules().plan({ ...facts, database: undefined }).kind !== 'refuse';
   if (canRefill) return diagnose('STATE_MACHINE_FAILED', { text, remedy: 'replaceDatabase' });
   const note = 'a log and its database are moved, kept and replaced together';
   return diagnose('STATE_MACHINE_FAILED', { text, remedy: 'replaceData', note });

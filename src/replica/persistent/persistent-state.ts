@@ -32,6 +32,7 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
   /** What the database had at the start. */
   #stored = { index: 0, commandIndex: 0 };
   #isSkipping = false;
+  #expected: LogPosition | undefined;
 
   constructor(machine: PersistentStateMachine<Command, Result>, deps: PersistentStateDeps<Command, Result>) {
     super(
@@ -73,6 +74,12 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
   /** Call it just before the bookmark's own entry. A transaction that ended earlier would move the bookmark back. */
   endSkipping(): void {
     this.#isSkipping = false;
+  }
+
+  /** Names a snapshot in the bookmark, until the state has reached it. Call it between entries. */
+  expect(snapshot: LogPosition): void {
+    this.#expected = snapshot;
+    if (this.#position.index > 0) this.transaction(() => undefined);
   }
 
   /** Runs one turn of the apply queue in a transaction, and answers the proposers after the commit. */
@@ -124,6 +131,8 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
   }
 
   get #bookmark(): Bookmark {
-    return { logId: this.logId, commandIndex: this.commandIndex, outcomes: this.checksums.outcomes, ...this.#position };
+    const { logId, commandIndex, checksums } = this;
+    const expects = this.#position.index < (this.#expected?.index ?? 0) ? this.#expected : undefined;
+    return { logId, commandIndex, outcomes: checksums.outcomes, expects, ...this.#position };
   }
 }

@@ -23,15 +23,17 @@ export function logIdOf(storageId: number, group: number | undefined): string {
   return group === undefined ? `${storageId}` : `${group}-${storageId}`;
 }
 
-export function encodeBookmark({ logId, term, index, commandIndex, outcomes }: Bookmark): string {
-  const fields = `graft1:${logId}:${term}:${index}:${commandIndex}:${outcomes.since}:${outcomes.value}`;
+export function encodeBookmark({ logId, term, index, commandIndex, outcomes, expects }: Bookmark): string {
+  const snapshot = expects === undefined ? '' : `:${expects.term}:${expects.index}`;
+  const fields = `graft1:${logId}:${term}:${index}:${commandIndex}:${outcomes.since}:${outcomes.value}${snapshot}`;
   return `${fields}:${crc32(fields)}`;
 }
 
 /** Returns undefined for any text that {@link encodeBookmark} has not produced. */
 export function decodeBookmark(text: string): Bookmark | undefined {
   const [, logId = '', ...numbers] = text.split(':');
-  const [term = 0, index = 0, commandIndex = 0, since = 0, value = 0] = numbers.map(Number);
-  const bookmark = { logId, term, index, commandIndex, outcomes: { since, value } };
+  const [term = 0, index = 0, commandIndex = 0, since = 0, value = 0, ...rest] = numbers.map(Number);
+  const expects = rest.length > 1 ? { term: rest[0] ?? 0, index: rest[1] ?? 0 } : undefined;
+  const bookmark = { logId, term, index, commandIndex, outcomes: { since, value }, expects };
   return encodeBookmark(bookmark) === text ? bookmark : undefined;
 }

@@ -41,32 +41,39 @@ const DATABASES = HISTORIES.slice(1).flatMap((terms) =>
   ),
 );
 
+const EXPECTING = DATABASES.filter(({ index, logId }) => index <= 2 && logId === 'own').flatMap((database) =>
+  [2, 3].flatMap((term) => [3, 4].map((index) => ({ ...database, expects: { term, index } }))),
+);
+
 function harmOf(rules: ResumeRules, { terms, log, snapshot }, database): string | undefined {
   const isOwn = database?.logId === 'own';
   const isPrefix = database === undefined || (isOwn && database.terms.every((term, at) => terms[at] === term));
   // Log matching: two copies of a log that share an entry share all earlier ones.
   if (isOwn && !isPrefix && terms[database.index - 1] === database.term) return undefined;
+  // A database expects only snapshots of its own history, so one of a fork differs in term or index.
+  const { term, index } = snapshot ?? { term: 0, index: 0 };
+  const isExpected = database?.expects?.term === term && database.expects.index === index;
+  if (isOwn && !isPrefix && isExpected) return undefined;
   const plan = rules.plan({ logId: 'own', log, snapshot, database });
   const lacksSnapshot = (database?.commandIndex ?? 0) < (snapshot?.commandIndex ?? 0);
   if (plan.kind === 'refuse') {
     const isFillable = !lacksSnapshot || !snapshot.isCheckpoint || log.base.index === 0;
-    return isPrefix && isFillable ? 'refuses a usable database' : undefined;
+    const isProvable = database === undefined || database.index >= log.base.index || isExpected;
+    return isPrefix && isFillable && isProvable ? 'refuses a usable database' : undefined;
   }
-  // The documented limit: a copy of this very log has forked, and a whole snapshot has replaced the evidence.
-  const isHidden =
-    isOwn && database.index < log.base.index && database.term <= log.base.term && plan.kind === 'restore';
-  if (!isPrefix && !isHidden) return 'writes to the last copy';
+  if (!isPrefix) return 'writes to the last copy';
   if (plan.kind === 'restore') return snapshot.isCheckpoint || !lacksSnapshot ? 'restores less than it had' : undefined;
   return (plan.from === 'snapshot' ? lacksSnapshot : log.base.index > 0) ? 'leaves a gap' : undefined;
 }
 
 function harmsOf(rules: ResumeRules): string[] {
   const harms = new Set<string | undefined>();
-  for (const log of logs()) for (const database of [undefined, ...DATABASES]) harms.add(harmOf(rules, log, database));
+  for (const log of logs())
+    for (const database of [undefined, ...DATABASES, ...EXPECTING]) harms.add(harmOf(rules, log, database));
   return [...harms].filter((harm) => harm !== undefined);
 }
 
-test('a database is used if and only if it is an earlier state of the log, which has the rest', () => {
+test('a database is used if and only if it is provably an earlier state of the log, which has the rest', () => {
   expect([[...logs()].length, DATABASES.length]).toEqual([707, 136]);
   expect(harmsOf(new ResumeRules())).toEqual([]);
 });
@@ -75,6 +82,7 @@ test.each([
   ['isForeign', 'writes to the last copy', () => false],
   ['isAhead', 'writes to the last copy', () => false],
   ['isForked', 'writes to the last copy', () => false],
+  ['mayOverwrite', 'writes to the last copy', () => true],
   ['covers', 'leaves a gap', (database, snapshot) => database.index >= snapshot.index],
   ['canRestore', 'restores less than it had', () => true],
 ])('mutant: a weaker %s %s', (condition, harm, replacement) => {

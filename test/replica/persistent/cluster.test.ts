@@ -4,9 +4,11 @@ import { describe, expect, test } from 'vitest';
 import { forceNewCluster, restoreSnapshot } from '../../../src/host/index.js';
 import { Database } from '../../../src/replica/persistent/database.js';
 import { DatabaseView } from '../../../src/replica/persistent/database-view.js';
+import { Persistence } from '../../../src/replica/persistent/persistence.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { seededRng } from '../../../src/testing/index.js';
+import { decodeBookmark, encodeBookmark } from '../../../src/wire/replica/persistent-formats.js';
 import { Cluster, codeOf } from '../members/cluster.js';
 import { diskFull, inMemory, Ledger, mutate, memberWith as on } from './ledger.js';
 
@@ -208,23 +210,77 @@ describe('snapshots for other members', () => {
     await cluster.run(5_000);
     expect(ledgerOf(a).count('snapshot')).toBe(0);
     heal();
-    await cluster.until(() => ledgerOf(c).count('sync') === 1);
+    await cluster.until(() => ledgerOf(c).count('sync') === 2);
     await cluster.run(100);
     expect((await snapshotFileOf(c)).length).toBe(4_096);
     ledgerOf(c).file.cutPower();
     await cluster.expectEqual(await cluster.reopen(c));
   });
 
-  test.each(['chunk', 'sync'])('a power cut at a %s of the restore is repaired by the next start', async (call) => {
+  test.each([
+    ['chunk', 1],
+    ['sync', 2],
+  ])('a power cut at a %s of the restore is repaired by the next start', async (call, nth) => {
     const { cluster, a, c, heal } = await withLaggard();
-    ledgerOf(c).before[call] = () => new Promise(() => undefined);
+    ledgerOf(c).before[call] = () => ledgerOf(c).count(call) === nth && new Promise(() => undefined);
     heal();
-    await cluster.until(() => ledgerOf(c).count(call) === 1);
+    await cluster.until(() => ledgerOf(c).count(call) === nth);
     c.storage.cutPower();
     ledgerOf(c).file.cutPower();
     const again = await cluster.reopen(c);
     expect(ledgerOf(again).rows).toEqual(ledgerOf(a).rows);
     await cluster.expectEqual(again);
+  });
+
+  test.each(['commit', 'sync'])(
+    'a failed %s before the restore closes the member, and stores no snapshot',
+    async (call) => {
+      const { cluster, c, heal } = await withLaggard();
+      ledgerOf(c).before[call] = diskFull;
+      heal();
+      await cluster.until(() => ledgerOf(c).count('close') === 1);
+      expect(await snapshotFileOf(c)).toHaveLength(0);
+      await cluster.expectEqual(await cluster.reopen(c));
+    },
+  );
+
+  test('it does not overwrite the database of a fork, and fills an empty one as advised', async () => {
+    const { cluster, a, c, heal } = await withLaggard();
+    // As if a copy of all directories had run on by itself, and committed another entry.
+    const fork = ledgerOf(c).file.copy();
+    const at = decodeBookmark(fork.current.bookmark);
+    const bookmark = encodeBookmark({ ...at, index: at.index + 1, commandIndex: at.commandIndex + 1 });
+    fork.states = [{ rows: [...fork.current.rows, { command: 'only in the fork' }], bookmark }];
+    ledgerOf(c).before.chunk = () => new Promise(() => undefined);
+    heal();
+    await cluster.until(() => ledgerOf(c).count('chunk') === 1);
+    await expect(cluster.reopen(c, fork)).rejects.toThrow(/may be from another copy.*move the database away/);
+    expect(fork.states).toHaveLength(1);
+    await cluster.expectEqual(a, await cluster.restart(c, on(new Ledger())));
+  });
+
+  async function forcedDuringRestore() {
+    const { cluster, a, c, heal } = await withLaggard();
+    await cluster.settled(c.map.replica.takeSnapshot());
+    ledgerOf(c).before.chunk = () => new Promise(() => undefined);
+    heal();
+    await cluster.until(() => ledgerOf(c).count('chunk') === 1);
+    for (const member of cluster.all) member.kill();
+    ledgerOf(c).file.cutPower();
+    await cluster.settled(forceNewCluster({ storage: c.storage, id: 'c', name: 'map', clock: cluster.clock }));
+    const forced = await cluster.reopen(c);
+    await cluster.settled(forced.map.set('last'));
+    return [ledgerOf(forced).commands, [...ledgerOf(a).commands, 'recovered', 'last']];
+  }
+
+  test('a survivor that lost power during the restore can be forced', async () => {
+    const [found, expected] = await forcedDuringRestore();
+    expect(found).toEqual(expected);
+  });
+
+  test('mutant: unless its bookmark names the snapshot, that survivor is refused', async () => {
+    mutate(Persistence, 'expectSnapshot', async () => undefined);
+    await expect(forcedDuringRestore()).rejects.toThrow(/may be from another copy/);
   });
 
   test('closing interrupts a restore before the database is closed', async () => {
