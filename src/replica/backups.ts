@@ -92,6 +92,7 @@ export class Backups {
       captured = await (persistence?.captureBackup() ??
         queue.betweenEntries(() => captureSnapshot(this.#deps, this.#replicator)));
       if (captured === undefined) throw this.#noState();
+      if (options.signal !== undefined) captured.view?.closeOnAbort(options.signal);
       return await this.#encode(captured, options);
     } catch (error) {
       void captured?.view?.close();

@@ -1,5 +1,6 @@
 import { causeText, GraftError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
+import { onAbort } from '../../runtime/timeouts.js';
 import { describeRefused, toBytes } from '../state-machine.js';
 import { encodeAsyncState } from '../state-stream.js';
 import type { PersistentSnapshot } from './persistent-state-machine.js';
@@ -19,9 +20,11 @@ export class DatabaseView {
   #iteration: AsyncGenerator<Uint8Array> | undefined;
   /** Resolves when all earlier iterations have ended. */
   #ended: Promise<unknown> = Promise.resolve();
-  #closed: { readonly reason: GraftError; readonly done: Promise<void> } | undefined;
+  #closed: { readonly reason: unknown; readonly done: Promise<void> } | undefined;
   #idleTimer: Timer | undefined;
   #wasRead = false;
+  /** Whether the reader is waiting for the database. */
+  #isReading = false;
 
   /** @throws GraftError `STATE_MACHINE_FAILED`. */
   constructor(clock: Clock, capture: () => PersistentSnapshot, onClosed: (error: GraftError | undefined) => void) {
@@ -42,21 +45,38 @@ export class DatabaseView {
    * Yields the pieces of a whole state, and ends any earlier iteration.
    * @throws GraftError `STATE_MACHINE_FAILED`; the reason given to {@link close}.
    */
-  encode(header: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    return encodeAsyncState(this.#clock, this.#chunksAfter(header), PIECE_BYTES);
+  async *encode(header: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    this.#isReading = true;
+    try {
+      for await (const piece of encodeAsyncState(this.#clock, this.#chunksAfter(header), PIECE_BYTES)) {
+        [this.#isReading, this.#wasRead] = [false, true];
+        yield piece;
+        this.#isReading = true;
+      }
+    } finally {
+      this.#isReading = false;
+    }
+  }
+
+  closeOnAbort(signal: AbortSignal): void {
+    const close = (): void => void this.close(signal.reason);
+    if (signal.aborted) close();
+    if (this.#closed !== undefined) return;
+    const stopListening = onAbort(signal, close);
+    onAbort(this.#aborts.signal, stopListening);
   }
 
   closeWhenIdle(): void {
     if (this.#closed !== undefined) return;
     this.#wasRead = false;
     this.#idleTimer = this.#clock.setTimer(IDLE_MS, () => {
-      if (this.#wasRead) this.closeWhenIdle();
+      if (this.#wasRead || this.#isReading) this.closeWhenIdle();
       else void this.close(snapshotEnded(`it was not read for ${IDLE_MS} ms`));
     });
   }
 
   /** Idempotent, and never rejects. */
-  close(reason: GraftError = snapshotEnded('it has been read already')): Promise<void> {
+  close(reason: unknown = snapshotEnded('it has been read already')): Promise<void> {
     this.#idleTimer?.cancel();
     this.#closed ??= {
       reason,
@@ -97,7 +117,6 @@ export class DatabaseView {
       for await (const chunk of this.#snapshot.read(this.#aborts.signal)) {
         const bytes = toBytes(chunk);
         if (bytes === undefined) throw new TypeError(`it gave ${describeRefused(chunk)} as a chunk: give a Uint8Array`);
-        this.#wasRead = true;
         // The machine may fill the same buffer again.
         yield new Uint8Array(bytes);
       }

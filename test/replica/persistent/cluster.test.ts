@@ -365,6 +365,27 @@ describe('backups and recovery', () => {
     expect([await cluster.settled(outcome), ledgerOf(a).count('close'), a.codes]).toEqual(['NODE_CLOSED', 1, []]);
   });
 
+  test('aborting a backup ends a chunk that takes long, and closes a snapshot that was never read', async () => {
+    const [cluster, a] = await Ledgers.found('a');
+    const aborts = new AbortController();
+    await cluster.settled(a.map.replica.snapshot({ signal: aborts.signal }));
+    ledgerOf(a).before.read = (signal) => new Promise((_, reject) => signal.addEventListener('abort', reject));
+    const outcome = a.map.replica.snapshot({ signal: aborts.signal }).catch((reason) => reason);
+    await cluster.until(() => ledgerOf(a).count('read') === 2);
+    aborts.abort('enough');
+    await cluster.run(10);
+    expect(ledgerOf(a).openSnapshots).toBe(0);
+    expect(await outcome).toBe('enough');
+  });
+
+  test('a backup that waits for the database is not idle', async () => {
+    const [cluster, a] = await Ledgers.found('a');
+    const stream = await cluster.settled(a.map.replica.snapshot());
+    ledgerOf(a).before.read = () => timePassed(a.clock, 121_000);
+    const [file] = await Promise.all([buffer(stream), cluster.run(122_000)]);
+    expect(file).toHaveLength(stream.bytes);
+  });
+
   test('mutant: an interrupted reading passes for the whole state', async () => {
     mutate(DatabaseView, 'assertComplete', () => undefined);
     expect(await backupWhileClosing()).toContain('done');
