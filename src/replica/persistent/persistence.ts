@@ -36,6 +36,7 @@ export interface PersistenceDeps {
     | 'skipUpTo'
     | 'endSkipping'
     | 'expect'
+    | 'transaction'
     | 'capture'
     | 'restore'
   >;
@@ -139,7 +140,10 @@ export class Persistence implements LiveSource {
     if (snapshot?.isCheckpoint) this.checkpointIndex = snapshot.index;
     if (plan.kind === 'restore') {
       if (reader !== undefined) void this.#restore(reader);
-    } else if (bookmark !== undefined) {
+    } else if (bookmark === undefined) {
+      // New replicas that are given the same path would all find it empty, and each would apply every command to it.
+      state.transaction(() => undefined);
+    } else {
       if (plan.from === 'firstEntry' || snapshot === undefined) state.skipUpTo(bookmark);
       else {
         void queue.replace(snapshot.index, () => {

@@ -79,7 +79,7 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
   /** Names a snapshot in the bookmark, until the state has reached it. Call it between entries. */
   expect(snapshot: LogPosition): void {
     this.#expected = snapshot;
-    if (this.#position.index > 0) this.transaction(() => undefined);
+    this.transaction(() => undefined);
   }
 
   /** Runs one turn of the apply queue in a transaction, and answers the proposers after the commit. */

@@ -128,6 +128,25 @@ describe('restarts', () => {
     await expect(start()).rejects.toThrow(/the log has continued without it/);
   });
 
+  test('two new replicas cannot share an empty database, and the first one can restart on it', async () => {
+    const [cluster, voters] = [new Ledgers(), ['a', 'b']];
+    const a = await cluster.start('a', { ...on(new Ledger()), voters });
+    const second = cluster.start('b', { ...on(new Ledger(ledgerOf(a).file)), voters }).then(() => 'started');
+    await expect(second).rejects.toThrow(/belongs to log/);
+    a.storage.cutPower();
+    expect(ledgerOf(await cluster.reopen(a)).calls).toEqual(['open']);
+  });
+
+  test('a member that loses power during its first restore repeats it', async () => {
+    const [cluster, a] = await Ledgers.found('a');
+    await cluster.compact(a);
+    const machine = Object.assign(new Ledger(), { before: { chunk: () => new Promise(() => undefined) } });
+    const b = await cluster.start('b', { ...on(machine), join: true });
+    await cluster.until(() => machine.count('chunk') === 1);
+    machine.file.cutPower();
+    expect(ledgerOf(await cluster.reopen(b)).rows).toEqual(ledgerOf(a).rows);
+  });
+
   test('a database that was edited diverges, and stays refused', async () => {
     const [cluster, , , c] = await Ledgers.found('abc');
     const { file } = ledgerOf(c);

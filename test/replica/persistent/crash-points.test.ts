@@ -86,7 +86,7 @@ async function differences(): Promise<string[]> {
       for (const each of file.states) databases.add(JSON.stringify(each));
     }
   }
-  expect(databases.size).toBe(16);
+  expect(databases.size).toBe(17);
   return [];
 }
 
@@ -161,6 +161,6 @@ test.each([
   const { machine, queue, answered, persistence } = await start(new DatabaseFile(), { turnMs: 5 });
   damage(machine);
   await expect(queue.replay(4)).rejects.toThrow(message);
-  expect([queue.applied, answered, machine.file.states.length]).toEqual([0, [], 1]);
+  expect([queue.applied, answered, machine.file.states.length]).toEqual([0, [], 2]);
   await expect(persistence.checkpoint()).rejects.toMatchObject({ code: 'STATE_MACHINE_FAILED' });
 });
