@@ -99,3 +99,69 @@ test('mutant: without reading the log, that recovery deletes the last copy', asy
   const withoutReading = (id) => mutate(GroupDatabases, 'idOfIntactLog', async () => id);
   expect(await afterCorruptLog(withoutReading)).toMatchObject({ databases: 0 });
 });
+
+test('a group that moves away and back gets a new database', async () => {
+  const { hosts, files, deleted, read } = await startHosts();
+  await hosts.settle(hosts.host('a').move('tenant', { voters: ['a', 'b'] }));
+  await hosts.until(() => files.size === 2);
+  await hosts.settle(hosts.host('c').move('tenant', { voters: ['a', 'b', 'c'] }));
+  expect([await read('c'), files.size, deleted]).toEqual([['saved', 'live'], 3, ['tenant after close']]);
+});
+
+/** The log of `c` cannot refill its database, since it begins after a snapshot. */
+async function withCompactedLog() {
+  const started = await startHosts();
+  const { hosts, files, open } = started;
+  for (const command of ['more', 'last']) {
+    await hosts.settle((await open()).propose(command));
+    for (const id of hosts.ids) {
+      await started.read(id);
+      await hosts.settle((await open(id)).takeSnapshot());
+    }
+  }
+  await hosts.untilResting();
+  await hosts.settle(hosts.host('c').refill('tenant'));
+  await hosts.untilResting();
+  return { ...started, loseDatabase: () => files.delete([...files.keys()].at(-1)) };
+}
+
+test('a group whose database is missing is repaired by the refill that its error advises', async () => {
+  const { hosts, files, read, loseDatabase } = await withCompactedLog();
+  hosts.kill('c');
+  loseDatabase();
+  await hosts.settle(hosts.start('c'));
+  await expect(read('c')).rejects.toThrow(/is empty.*call refill/);
+  await hosts.settle(hosts.host('c').refill('tenant'));
+  expect([await read('c'), files.size]).toEqual([await read('a'), 3]);
+});
+
+test.each(['stays away', 'moves back'])(
+  'a crash between deleting a database and its log: the group %s',
+  async (then) => {
+    const { hosts, files, before, read, loseDatabase } = await withCompactedLog();
+    before.delete = () => new Promise(loseDatabase);
+    await hosts.settle(hosts.host('a').move('tenant', { voters: ['a', 'b'] }));
+    await hosts.until(() => files.size === 2);
+    hosts.kill('c');
+    delete before.delete;
+    const moved = then === 'moves back' && hosts.host('a').move('tenant', { voters: ['a', 'b', 'c'] });
+    await hosts.clock.advance(500);
+    await hosts.settle(hosts.start('c'));
+    await moved;
+    await hosts.clock.advance(5_000);
+    if (moved) {
+      await expect(read('c')).rejects.toThrow(/is empty.*call refill/);
+      await hosts.settle(hosts.host('c').refill('tenant'));
+    }
+    expect([await read(moved ? 'c' : 'b'), files.size]).toEqual([await read('a'), moved ? 3 : 2]);
+  },
+);
+
+test('a forced host keeps its databases, also when it is forced twice', async () => {
+  const { hosts, deleted, read } = await withCompactedLog();
+  const commands = await read('c');
+  for (const id of hosts.ids) hosts.kill(id);
+  for (const _ of [1, 2]) await hosts.settle(recoverHost(hosts.disks.get('c'), { cluster: 'shop', id: 'c' }, hosts));
+  await hosts.settle(hosts.start('c'));
+  expect([await read('c'), deleted.length]).toEqual([[...commands, 'recovered', 'recovered'], 1]);
+});
