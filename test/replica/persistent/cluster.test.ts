@@ -4,9 +4,11 @@ import { describe, expect, test } from 'vitest';
 import { forceNewCluster, restoreSnapshot } from '../../../src/host/index.js';
 import { Database } from '../../../src/replica/persistent/database.js';
 import { DatabaseView } from '../../../src/replica/persistent/database-view.js';
+import { Persistence } from '../../../src/replica/persistent/persistence.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { seededRng } from '../../../src/testing/index.js';
+import { decodeBookmark, encodeBookmark } from '../../../src/wire/replica/persistent-formats.js';
 import { Cluster, codeOf } from '../members/cluster.js';
 import { diskFull, inMemory, Ledger, mutate, memberWith as on } from './ledger.js';
 
@@ -126,6 +128,25 @@ describe('restarts', () => {
     await expect(start()).rejects.toThrow(/the log has continued without it/);
   });
 
+  test('two new replicas cannot share an empty database, and the first one can restart on it', async () => {
+    const [cluster, voters] = [new Ledgers(), ['a', 'b']];
+    const a = await cluster.start('a', { ...on(new Ledger()), voters });
+    const second = cluster.start('b', { ...on(new Ledger(ledgerOf(a).file)), voters }).then(() => 'started');
+    await expect(second).rejects.toThrow(/belongs to log/);
+    a.storage.cutPower();
+    expect(ledgerOf(await cluster.reopen(a)).calls).toEqual(['open']);
+  });
+
+  test('a member that loses power during its first restore repeats it', async () => {
+    const [cluster, a] = await Ledgers.found('a');
+    await cluster.compact(a);
+    const machine = Object.assign(new Ledger(), { before: { chunk: () => new Promise(() => undefined) } });
+    const b = await cluster.start('b', { ...on(machine), join: true });
+    await cluster.until(() => machine.count('chunk') === 1);
+    machine.file.cutPower();
+    expect(ledgerOf(await cluster.reopen(b)).rows).toEqual(ledgerOf(a).rows);
+  });
+
   test('a database that was edited diverges, and stays refused', async () => {
     const [cluster, , , c] = await Ledgers.found('abc');
     const { file } = ledgerOf(c);
@@ -208,23 +229,77 @@ describe('snapshots for other members', () => {
     await cluster.run(5_000);
     expect(ledgerOf(a).count('snapshot')).toBe(0);
     heal();
-    await cluster.until(() => ledgerOf(c).count('sync') === 1);
+    await cluster.until(() => ledgerOf(c).count('sync') === 2);
     await cluster.run(100);
     expect((await snapshotFileOf(c)).length).toBe(4_096);
     ledgerOf(c).file.cutPower();
     await cluster.expectEqual(await cluster.reopen(c));
   });
 
-  test.each(['chunk', 'sync'])('a power cut at a %s of the restore is repaired by the next start', async (call) => {
+  test.each([
+    ['chunk', 1],
+    ['sync', 2],
+  ])('a power cut at a %s of the restore is repaired by the next start', async (call, nth) => {
     const { cluster, a, c, heal } = await withLaggard();
-    ledgerOf(c).before[call] = () => new Promise(() => undefined);
+    ledgerOf(c).before[call] = () => ledgerOf(c).count(call) === nth && new Promise(() => undefined);
     heal();
-    await cluster.until(() => ledgerOf(c).count(call) === 1);
+    await cluster.until(() => ledgerOf(c).count(call) === nth);
     c.storage.cutPower();
     ledgerOf(c).file.cutPower();
     const again = await cluster.reopen(c);
     expect(ledgerOf(again).rows).toEqual(ledgerOf(a).rows);
     await cluster.expectEqual(again);
+  });
+
+  test.each(['commit', 'sync'])(
+    'a failed %s before the restore closes the member, and stores no snapshot',
+    async (call) => {
+      const { cluster, c, heal } = await withLaggard();
+      ledgerOf(c).before[call] = diskFull;
+      heal();
+      await cluster.until(() => ledgerOf(c).count('close') === 1);
+      expect(await snapshotFileOf(c)).toHaveLength(0);
+      await cluster.expectEqual(await cluster.reopen(c));
+    },
+  );
+
+  test('it does not overwrite the database of a fork, and fills an empty one as advised', async () => {
+    const { cluster, a, c, heal } = await withLaggard();
+    // As if a copy of all directories had run on by itself, and committed another entry.
+    const fork = ledgerOf(c).file.copy();
+    const at = decodeBookmark(fork.current.bookmark);
+    const bookmark = encodeBookmark({ ...at, index: at.index + 1, commandIndex: at.commandIndex + 1 });
+    fork.states = [{ rows: [...fork.current.rows, { command: 'only in the fork' }], bookmark }];
+    ledgerOf(c).before.chunk = () => new Promise(() => undefined);
+    heal();
+    await cluster.until(() => ledgerOf(c).count('chunk') === 1);
+    await expect(cluster.reopen(c, fork)).rejects.toThrow(/may be from another copy.*move the database away/);
+    expect(fork.states).toHaveLength(1);
+    await cluster.expectEqual(a, await cluster.restart(c, on(new Ledger())));
+  });
+
+  async function forcedDuringRestore() {
+    const { cluster, a, c, heal } = await withLaggard();
+    await cluster.settled(c.map.replica.takeSnapshot());
+    ledgerOf(c).before.chunk = () => new Promise(() => undefined);
+    heal();
+    await cluster.until(() => ledgerOf(c).count('chunk') === 1);
+    for (const member of cluster.all) member.kill();
+    ledgerOf(c).file.cutPower();
+    await cluster.settled(forceNewCluster({ storage: c.storage, id: 'c', name: 'map', clock: cluster.clock }));
+    const forced = await cluster.reopen(c);
+    await cluster.settled(forced.map.set('last'));
+    return [ledgerOf(forced).commands, [...ledgerOf(a).commands, 'recovered', 'last']];
+  }
+
+  test('a survivor that lost power during the restore can be forced', async () => {
+    const [found, expected] = await forcedDuringRestore();
+    expect(found).toEqual(expected);
+  });
+
+  test('mutant: unless its bookmark names the snapshot, that survivor is refused', async () => {
+    mutate(Persistence, 'expectSnapshot', async () => undefined);
+    await expect(forcedDuringRestore()).rejects.toThrow(/may be from another copy/);
   });
 
   test('closing interrupts a restore before the database is closed', async () => {
@@ -307,6 +382,27 @@ describe('backups and recovery', () => {
     await cluster.until(() => ledgerOf(a).count('read') === 1);
     await cluster.settled(a.map.replica.close());
     expect([await cluster.settled(outcome), ledgerOf(a).count('close'), a.codes]).toEqual(['NODE_CLOSED', 1, []]);
+  });
+
+  test('aborting a backup ends a chunk that takes long, and closes a snapshot that was never read', async () => {
+    const [cluster, a] = await Ledgers.found('a');
+    const aborts = new AbortController();
+    await cluster.settled(a.map.replica.snapshot({ signal: aborts.signal }));
+    ledgerOf(a).before.read = (signal) => new Promise((_, reject) => signal.addEventListener('abort', reject));
+    const outcome = a.map.replica.snapshot({ signal: aborts.signal }).catch((reason) => reason);
+    await cluster.until(() => ledgerOf(a).count('read') === 2);
+    aborts.abort('enough');
+    await cluster.run(10);
+    expect(ledgerOf(a).openSnapshots).toBe(0);
+    expect(await outcome).toBe('enough');
+  });
+
+  test('a backup that waits for the database is not idle', async () => {
+    const [cluster, a] = await Ledgers.found('a');
+    const stream = await cluster.settled(a.map.replica.snapshot());
+    ledgerOf(a).before.read = () => timePassed(a.clock, 121_000);
+    const [file] = await Promise.all([buffer(stream), cluster.run(122_000)]);
+    expect(file).toHaveLength(stream.bytes);
   });
 
   test('mutant: an interrupted reading passes for the whole state', async () => {
