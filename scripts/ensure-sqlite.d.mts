@@ -1,0 +1,11 @@
+/** Finds or compiles better-sqlite3, and resolves with its folder. */
+export function ensureSqlite(options?: {
+  readonly optimized?: boolean;
+  readonly log?: (line: string) => void;
+}): Promise<string>;
+
+/** Copies examples/sqlite into `folder`, and links the folders of the packages that it imports. */
+export function installSqliteExample(
+  folder: string,
+  packages: { readonly library: string; readonly sqlite: string },
+): void;

@@ -1,0 +1,55 @@
+// Installs better-sqlite3 for the long tests and the benchmark of examples/sqlite. It is no devDependency, because
+// `npm ci` and every install from git would then need a compiler wherever its prebuilt binaries cannot be downloaded.
+import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { run, toolFolder } from './install-package.mjs';
+
+/** Version 13 needs Node.js 22. */
+const VERSION = '12.9.0';
+
+/**
+ * Resolves with the folder of a better-sqlite3 that is compiled for this Node.js.
+ * @param optimized false compiles several times faster, which suits tests.
+ */
+export async function ensureSqlite({ optimized = false, log = (line) => console.error(line) } = {}) {
+  const level = optimized ? '-O2' : '-O0';
+  const home = toolFolder(`better-sqlite3-${VERSION}-abi${process.versions.modules}${level}`);
+  if (!existsSync(home)) {
+    log(`Installing better-sqlite3 ${VERSION}: compiling with ${level} ...`);
+    await install(home, level);
+  }
+  return join(home, 'node_modules/better-sqlite3');
+}
+
+/** Copies the example into `folder`, and links the packages that it imports. */
+export function installSqliteExample(folder, { library, sqlite }) {
+  cpSync(new URL('../examples/sqlite', import.meta.url), folder, { recursive: true });
+  mkdirSync(join(folder, 'node_modules'));
+  symlinkSync(library, join(folder, 'node_modules/graft-election'));
+  symlinkSync(sqlite, join(folder, 'node_modules/better-sqlite3'));
+}
+
+async function install(home, level) {
+  mkdirSync(dirname(home), { recursive: true });
+  const draft = mkdtempSync(`${home}-`);
+  try {
+    writeFileSync(join(draft, 'package.json'), JSON.stringify({ dependencies: { 'better-sqlite3': VERSION } }));
+    await npm(['install', '--prefix', draft, '--ignore-scripts', '--no-audit', '--no-fund']);
+    // node-gyp downloads the headers, unless it is given those that came with Node.js.
+    const prefix = dirname(dirname(process.execPath));
+    const headers = existsSync(join(prefix, 'include/node/node.h')) ? { npm_config_nodedir: prefix } : {};
+    const env = { ...headers, CFLAGS: level, CXXFLAGS: level };
+    await npm(['run', '--prefix', join(draft, 'node_modules/better-sqlite3'), 'build-release'], env);
+    renameSync(draft, home);
+  } catch (error) {
+    // Another process may have finished first.
+    if (!existsSync(home)) throw error;
+  } finally {
+    rmSync(draft, { recursive: true, force: true });
+  }
+}
+
+async function npm(args, env) {
+  const { ok, output } = await run('npm', args, env);
+  if (!ok) throw new Error(`better-sqlite3 did not install. It needs Python, make and a C++ compiler.\n${output}`);
+}

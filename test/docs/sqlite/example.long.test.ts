@@ -1,0 +1,159 @@
+// examples/sqlite on real SQLite. It is one file, so that a fresh checkout compiles better-sqlite3 only once.
+// The variable GRAFT_SQLITE_KILLS sets how many processes are killed.
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { restoreSnapshot } from '../../../src/host/index.js';
+import { simulateStateMachine } from '../../../src/testing/index.js';
+import { BankCluster, IDS } from './bank-cluster.js';
+import { insert, loadMachine, MACHINE_RULES } from './machine-rules.js';
+
+describe.each(MACHINE_RULES)('the state machine', ({ title, check, mutants }) => {
+  test(title, async () => {
+    await using example = loadMachine();
+    await check(example);
+  });
+
+  test.each(mutants)('mutant: %j replaced by %j is caught', async (from, to) => {
+    await using example = loadMachine([from, to]);
+    await expect(check(example)).rejects.toMatchObject({ name: 'AssertionError' });
+  });
+});
+
+test('the state machine passes simulateStateMachine', async () => {
+  await using example = loadMachine();
+  const { seeds } = await simulateStateMachine({
+    machine: () => example.create(),
+    command: (random) => [insert(Math.floor(random.next() * 200)), insert(Math.floor(random.next() * 200))],
+    state: (machine) => machine.values(),
+    check: (machine) => expect(machine.values().length % 2).toBe(0),
+    seeds: 1,
+  });
+  expect(seeds).toBe(1);
+});
+
+/** Kills processes and restarts them. Resolves with the number of kills. */
+type Fault = (bank: BankCluster, id: string) => Promise<number>;
+
+function killAt(point: string): Fault {
+  return async (bank, id) => {
+    bank.arm(id, point);
+    await bank.untilExit(id, 'SIGKILL', point === 'snapshot' ? () => bank.request(id, '/backup') : undefined);
+    bank.start(id);
+    return 1;
+  };
+}
+
+/** The replica needs a snapshot because it has lost its disk, or because the others have compacted what it has missed. */
+function killInRestore(point: string, cause: 'lost disk' | 'behind'): Fault {
+  return async (bank, id) => {
+    expect(await bank.end(id, 'SIGKILL')).toBe('SIGKILL');
+    if (cause === 'lost disk') bank.lose(id, 'log', 'db');
+    await bank.compact(IDS.filter((other) => other !== id));
+    bank.arm(id, point);
+    bank.start(id);
+    await bank.untilExit(id, 'SIGKILL');
+    bank.start(id);
+    return 2;
+  };
+}
+
+const killAll: Fault = async (bank) => {
+  expect(await Promise.all(IDS.map((id) => bank.end(id, 'SIGKILL')))).toEqual(IDS.map(() => 'SIGKILL'));
+  for (const id of IDS) bank.start(id);
+  return IDS.length;
+};
+
+/** Their number is no multiple of three, so a long run tries each on every replica. */
+const FAULTS = [
+  killAt('batch'),
+  killAt('snapshot'),
+  killInRestore('after rename', 'behind'),
+  killAll,
+  killInRestore('write scratch file', 'lost disk'),
+  killAt('commit'),
+  killInRestore('before rename', 'behind'),
+  killAt('sync state.db-wal'),
+  killInRestore('after rename', 'lost disk'),
+  killAll,
+];
+const KILLS = Number(process.env['GRAFT_SQLITE_KILLS'] ?? 4);
+
+async function answersAsDocumented(bank: BankCluster): Promise<void> {
+  expect(await bank.request('a', '/transfer?id=1&from=bank&to=ada&amount=50')).toBe('200 done');
+  expect(await bank.request('b', '/transfer?id=1&from=bank&to=ada&amount=50')).toBe('200 already done');
+  expect(await bank.request('b', '/transfer?id=1&from=bank&to=bob&amount=50')).toMatch(/^409 .* another transfer/);
+  expect(await bank.request('c', '/transfer?id=2&from=ada&to=bob&amount=80')).toBe('409 ada has only 50');
+  expect(await bank.request('c', '/transfer?id=2&from=ada&to=bob&amount=-1')).toMatch(/^400 amount/);
+  expect(await bank.request('c', '/transfer?amount=1')).toBe('400 give id, from and to');
+  expect(await bank.request('c', '/balance?of=ada')).toBe('200 50');
+}
+
+async function fillDatabase(bank: BankCluster): Promise<void> {
+  bank.arm('a', 'full disk');
+  await bank.untilExit('a', 1);
+  expect(bank.output('a')).toContain('database or disk is full');
+  bank.start('a');
+}
+
+/** At first the log's only segment still has all entries, and refills the database. */
+async function loseDatabase(bank: BankCluster): Promise<void> {
+  await bank.compact(['b']);
+  await bank.end('b', 'SIGKILL');
+  bank.lose('b', 'db');
+  bank.start('b');
+}
+
+/** A log that began with a snapshot cannot refill it, so the replica refuses to start until the log is gone too. */
+async function loseDatabaseThenDisk(bank: BankCluster): Promise<void> {
+  await loseDatabase(bank);
+  await bank.untilExit('b', 1);
+  expect(bank.output('b')).toContain('the database of the state machine is empty');
+  bank.lose('b', 'log', 'db');
+  bank.start('b');
+}
+
+async function restoreBackup(bank: BankCluster): Promise<void> {
+  const [file, saved] = [join(bank.folder, 'bank.snapshot'), bank.acknowledged.length];
+  await writeFile(file, (await bank.fetch('c', '/backup')).body);
+  await bank.stopLoad();
+  expect(await bank.request('a', '/transfer?id=late&from=kim&to=ada&amount=1')).toBe('200 done');
+  for (const id of IDS) expect(await bank.end(id, 'SIGTERM'), bank.output(id)).toBe(0);
+  for (const id of IDS) bank.lose(id, 'log', 'db');
+  bank.acknowledged.length = saved;
+
+  await restoreSnapshot({ file, directory: join(bank.folder, 'bank-a-log'), id: 'a' });
+  for (const id of IDS) bank.start(id, id === 'a' ? {} : { JOIN: bank.peerUrl('a') });
+  await bank.untilHealthy();
+  expect(await bank.request('b', '/balance?of=kim')).toBe('200 1');
+  bank.startLoad();
+}
+
+/** Audits after each fault, since a later snapshot would overwrite a wrong database. */
+async function underLoad<Result>(bank: BankCluster, fault: (bank: BankCluster) => Promise<Result>): Promise<Result> {
+  bank.startLoad();
+  await bank.untilTransfers(10);
+  const result = await fault(bank);
+  await bank.untilHealthy();
+  await bank.untilTransfers(1);
+  await bank.audit();
+  return result;
+}
+
+test(`the bank keeps its total and all acknowledged transfers through ${KILLS} kills, lost files and a restore`, {
+  timeout: 300_000 + KILLS * 10_000,
+}, async () => {
+  expect(KILLS, 'GRAFT_SQLITE_KILLS').toBeGreaterThan(0);
+  await using bank = await BankCluster.create();
+  for (const id of IDS) bank.start(id);
+  await bank.untilHealthy();
+  await answersAsDocumented(bank);
+  // The load leaves this account alone.
+  expect(await bank.request('a', '/transfer?id=3&from=bank&to=kim&amount=1')).toBe('200 done');
+
+  await underLoad(bank, loseDatabase);
+  for (let [kills, round] = [0, 0]; kills < KILLS; round++) {
+    kills += await underLoad(bank, () => FAULTS[round % FAULTS.length](bank, IDS[round % IDS.length]));
+  }
+  for (const fault of [fillDatabase, restoreBackup, loseDatabaseThenDisk]) await underLoad(bank, fault);
+});
