@@ -8,7 +8,7 @@ import { Worker } from 'node:worker_threads';
 import Database from 'better-sqlite3';
 import { PersistentStateMachine } from 'graft-election/replica';
 
-const CHUNK_BYTES = 256 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 /** Large files are flushed in steps, since a backlog would delay the fsyncs of SQLite and of the log. */
 const FLUSH_BYTES = 8 * 1024 * 1024;
 const CHECKPOINT_PAGES = 1000;
@@ -74,7 +74,8 @@ export class SqliteStateMachine extends PersistentStateMachine {
   }
 
   transaction(applyBatch) {
-    this.sql('BEGIN').run();
+    // A reader can hold the write lock for an instant, and a deferred transaction would fail instead of waiting.
+    this.#db.exec('BEGIN IMMEDIATE');
     try {
       const bookmark = applyBatch();
       this.sql('UPDATE graft SET bookmark = ?').run(bookmark);

@@ -129,6 +129,22 @@ export const MACHINE_RULES: readonly Rule[] = [
     },
   },
   {
+    title: 'a batch has the write lock before its first read',
+    mutants: [['BEGIN IMMEDIATE', 'BEGIN']],
+    async check({ filled, folder }) {
+      const machine = await filled('a', 1);
+      const other = new Database(join(folder, 'a/state.db'), { timeout: 0 });
+      try {
+        machine.transaction(() => {
+          expect(() => other.exec('BEGIN IMMEDIATE')).toThrow('locked');
+          return 'next';
+        });
+      } finally {
+        other.close();
+      }
+    },
+  },
+  {
     title: 'a write outside a command is refused',
     mutants: [['!statement.readonly', 'false']],
     async check({ filled }) {
@@ -140,7 +156,7 @@ export const MACHINE_RULES: readonly Rule[] = [
     title: 'overlapping snapshots each keep the state of their capture, while commits continue',
     mutants: [['BEGIN; SELECT * FROM graft', 'BEGIN']],
     async check({ filled, scratchOf }) {
-      const [source, target] = [await filled('a', 1, 1e6), await filled('b', 0)];
+      const [source, target] = [await filled('a', 1, 3e6), await filled('b', 0)];
       const first = source.snapshot();
       source.commit('second', [insert(2)]);
       const second = source.snapshot();
@@ -198,7 +214,7 @@ export const MACHINE_RULES: readonly Rule[] = [
       ['return this.#wal.datasync();', ''],
     ],
     async check({ filled, faults, crashImage, stateOf, scratchOf }) {
-      const chunks = await drain((await filled('source', 2, 300_000)).snapshot());
+      const chunks = await drain((await filled('source', 2, 1.2e6)).snapshot());
       const target = await filled('old', 1);
       const images: string[][] = [];
       faults.at = (point: string) => images.push([point, crashImage('old')]);
@@ -226,7 +242,7 @@ export const MACHINE_RULES: readonly Rule[] = [
       'a broken stream, a snapshot of something else and an open reader each fail a restore, and keep the old state',
     mutants: [['removeWal(this.#db);', '']],
     async check({ filled, folder, crashImage, stateOf, scratchOf }) {
-      const chunks = await drain((await filled('source', 2, 300_000)).snapshot());
+      const chunks = await drain((await filled('source', 2, 1.2e6)).snapshot());
       const target = await filled('old', 1);
       const restore = (stream) => target.restore(stream, 'new').then(() => 'restored', String);
       function* broken() {
