@@ -21,6 +21,7 @@ import { replicaPairs, replicaRestart, replicas } from './replicas.mjs';
 import { shards } from './shards.mjs';
 import { simulation } from './simulation.mjs';
 import { size } from './size.mjs';
+import { sqlite } from './sqlite.mjs';
 import { steady } from './steady.mjs';
 import { thread } from './thread.mjs';
 import { handoverTimeline, timeline } from './timeline.mjs';
@@ -54,6 +55,7 @@ export const BENCHMARKS = [
   membership,
   backup,
   size,
+  sqlite,
   pairs,
   core,
   idle,
