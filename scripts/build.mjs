@@ -1,6 +1,6 @@
 // `npm run build`: makes dist/ as it is published. Each entry point is bundled, with shared chunks, as ES modules and,
-// in dist/cjs, as CommonJS. The code is not minified, and a comment names the source file of each part, so stack traces
-// can be read without source maps.
+// in dist/cjs, as CommonJS. The code keeps its names and line breaks, and a comment names the source file of each part,
+// so stack traces can be read without source maps.
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative, resolve, sep } from 'node:path';
@@ -50,6 +50,7 @@ await writeDeclarations();
 await bundle([...ENTRIES, ...PROGRAMS], {
   dir: dist,
   format: 'esm',
+  plugins: [dropBlanks()],
   codeSplitting: sharedChunks(['thread/user/threaded-node', 'chunks/cli']),
 });
 await bundle([GUARD], { dir: dist, format: 'esm' });
@@ -60,15 +61,15 @@ await bundle(ENTRIES, {
   exports: 'named',
   strict: true,
   dynamicImportInCjs: false,
-  plugins: [dropBlanks()],
+  plugins: [inlineRuntime(), dropBlanks()],
   codeSplitting: sharedChunks([]),
 });
 write('cjs/package.json', '{ "type": "commonjs" }\n');
 
-/** The server of the dashboard serves the files of this folder, and the two modules that the page shares with the command. */
+/** The server of the dashboard serves the files of this folder. */
 async function writePage() {
   const page = 'cli/dashboard/page';
-  const entries = [`${page}/main`, `${page}/pool/main`, 'cli/dashboard/page-protocol', 'cli/text/time-text'];
+  const entries = [`${page}/main`, `${page}/pool/main`];
   await bundle(entries, { dir: dist, format: 'esm', chunkFileNames: `${page}/[name].js` });
   cpSync(join(source, page), join(dist, page), { recursive: true, filter: (path) => !path.endsWith('.ts') });
 }
@@ -86,7 +87,10 @@ async function writeDeclarations() {
   await rollUp(everything, rolledUp);
   // Only the types of the HTTP and gRPC drivers need @types/node. Projects that use another entry point must compile without it.
   const optional = '// @ts-ignore: optional, for the HTTP and gRPC drivers\n$&';
-  write('cjs/declarations.d.ts', readFileSync(rolledUp, 'utf8').replace(/^import .* from 'node:/gm, optional));
+  const declarations = readFileSync(rolledUp, 'utf8').replace(/^(?: {4})+/gm, (indent) =>
+    '\t'.repeat(indent.length / 4),
+  );
+  write('cjs/declarations.d.ts', declarations.replace(/^import .* from 'node:/gm, optional));
   for (const entry of ENTRIES) {
     const text = readFileSync(join(scratch, `${entry}.d.ts`), 'utf8');
     if (/^export (?!(?:type )?\{)/m.test(text)) throw new Error(`src/${entry}.ts may only re-export names`);
@@ -140,7 +144,13 @@ async function bundle(entries, output) {
     resolve: { extensionAlias: { '.js': ['.ts'] } },
     external: (name) =>
       name.startsWith('node:') || (name !== 'croner' && PACKAGES.some((each) => `${name}/`.startsWith(`${each}/`))),
-    plugins: [inlineCroner(), relocateUrls(output.dir), dropCommandFacades(), compactChunkExports()],
+    plugins: [
+      inlineCroner(),
+      serveBundledPage(),
+      relocateUrls(output.dir),
+      dropCommandFacades(),
+      compactChunkExports(),
+    ],
   });
   await build.write({
     chunkFileNames: ({ name }) => (name in CHUNKS ? '[name].js' : 'chunks/[name].js'),
@@ -195,15 +205,51 @@ function compactChunkExports() {
   };
 }
 
-/** For the second copy of the code. Lines and names stay, so its stack traces can still be read. */
+/** The page's bundle contains the modules that it shares with the command, so the server has no such files to read. */
+function serveBundledPage() {
+  const SHARED = /(?<=^const SHARED\b[^=]*= )\[[^\]]*\]/m;
+  return {
+    name: 'serve-bundled-page',
+    transform(code, id) {
+      if (id !== join(source, 'cli/dashboard/assets.ts')) return null;
+      if (!SHARED.test(code)) throw new Error(`${id} has no list SHARED: update serveBundledPage()`);
+      return code.replace(SHARED, '[]');
+    },
+  };
+}
+
+/** The bundler's CommonJS helpers would get a file of their own. They go into the chunk that every entry point loads. */
+function inlineRuntime() {
+  const [RUNTIME, HOME] = ['chunks/rolldown-runtime.js', 'chunks/election.js'];
+  return {
+    name: 'inline-runtime',
+    generateBundle(_, chunks) {
+      const helpers = `((exports) => {\n${chunks[RUNTIME].code}return exports;\n})(exports)`;
+      delete chunks[RUNTIME];
+      for (const [file, chunk] of Object.entries(chunks)) {
+        const load = (target) => `require("${pathFrom(file, target)}")`;
+        chunk.code = chunk.code.replace(load(RUNTIME), () => (file === HOME ? helpers : load(HOME)));
+      }
+    },
+  };
+}
+
+/** Drops indentation and the spaces around operators, and shortens the bundler's own names for chunks. */
 function dropBlanks() {
-  const squeeze = (code) => code.replace(/\t/g, '').replace(/ ?([=,:;{}()?|&]) ?/g, '$1');
+  const squeeze = (code) =>
+    code
+      .replace(/\t/g, '')
+      .replace(/ ?([=,:;{}()[\]?|&<>*%]|[!+-]=) ?/g, '$1')
+      // `a - -b` needs its space.
+      .replace(/(?<![+-]) ?([+-]) (?![+-])/g, '$1')
+      .replace(/\brequire_chunks_/g, '$$');
   return {
     name: 'drop-blanks',
-    async generateBundle(_, chunks) {
+    async generateBundle({ format }, chunks) {
       const { parseSync, Visitor } = await import('rolldown/utils');
       for (const chunk of Object.values(chunks)) {
-        const code = chunk.code.replaceAll('/* @__PURE__ */ ', '');
+        // Bundlers take the ES modules, and need the annotations for tree shaking.
+        const code = chunk.code.replaceAll('/* @__PURE__ */ ', format === 'cjs' ? '' : '/*@__PURE__*/');
         const { program, comments } = parseSync(chunk.fileName, code);
         const verbatim = [...comments];
         const keep = (node) => verbatim.push(node);

@@ -28,7 +28,7 @@ async function checkDashboard(user, { url }) {
         }
       }
       // The crawl has followed both links and imports.
-      const expected = ['/dashboard/page/style.css', '/dashboard/page/main.js', '/text/time-text.js'];
+      const expected = ['/dashboard/page/style.css', '/dashboard/page/main.js', '/dashboard/page/summary.js'];
       expectEqual(
         expected.filter((file) => !files.has(file)),
         [],
