@@ -5,15 +5,18 @@ import { fileURLToPath } from 'node:url';
 import { ensureDependencies } from './ensure-dependencies.mjs';
 
 const IN_LARGE_HEAP = 'GRAFT_MODEL_IN_LARGE_HEAP';
+/** Large configurations need more memory than Node allows by default. The jobs leave no core for parallel collection. */
+const V8_SETTINGS = ['--max-old-space-size=12000', '--min-semi-space-size=32', '--single-threaded-gc'];
+/** The tables of states are large and read at random, so glibc is asked for huge pages. */
+const GLIBC_TUNABLES = 'glibc.malloc.hugetlb=1';
 
 try {
   ensureDependencies();
   if (process.env[IN_LARGE_HEAP] === undefined) {
-    // Large configurations need more memory than Node allows by default.
     const { status } = spawnSync(
       process.execPath,
-      ['--max-old-space-size=12000', fileURLToPath(import.meta.url), ...process.argv.slice(2)],
-      { stdio: 'inherit', env: { ...process.env, [IN_LARGE_HEAP]: '1' } },
+      [...V8_SETTINGS, fileURLToPath(import.meta.url), ...process.argv.slice(2)],
+      { stdio: 'inherit', env: { GLIBC_TUNABLES, ...process.env, [IN_LARGE_HEAP]: '1' } },
     );
     process.exitCode = status ?? 1;
   } else {

@@ -1,3 +1,5 @@
+import { PairTable } from './pair-table.js';
+
 /**
  * Sets of the messages that were ever sent, by number. Any of them may arrive at any time, any number of times, at any of
  * those it was sent to, or never: loss, repetition, reordering and delay without end are all in that one sentence, and a
@@ -6,8 +8,9 @@
 export class FlightSets<Flight> {
   readonly #flights: Flight[] = [];
   readonly #flightIds = new Map<string, number>();
-  readonly #sets: Uint16Array[] = [];
-  readonly #setIds = new Map<string, number>();
+  readonly #sets: (readonly number[])[] = [];
+  /** The number of a set, by its hash and its position among the sets with that hash. */
+  readonly #setIds = new PairTable();
 
   /** The empty set is 0. */
   constructor() {
@@ -33,28 +36,35 @@ export class FlightSets<Flight> {
 
   setOf(flights: readonly number[]): number {
     const sorted = sortedOnce(flights);
-    const text = String.fromCharCode(...sorted);
-    const known = this.#setIds.get(text);
-    if (known !== undefined) return known;
-    const id = this.#sets.length;
-    this.#sets.push(new Uint16Array(sorted));
-    this.#setIds.set(text, id);
-    return id;
+    let hash = 0;
+    for (const flight of sorted) hash = Math.imul(hash ^ (hash >>> 15) ^ (flight + 1), 0x9e3779b1);
+    for (let position = 0; ; position++) {
+      const known = this.#setIds.get(hash >>> 2, position);
+      if (known < 0) {
+        this.#setIds.set(hash >>> 2, position, this.#sets.length);
+        // The copy has no spare capacity.
+        return this.#sets.push(sorted.slice()) - 1;
+      }
+      if (areEqual(this.setAt(known), sorted)) return known;
+    }
   }
 
-  setAt(setId: number): Uint16Array {
+  setAt(setId: number): readonly number[] {
     const set = this.#sets[setId];
     if (set === undefined) throw new RangeError(`no set ${setId}`);
     return set;
   }
 
-  /** Copies a set into an array, which is much faster than spreading a typed array. */
+  /** Returns a copy that the caller may change. */
   listAt(setId: number): number[] {
-    const set = this.setAt(setId);
-    const list: number[] = [];
-    for (let at = 0; at < set.length; at++) list.push(set[at] ?? 0);
-    return list;
+    return this.setAt(setId).slice();
   }
+}
+
+function areEqual(one: readonly number[], other: readonly number[]): boolean {
+  if (one.length !== other.length) return false;
+  for (let at = 0; at < one.length; at++) if (one[at] !== other[at]) return false;
+  return true;
 }
 
 /** In order, each once. The lists are short and mostly in order, which insertion makes the most of. */

@@ -11,16 +11,17 @@ export function copyGraph<T extends object>(root: T, isShared: IsShared): T {
     if (isShared(object)) return object;
     const known = copies.get(object);
     if (known !== undefined) return known;
-    if (object instanceof Float64Array) return remember(object, object.slice());
-    if (object instanceof Set) return remember(object, new Set(object));
-    if (object instanceof Map) {
-      return remember(object, new Map([...object].map(([key, value]) => [key, copyValue(value)])));
+    if (Array.isArray(object))
+      return remember(object, isListOfNumbers(object) ? object.slice() : object.map(copyValue));
+    const prototype: object | null = Object.getPrototypeOf(object);
+    if (prototype === Object.prototype || !isCollection(object)) {
+      return copierOf(prototype, Object.keys(object))(object, copies, copyValue);
     }
-    if (isListOfNumbers(object)) return remember(object, object.slice());
-    if (Array.isArray(object)) return remember(object, object.map(copyValue));
-    const clone: Fields = remember(object, Object.create(Object.getPrototypeOf(object)));
-    for (const [key, value] of Object.entries(object)) clone[key] = copyValue(value);
-    return clone;
+    if (object instanceof Float64Array) return remember(object, object.slice());
+    if (object instanceof Set) return remember(object, object.size === 0 ? new Set() : new Set(object));
+    const map = new Map<unknown, unknown>();
+    for (const [key, value] of object) map.set(key, copyValue(value));
+    return remember(object, map);
   }
   function remember<O extends object>(object: object, clone: O): O {
     copies.set(object, clone);
@@ -31,6 +32,45 @@ export function copyGraph<T extends object>(root: T, isShared: IsShared): T {
   }
   const clone = copy(root);
   return isLike(root, clone) ? clone : root;
+}
+
+function isCollection(object: object): object is Float64Array | Set<unknown> | Map<unknown, unknown> {
+  return object instanceof Float64Array || object instanceof Set || object instanceof Map;
+}
+
+type Copier = (object: object, copies: Map<object, object>, copyValue: (value: unknown) => unknown) => object;
+
+interface Shape {
+  readonly prototype: object | null;
+  readonly keys: readonly string[];
+  readonly copier: Copier;
+}
+
+/** The shapes that have been copied, by their last key. */
+const shapes = new Map<string | undefined, Shape[]>();
+
+/**
+ * Generates the code that copies objects with these fields. V8 turns an object that gets many fields by computed keys
+ * into a dictionary, which slows down every later copy, comparison and method call.
+ */
+function copierOf(prototype: object | null, keys: readonly string[]): Copier {
+  const similar = shapes.get(keys.at(-1)) ?? [];
+  for (const shape of similar) {
+    if (shape.prototype !== prototype || shape.keys.length !== keys.length) continue;
+    if (shape.keys.every((key, at) => key === keys[at])) return shape.copier;
+  }
+  const fields = keys.map((key) => JSON.stringify(key)).map((key) => `this[${key}] = copyValue(object[${key}]);`);
+  const code = `
+    function Copy(object, copies, copyValue) {
+      if (prototype === null) Object.setPrototypeOf(this, null);
+      copies.set(object, this);
+      ${fields.join('\n')}
+    }
+    Copy.prototype = prototype;
+    return (object, copies, copyValue) => new Copy(object, copies, copyValue);`;
+  const copier: Copier = new Function('prototype', `'use strict';${code}`)(prototype);
+  shapes.set(keys.at(-1), [...similar, { prototype, keys, copier }]);
+  return copier;
 }
 
 function isLike<T extends object>(root: T, clone: object): clone is T {

@@ -1,6 +1,8 @@
 // The model's own tables against naive ones: an error there would look like a proof.
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../support/seeded-random.js';
+import { FlightSets } from './flight-sets.js';
+import { copyGraph } from './object-graph.js';
 import { PairTable } from './pair-table.js';
 import { StateStore } from './state-store.js';
 import { permutations } from './symmetry.js';
@@ -44,6 +46,34 @@ test('StateStore tells every state from every other, keeps them in order and kno
   });
   expect(store.size).toBe(naive.length);
   expect(kept.join('\n')).toBe(naive.join('\n'));
+});
+
+test('FlightSets numbers sets as a Map does, among enough sets for hashes to collide', () => {
+  const random = seededRandom(3);
+  const naive = new Map([['', 0]]);
+  const sets = new FlightSets();
+  for (let entry = 0; entry < 150_000; entry++) {
+    const flights = [0, 1, 2, 3].map(() => Math.floor(random() * 100));
+    const key = [...new Set(flights)].sort((one, other) => one - other).join();
+    if (!naive.has(key)) naive.set(key, naive.size);
+    if (sets.setOf(flights) !== naive.get(key)) throw new Error(`${key} has the wrong number`);
+  }
+  expect(naive.size).toBeGreaterThan(140_000);
+});
+
+test('copyGraph keeps classes, the order of fields and cycles, among objects of similar shapes', () => {
+  class Pair {
+    a = 1;
+    z = 2;
+  }
+  const shapes = [new Pair(), { a: 1, z: 2 }, { b: 1, z: 2 }, { a: 1, b: 2, z: 3 }, { b: 2, a: 1, z: 3 }, {}];
+  const root = { shapes, links: new Map<string, object>() };
+  root.links.set('root', root);
+  const copy = copyGraph(root, () => false);
+  expect(copy.shapes).toStrictEqual(shapes);
+  expect(JSON.stringify(copy.shapes)).toBe(JSON.stringify(shapes));
+  expect(copy.shapes.filter((shape) => shapes.includes(shape))).toEqual([]);
+  expect(copy.links.get('root')).toBe(copy);
 });
 
 test('permutations are all orders, each once, and the first is the one that changes nothing', () => {
