@@ -83,7 +83,7 @@ const expensive = [
   'test/support/wall-clock.test.ts',
   'test/thread/{end,grpc,hooks,node,renewed-credentials}.test.ts',
 ];
-/** These run only with `--all` too. Most of their time is waiting, so two files run at a time. */
+/** These run only with `--all` too. Most of their time is waiting, so three files run at a time. */
 const long = 'test/**/*.long.test.ts';
 /** Long tests with leases so short that another test's load would end them. They run one at a time. */
 const longAlone = [
@@ -107,6 +107,13 @@ const slow = [
   'test/transport/http/grpc-peer.test.ts',
   'test/transport/peers/links.test.ts',
   'test/verification/processes/crash.test.ts',
+  'test/verification/processes/replicas/kills.test.ts',
+  'test/verification/simulation/bugs/caught.test.ts',
+  'test/core/replication/random-worlds.test.ts',
+  // These two wait for minutes, which leaves the processors to the chaos runs beside them.
+  'test/compatibility/rolling-upgrade.long.test.ts',
+  'test/pool/jetstream/cluster.long.test.ts',
+  'test/verification/chaos/faults.long.test.ts',
 ];
 
 /** Starts the slow files first in their projects. In a fresh checkout, vitest has only the files' sizes to go by. */
@@ -207,7 +214,7 @@ export default defineConfig({
           include: [long],
           exclude: [withGo, ...longAlone],
           sequence: { groupOrder: 3 },
-          maxWorkers: 2,
+          maxWorkers: 3,
         },
       },
       {
