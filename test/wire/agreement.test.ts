@@ -144,12 +144,17 @@ function readByProtobufjs({ theirs }: Subject, payload: Uint8Array): Fields {
   return comparable(theirs.toObject(theirs.decode(payload), { defaults: true, longs: String }));
 }
 
-/** Numbers of any kind as text, bytes as arrays, and nothing that is absent. */
+/** Numbers of any kind as text, bytes in hexadecimal, and nothing that is absent. */
 function comparable(fields: Fields): Fields {
   return mapped(fields, (value) => {
-    if (value instanceof Uint8Array) return value.length > 0 ? [...value] : undefined;
+    if (value instanceof Uint8Array) return value.length > 0 ? { bytes: hex(value) } : undefined;
     return typeof value === 'number' || typeof value === 'bigint' ? String(value) : value;
   });
+}
+
+/** `expect` compares strings much faster than arrays. */
+function hex(payload: Uint8Array): string {
+  return Buffer.from(payload).toString('hex');
 }
 
 function mapped(fields: Fields, change: (value: unknown) => unknown): Fields {
@@ -172,7 +177,7 @@ describe.each(SUBJECTS)('$name', (subject) => {
     fc.assert(
       fc.property(arbitraryFields(type), (fields) => {
         const payload = theirs.encode(forProtobufjs(fields)).finish();
-        expect(Buffer.from(write(subject, fields))).toEqual(Buffer.from(payload));
+        expect(hex(write(subject, fields))).toBe(hex(payload));
         for (const memory of [Buffer.from(payload), new Uint8Array(payload)]) {
           expect(read(subject, memory)).toEqual(readByProtobufjs(subject, memory));
         }
