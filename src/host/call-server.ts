@@ -23,7 +23,8 @@ export interface CallParts<Group> extends HostParts<Group> {
  */
 export class CallServer<Group> {
   readonly running = new CallBudget();
-  readonly serve: ServeOptions<Group>['serve'];
+  /** Typed as a method, so that a host of any groups stays assignable to one of `unknown` groups. */
+  readonly serve: { serve(group: Group, request: unknown, name: string): unknown }['serve'] | undefined;
   readonly #host: CallParts<Group>;
   readonly #codec: CallCodec;
   readonly #settledAtMs: number;

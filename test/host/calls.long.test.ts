@@ -1,5 +1,6 @@
 // call() over each real transport. The hosts run in this process, on real directories.
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ReplicaHost } from '../../src/host/index.js';
 import { GrpcRpcDriver } from '../../src/transport/grpc/index.js';
@@ -27,6 +28,7 @@ async function overPeers(Driver, scheme) {
   return () => new Driver({ peers });
 }
 
+// `serve` sleeps, so that a call is running at nearly every instant.
 test.each([
   ['NATS', overNats],
   ['HTTP', () => overPeers(HttpRpcDriver, 'http')],
@@ -37,7 +39,7 @@ test.each([
     const host = await ReplicaHost.start({
       ...{ id, cluster: { name: 'shop', voters: IDS }, rpc: createDriver(), directory: join(folder, id) },
       ...{ timings: PATIENT_TIMINGS, timeoutMs: 30_000, handler: { asyncError: () => undefined } },
-      serve: (map, echo) => echo ?? map.update('n', (n = 0) => n + 1),
+      serve: (map, echo) => echo ?? sleep(30).then(() => map.update('n', (n = 0) => n + 1)),
     });
     onTestFinished(() => host.close());
     return host;

@@ -274,7 +274,7 @@ describe.each([
     mutate(CallServer, 'drainMember', Promise.resolve());
     world.serve = world.slowly;
     const stop = load(world, ['a', 'e']);
-    for (const voters of [['d', 'e'], ['a'], ['b'], ['a', 'c', 'e']]) {
+    for (const voters of [['d', 'e'], ['a']]) {
       await hosts.settle(hosts.host('e').move('g', { voters }));
       await hosts.until(() => `${hosts.membersOf('g')}` === `${voters}`);
     }

@@ -7,8 +7,12 @@ import {
   BUNDLE_OVERHEAD_BYTES,
   type Bundle,
   decodeBundle,
+  decodeSessionMessage,
   encodeBundle,
+  encodeSessionMessage,
   FRAME_OVERHEAD_BYTES,
+  SESSION_OVERHEAD_BYTES,
+  SESSION_SLOTS,
 } from '../../../src/wire/host/codec.js';
 import { writeBundle } from '../../../src/wire/host/host.pb.js';
 import { WireWriter } from '../../../src/wire/protobuf.js';
@@ -110,4 +114,13 @@ test.each([
 
 test('a field of a later release is skipped', () => {
   expect(decodeBundle(Uint8Array.of(...encodeBundle(EMPTY), 120, 1))).toEqual(EMPTY);
+});
+
+test('the largest session message adds no more than its overhead, and is malformed if it is cut short', () => {
+  const numbers = { incarnation: MOST, session: MOST, slot: SESSION_SLOTS - 1, serial: MOST, group: MOST };
+  const payload = new Uint8Array(2 ** 20);
+  const frame = encodeSessionMessage({ ...numbers, step: 'answer', kind: 'k'.repeat(32), payload });
+  expect(frame.length - payload.length).toBeLessThanOrEqual(SESSION_OVERHEAD_BYTES);
+  expect(decodeSessionMessage(frame)).toMatchObject(numbers);
+  for (const end of [0, 5, -1]) expect(() => decodeSessionMessage(frame.subarray(0, end))).toThrow(MALFORMED);
 });
