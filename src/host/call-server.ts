@@ -8,7 +8,7 @@ import { type HostParts, settlingMs } from './host-parts.js';
 import { type HostRequests, notRun } from './host-requests.js';
 import type { ServeOptions } from './options.js';
 import { RANK } from './rationed-queue.js';
-import type { PeerRequest, RequestOutcome } from './request-sessions.js';
+import type { RequestOutcome, SessionRequest } from './request-sessions.js';
 
 /** Asks a host to finish the calls on its copy. The payload is the version of the configuration, in decimal digits. */
 const DRAIN_KIND = 'drain';
@@ -62,7 +62,7 @@ export class CallServer<Group> {
       throw new GraftError('BUSY', `host ${id} ${outcome.reason}`);
   }
 
-  async #onDrain({ group, payload }: PeerRequest): Promise<RequestOutcome> {
+  async #onDrain({ group, payload }: SessionRequest): Promise<RequestOutcome> {
     const { groups, clock, reconciler, settings } = this.#host;
     const { timeoutMs } = settings.catalogue;
     const copy = groups.copies.get(group);
@@ -74,7 +74,7 @@ export class CallServer<Group> {
     return { kind: 'answer', payload: new Uint8Array() };
   }
 
-  async #onCall({ group, payload }: PeerRequest): Promise<RequestOutcome> {
+  async #onCall({ group, payload }: SessionRequest): Promise<RequestOutcome> {
     const { groups, reconciler } = this.#host;
     const { serve } = this;
     if (serve === undefined) return notRun('was started without the option serve');

@@ -14,10 +14,10 @@ import {
   type SessionMessage,
 } from '../wire/host/codec.js';
 import type { BundleLane } from './bundles.js';
-import { type PeerRequest, type RequestOutcome, RequestSessions } from './request-sessions.js';
+import { type RequestOutcome, RequestSessions, type SessionRequest } from './request-sessions.js';
 
 /** It has to bound the work that it accepts. If it throws, or its answer is too large, the outcome is `unknown`. */
-export type PeerRequestHandler = (request: PeerRequest, from: NodeId) => RequestOutcome | Promise<RequestOutcome>;
+export type SessionRequestHandler = (request: SessionRequest, from: NodeId) => RequestOutcome | Promise<RequestOutcome>;
 
 export interface HostRequestsOptions {
   readonly id: NodeId;
@@ -68,7 +68,7 @@ const MAX_PAYLOAD_BYTES = 1_000_000;
 export class HostRequests {
   readonly sessions: RequestSessions;
   readonly #options: HostRequestsOptions;
-  readonly #handlers = new Map<string, PeerRequestHandler>();
+  readonly #handlers = new Map<string, SessionRequestHandler>();
   /** Includes this host. */
   readonly #receivers = new Map<NodeId, Receiver>();
   #serial = 0;
@@ -96,12 +96,12 @@ export class HostRequests {
     return isAlive && (this.#receivers.get(id)?.session ?? 0) !== 0;
   }
 
-  handle(kind: string, handler: PeerRequestHandler): void {
+  handle(kind: string, handler: SessionRequestHandler): void {
     this.#handlers.set(kind, handler);
   }
 
   /** Sends a request to a host, which may be this one. Never rejects: an abort ends the wait with an outcome too. */
-  send(to: NodeId, request: PeerRequest, { signal, timeoutMs }: RequestLimits): Promise<RequestOutcome> {
+  send(to: NodeId, request: SessionRequest, { signal, timeoutMs }: RequestLimits): Promise<RequestOutcome> {
     const receiver = this.#receivers.get(to);
     if (signal?.aborted || this.#isClosed) return Promise.resolve(notRun('was not asked before the caller gave up'));
     const isLocal = to === this.#options.id;
@@ -132,7 +132,7 @@ export class HostRequests {
     });
   }
 
-  #refusal({ session, isClosing, pending }: Receiver, { payload }: PeerRequest): string | undefined {
+  #refusal({ session, isClosing, pending }: Receiver, { payload }: SessionRequest): string | undefined {
     if (session === 0) return 'takes no requests: it runs release 0.3, or is closing';
     if (isClosing) return 'is closing';
     if (pending.size >= SESSION_SLOTS) return `has ${SESSION_SLOTS} requests of this host in flight`;
@@ -238,7 +238,7 @@ export class HostRequests {
     this.#options.lane.send(to, SESSION_FRAMES, encodeSessionMessage(message), message.group);
   }
 
-  async #run(request: PeerRequest, from: NodeId): Promise<RequestOutcome> {
+  async #run(request: SessionRequest, from: NodeId): Promise<RequestOutcome> {
     const handler = this.#handlers.get(request.kind);
     if (handler === undefined) return notRun('does not know this kind of request');
     try {

@@ -5,7 +5,7 @@ import type { Clock } from '../runtime/clock.js';
 import { EMPTY_SESSION_MESSAGE, type SessionMessage } from '../wire/host/codec.js';
 
 /** What one host asks of another. */
-export interface PeerRequest {
+export interface SessionRequest {
   /** Selects the handler. At most 32 ASCII characters. */
   readonly kind: string;
   readonly group: GroupNumber;
@@ -28,7 +28,7 @@ export interface RequestSessionsOptions {
   readonly silenceMs: number;
   transmit(to: NodeId, message: SessionMessage): void;
   /** Never rejects. */
-  run(request: PeerRequest, from: NodeId): Promise<RequestOutcome>;
+  run(request: SessionRequest, from: NodeId): Promise<RequestOutcome>;
 }
 
 interface Session {
