@@ -18,6 +18,7 @@ export const EXIT = {
   tooTight: 8,
   unmeasured: 9,
   unanswered: 10,
+  missing: 11,
 } as const;
 
 /** The meaning of each exit code, as `--help` lists it. */
@@ -33,6 +34,7 @@ export const EXIT_HELP: Readonly<Record<keyof typeof EXIT, string>> = {
   tooTight: 'the timings are too tight for the measured latencies',
   unmeasured: 'not enough measurements yet',
   unanswered: 'timed out: the request may still take effect; check graft status',
+  missing: 'the key does not exist',
 };
 
 /** An invalid command line. `graft` prints the message with a pointer to `--help`. */
@@ -45,13 +47,14 @@ const ERRORS_BY_EXIT: readonly (readonly [exit: number, codes: readonly GraftErr
   [EXIT.noLeader, ['NO_LEADER', 'NOT_LEADER', 'NO_SUCCESSOR']],
   [EXIT.refused, ['STEP_DOWN_OFF', 'ADMIN_OFF', 'NO_HEIR', 'FOREIGN_VOTER', 'PEER_TOO_OLD']],
   [EXIT.refused, ['UNSAFE_CHANGE', 'INVALID_CHANGE', 'UNKNOWN_MEMBER', 'UPGRADE_NEEDED', 'BUSY']],
-  [EXIT.refused, ['UNKNOWN_GROUP', 'NOT_HERE', 'SCHEDULE_BLOCKED']],
+  [EXIT.refused, ['UNKNOWN_GROUP', 'NOT_HERE', 'TOO_MANY_GROUPS', 'SCHEDULE_BLOCKED']],
   [EXIT.unreachable, ['DRIVER_FAILED', 'DRIVER_DISCONNECTED', 'DRIVER_CLOSED', 'NODE_CLOSED', 'MISSING_PACKAGE']],
   [EXIT.log, ['LOG_CORRUPT', 'LOG_LOCKED', 'LOG_OWNED_BY_OTHER_ID', 'LOG_TERM_TOO_LARGE', 'LOG_READ_FAILED']],
   [EXIT.log, ['LOG_WRITE_FAILED', 'ENTRIES_LOST', 'VOTER_DISK_LOST', 'VOTER_REPLACED']],
   [EXIT.log, ['MACHINE_TOO_OLD', 'REPLICA_DIVERGED']],
   [EXIT.unanswered, ['NO_ANSWER', 'OUTCOME_UNKNOWN']],
   [EXIT.log, ['BACKUP_CORRUPT', 'DIRECTORY_NOT_EMPTY', 'CLUSTER_REPLACED']],
+  [EXIT.refused, ['MAP_FULL', 'COMMAND_TOO_LARGE', 'VERSION_TOO_OLD']],
 ];
 
 export function exitCodeOf(error: unknown): number {
