@@ -327,6 +327,8 @@ function isAsConst(tokens: readonly Token[], opening: number): boolean {
 function mutableStatics(tokens: readonly Token[]): readonly string[] {
   return tokens.flatMap(({ kind, text }, index) => {
     if (kind !== 'word' || text !== 'static') return [];
+    // In a generic method, `=` gives the default of a type parameter.
+    if (tokens[index + 2]?.text === '<') return [];
     const end = tokens.findIndex((token, at) => at > index && ['=', '(', '{', ';'].includes(token.text));
     const declaration = tokens.slice(index + 1, end).map((token) => token.text);
     const isField = tokens[end]?.text === '=' || tokens[end]?.text === ';';

@@ -326,3 +326,15 @@ async function stallSnapshot(hosts, id) {
     });
   });
 }
+
+test('calls pass over a host of the old release, which does not hold up a move or a close', async () => {
+  const { hosts } = await mixed('a', THREE, { serve: (map) => map.get('plan'), timeoutMs: 3_000 });
+  const call = (name, options) => hosts.settle(hosts.host('a').call(name, null, options));
+  expect([await call('all'), await call('pinned')]).toEqual(['live', 'live']);
+  await expect(call('old', { voters: ['c'] })).rejects.toThrow(/did not run.*host c .* release 0.3/);
+  await hosts.settle(hosts.host('a').move('pinned', { voters: ['b'] }));
+  await eventually(hosts, () => `${hosts.membersOf('pinned')}` === 'b');
+  expect(await call('pinned')).toBe('live');
+  await hosts.settle(hosts.host('a').close(), 1_500);
+  expect(hosts.errors.filter(({ code }) => code === 'MALFORMED_MESSAGE')).toEqual([]);
+});

@@ -70,16 +70,16 @@ test('shared-state: the stock never goes below zero, and a replica recovers it a
   expect(await b.end('SIGTERM'), b.output).toBe(0);
 });
 
-test('sharded-map: keys go to different groups, and a host recovers all of them after a lost disk', async () => {
+test('sharded-map: keys go to different groups, and a host serves all of them after a lost disk or after joining', async () => {
   await using project = await UserProject.create();
-  await using ports = await ReservedPorts.reserve(6);
+  await using ports = await ReservedPorts.reserve(8);
   const program = await install('sharded-map/map.mjs', project);
   // With the default timings, hosts that get a small share of a processor keep losing their leases.
   const timings = `$& timings: ${JSON.stringify(PATIENT_TIMINGS)},`;
   await writeFile(program, (await readFile(program, 'utf8')).replace('ReplicaHost.start({', timings));
-  const [peerPorts, apiPorts] = [ports.all.slice(0, 3), ports.all.slice(3)];
+  const [peerPorts, apiPorts] = [ports.all.slice(0, 4), ports.all.slice(4)];
   const start = (at: number) =>
-    new RunningService(program, ['abc'.charAt(at), peerPorts.join(), String(apiPorts[at])], project.folder);
+    new RunningService(program, ['abcd'.charAt(at), peerPorts.join(), String(apiPorts[at])], project.folder);
   // Every request is idempotent, so it is repeated while a process starts or a group has no leader.
   const answers = (at: number, key: string, expected: string, init?: RequestInit) =>
     vi.waitFor(async () => {
@@ -100,6 +100,7 @@ test('sharded-map: keys go to different groups, and a host recovers all of them 
   await using _replacement = start(0);
   await answers(0, '', '200 apple\npear');
   await answers(0, 'pear', '404 not found', { method: 'DELETE' });
-  await answers(2, '', '200 apple');
+  await using _d = start(3);
+  await answers(3, '', '200 apple');
   expect(await b.end('SIGTERM'), b.output).toBe(0);
 });

@@ -66,7 +66,8 @@ describe('docs/reference/options.md', () => {
     const source = await readFile(new URL('../../src/host/options.ts', import.meta.url), 'utf8');
     const [, omitted = '', body = ''] = /^export interface HostOptions([^{]*)\{(.*?)^\}/ms.exec(source) ?? [];
     const inherited = (await publicFieldsOf('ReplicationOptions')).filter((name) => !omitted.includes(`'${name}'`));
-    const fields = [...inherited, ...(body.match(/(?<=^ {2}readonly )\w+/gm) ?? [])];
+    const [serving = ''] = /^export interface ServeOptions.*?^\}/ms.exec(source) ?? [];
+    const fields = [...inherited, ...((body + serving).match(/(?<=^ {2}readonly )\w+/gm) ?? [])];
     expect([...(await namesIn(PAGE, 'Hosts'))].sort()).toEqual(fields.sort());
   });
 

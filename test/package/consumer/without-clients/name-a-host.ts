@@ -32,3 +32,29 @@ export async function openGroups(Counter: new () => StateMachine<'add', number>)
 
   return { anything, text, flag, count };
 }
+
+/** The types of a call follow from `serve`. Options for any kind of group do not widen them. */
+export async function callGroups(common: HostOptions, Counter: new () => StateMachine<'add', number>) {
+  const { start: _start, ...forMaps } = common;
+  const maps = await ReplicaHost.start({
+    ...forMaps,
+    serve: (map: ReplicatedMap<string>, { key }: { key: string }) => map.get(key),
+  });
+  const text: string | undefined = await maps.call('x', { key: 'plan' });
+  // @ts-expect-error: not a request of this host
+  await maps.call('x', { name: 'plan' });
+
+  const untyped = await ReplicaHost.start({ ...forMaps, serve: (map, key: string) => map.delete(key) });
+  const flag: boolean = await untyped.call('x', 'plan');
+
+  const own = await ReplicaHost.start({
+    ...common,
+    start: (options) => Replica.start({ ...options, machine: new Counter() }),
+    serve: (counter, command: 'add') => counter.propose(command),
+  });
+  const count: number = await own.call('x', 'add');
+  const general: ReplicaHost<unknown> = own;
+  const hosts: readonly string[] = (await general.locate('x')).hosts;
+
+  return { text, flag, count, hosts };
+}
