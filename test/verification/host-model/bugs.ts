@@ -414,6 +414,45 @@ export const HOST_BUGS: readonly HostBug[] = [
       },
     },
   },
+  {
+    name: 'drains-targeted-host',
+    rule: 'G18',
+    configuration: 'hosts-drain-joining',
+    breaks: INVARIANTS.removedHost,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        protected override isStillTargeted(): boolean {
+          return false;
+        }
+      },
+    },
+  },
+  {
+    name: 'applies-late-plan',
+    rule: 'G23',
+    configuration: 'hosts-late-plan',
+    breaks: INVARIANTS.plannedChange,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        protected override isPlanCurrent(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'drain-skips-silent-replacement',
+    rule: 'G17',
+    configuration: 'hosts-drain',
+    breaks: INVARIANTS.moveKeepsVoters,
+    mutation: {
+      LeaderRules: class extends LeaderRules {
+        protected override maySpare(listing: Listing, id: NodeId, missing: readonly NodeId[]): boolean {
+          return super.maySpare({ ...listing, copies: undefined }, id, missing);
+        }
+      },
+    },
+  },
 ];
 
 export function findHostBug({ configuration, breaks, mutation }: HostBug) {

@@ -7,6 +7,7 @@ import {
   stalledRefill,
   upgradeRefusal,
 } from '../../../src/core/host/refusals.js';
+import { choiceOf } from '../../../src/core/host/target.js';
 import { foundGroup } from './raft.js';
 import { type Call, FOUNDING_STORAGE, type Host, idsOf, NAME, required } from './state.js';
 import type { Offer, World } from './world.js';
@@ -28,6 +29,8 @@ export interface Operation {
     | 'kill';
   /** The voters, or the hosts that it concerns, one letter each. Default: a placement on all hosts. */
   readonly hosts?: string;
+  /** For `create` and `move`, instead of `hosts`. */
+  readonly copies?: number;
   /** The host on which it is called. Without one, it is checked and committed in a single step. */
   readonly on?: string;
   readonly isUnreadable?: boolean;
@@ -38,20 +41,21 @@ const MAX_GROUPS = 10;
 const RESTORE_DEADLINES = { majorityAtMs: 10_000, abandonAtMs: 30_000 };
 
 /** Returns the first command of a call, or undefined if its checks refuse it. */
-export function commandOf({ kind, hosts }: Operation, facts: HostFacts): CatalogueCommand | undefined {
+export function commandOf({ kind, hosts, copies }: Operation, facts: HostFacts): CatalogueCommand | undefined {
   const { catalogue, id } = facts;
   const name = NAME;
   const all = facts.hosts.map((host) => host.id);
   const voters = hosts === undefined ? undefined : idsOf(hosts);
   const listing = catalogue.listings.get(name);
   if (voters?.some((voter) => !all.includes(voter))) return undefined;
+  const choice = copies === undefined ? undefined : choiceOf(facts, copies);
   switch (kind) {
     case 'create': {
       const seats = (voters ?? all).map((voter) => ({ voter, storageId: FOUNDING_STORAGE }));
-      return { op: kind, name, seats, voters, seenIndex: catalogue.index, limit: MAX_GROUPS };
+      return { op: kind, name, seats, voters, choice, seenIndex: catalogue.index, limit: MAX_GROUPS };
     }
     case 'move':
-      return { op: kind, name, voters, seenIndex: catalogue.index };
+      return { op: kind, name, voters, choice, seenIndex: catalogue.index };
     case 'remove':
       return { op: kind, name };
     case 'refill':

@@ -388,6 +388,80 @@ const ROWS: readonly (Omit<HostConfiguration, keyof typeof DEFAULTS> & Partial<H
     faults: ['crash'],
     sometimes: ['call refused', 'emptied applied'],
   },
+  {
+    name: 'hosts-drain',
+    purpose: 'the planner replaces a host that is being removed',
+    hosts: 4,
+    setup: copiesOn('abc'),
+    script: [{ kind: 'retire', hosts: 'c' }],
+    faults: ['crash', 'timeout', 'suspicion', 'election'],
+    sometimes: ['place applied', 'host removed'],
+  },
+  {
+    name: 'hosts-drain-joining',
+    purpose: 'the replacement for the only copy is removed too',
+    setup: copiesOn('c'),
+    script: [
+      { kind: 'retire', hosts: 'c' },
+      { kind: 'retire', hosts: 'b' },
+    ],
+    slow: ['join', 'timer a'],
+    sometimes: ['place applied', 'host removed', 'join denied'],
+  },
+  {
+    name: 'hosts-drain-cancelled',
+    purpose: 'a plan arrives after its removal was cancelled and another one has begun',
+    setup: copiesOn('c'),
+    script: [
+      { kind: 'retire', hosts: 'c' },
+      { kind: 'stay', hosts: 'c' },
+      { kind: 'retire', hosts: 'b' },
+    ],
+    faults: ['timeout'],
+    sometimes: ['place applied', 'plan ignored', 'release refused'],
+  },
+  {
+    name: 'hosts-repair',
+    purpose: "the catalogue's leader dies, and its successor replaces it",
+    hosts: 4,
+    setup: copiesOn('abc'),
+    script: [{ kind: 'kill', hosts: 'a' }],
+    faults: ['crash', 'delay', 'timeout', 'suspicion'],
+    sometimes: ['place applied'],
+  },
+  {
+    name: 'hosts-repair-refill',
+    purpose: 'a host seems lost during a refill',
+    hosts: 4,
+    setup: copiesOn('abc'),
+    script: [{ kind: 'refill', on: 'b' }],
+    faults: ['suspicion'],
+    slow: ['join'],
+    sometimes: ['place applied', 'emptied applied'],
+  },
+  {
+    name: 'hosts-late-plan',
+    purpose: 'a plan arrives after the user has moved the group',
+    setup: copiesOn('c'),
+    script: [
+      { kind: 'retire', hosts: 'c' },
+      { kind: 'move', hosts: 'ab' },
+    ],
+    slow: ['request a'],
+    sometimes: ['place applied', 'plan ignored'],
+  },
+  {
+    name: 'hosts-late-choice',
+    purpose: 'a candidate for a new group is removed before the command commits',
+    hosts: 4,
+    setup: [{ kind: 'upgrade' }],
+    script: [
+      { kind: 'create', copies: 3, on: 'a' },
+      { kind: 'retire', hosts: 'c' },
+    ],
+    slow: ['call'],
+    sometimes: ['place applied', 'host removed'],
+  },
 ];
 
 export const HOST_CONFIGURATIONS: readonly HostConfiguration[] = ROWS.map((row) => ({ ...DEFAULTS, ...row }));
@@ -400,6 +474,11 @@ export function hostConfigurationNamed(name: string): HostConfiguration {
   const found = HOST_CONFIGURATIONS.find((configuration) => configuration.name === name);
   if (found === undefined) throw new Error(`there is no configuration ${name}: see --list`);
   return found;
+}
+
+/** A group with `copies`. Converting a group keeps its hosts, so a script can name them. */
+function copiesOn(hosts: string): readonly Operation[] {
+  return [...groupOn(hosts), { kind: 'move', copies: hosts.length }];
 }
 
 /** A group on these hosts, or on all, in a catalogue of version 2. */

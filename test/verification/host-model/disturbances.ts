@@ -26,7 +26,7 @@ export function nextOperation(world: World): Action | undefined {
   const position = world.schedule.operations;
   const operation = world.context.script[position];
   if (operation === undefined) return undefined;
-  const { kind, hosts = '', on } = operation;
+  const { kind, hosts = '', copies, on } = operation;
   const id = on === undefined ? world.catalogueLeader : idsOf(on)[0];
   if (id === undefined || (on !== undefined && (!world.host(id).isCurrent || world.host(id).call))) return undefined;
   const run = (next: World, host: Host): void => {
@@ -42,7 +42,7 @@ export function nextOperation(world: World): Action | undefined {
       next.send(host, 'call', READ);
     }
   };
-  return { id, text: `${on === undefined ? 'performs' : 'begins'} ${kind}(${hosts})`, run };
+  return { id, text: `${on === undefined ? 'performs' : 'begins'} ${kind}(${copies ?? hosts})`, run };
 }
 
 /** Late effects of failed requests, and `open()` of a diverged copy. They follow from a fault, and do not count as one. */

@@ -50,7 +50,7 @@ export class HostCluster implements Explorable {
     this.#configuration = configuration;
     this.#slow = new Set(['recover', ...configuration.slow]);
     this.context = {
-      machines: new Machines(this.#ids, mutation),
+      machines: new Machines(this.#ids, mutation, { usesCopies: script.some(({ copies }) => copies !== undefined) }),
       script,
       factKeys: new Interned(),
       reached: new Set(),

@@ -42,10 +42,19 @@ export function violationIn(world: World): string | undefined {
 /** Call it when a leader takes the vote of `id`, which leaves `remaining` voters. */
 export function checkLostVote(world: World, number: GroupNumber, id: NodeId, remaining: number): void {
   const { state, refilled, retiredIn, fewestAsked } = world.catalogue;
-  if (state.listings.get(NAME)?.number !== number || retiredIn !== undefined) return;
+  const listing = state.listings.get(NAME);
+  if (listing?.number !== number || (retiredIn !== undefined && listing.copies === undefined)) return;
   if (!refilled.includes(id) && remaining < fewestAsked)
     world.violation ??= `${INVARIANTS.moveKeepsVoters}: ${id} goes`;
   if (remaining < Math.min(2, fewestAsked)) world.violation ??= `${INVARIANTS.refillKeepsVoters}: ${id} goes`;
+}
+
+/** Call it when a plan has changed this listing. */
+export function checkPlannedChange(world: World, { copies, voters: before = [] }: Listing): void {
+  const { voters: after = [] } = required(world.catalogue.state.listings.get(NAME));
+  const added = after.filter((id) => !before.includes(id));
+  if (after.length !== before.length || added.length > (copies === undefined ? 0 : 1))
+    world.violation ??= `${INVARIANTS.plannedChange}: ${before} becomes ${after}`;
 }
 
 export function checkCommittedRestore(world: World): void {
@@ -70,6 +79,9 @@ export function needsOperator(world: World): boolean {
   const voters = votersOf(world.configuration(group.committed));
   const canRun = (id: NodeId): boolean => isAlive(id) && world.host(id).diverged !== group.number;
   const canVote = (voter: Member): boolean => canRun(voter.id) && !isLost(group, voter);
+  // The planner replaces a dead host, as long as there is another one.
+  if (listing.copies !== undefined)
+    return !holdsForMajority(voters, canVote) || stayingHosts(world).filter(isAlive).length < listing.copies;
   const placement = placementOf(world, listing).filter((id) => id !== listing.refilling);
   if (!holdsForMajority(voters, canVote) || (listing.refilling !== undefined && !isAlive(listing.refilling)))
     return true;
@@ -100,6 +112,8 @@ export function unfinishedWork(world: World): string | undefined {
     if (call !== undefined || flights.length > 0) return `${id} waits for ever`;
   }
   if (listing === undefined) return undefined;
+  if (placement.filter((id) => world.host(id).status === 'up').length < (listing.copies ?? 0))
+    return 'a lost host was not replaced';
   if (unemptied.length > 0) return 'an accepted refill was dropped';
   const isPlaced = (members: readonly MemberRole[] = []): boolean =>
     members.length === placement.length && members.every(({ id, role }) => role === 'voter' && placement.includes(id));

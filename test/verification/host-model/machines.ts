@@ -5,13 +5,13 @@ import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
 import { CopyRules } from '../../../src/core/host/copy-rules.js';
 import { HostCore } from '../../../src/core/host/host-core.js';
 import type {
+  ClusterState,
   HostCoreOptions,
   HostEffect,
   HostFacts,
   HostInput,
   HostRequest,
   NameState,
-  Requester,
 } from '../../../src/core/host/host-io.js';
 import { LeaderRules } from '../../../src/core/host/leader-rules.js';
 import { RemovalRules } from '../../../src/core/host/removal-rules.js';
@@ -23,6 +23,8 @@ const REAL_CLASSES = { CatalogueState, CopyRules, LeaderRules, RestoreRules, Rem
 export type Mutation = Partial<typeof REAL_CLASSES>;
 
 const OPTIONS: HostCoreOptions = { balance: false, abandonAfterMs: 5_000 };
+/** One flag, `Core.hasWaited`, stands for both timeouts. */
+const PLACEMENT = { limit: 10, repairAfterMs: OPTIONS.abandonAfterMs, usesCopies: true };
 const NEVER = Number.POSITIVE_INFINITY;
 
 /** The catalogue after some entry. */
@@ -48,7 +50,7 @@ export interface Catalogue {
 /** A `HostCore` between two inputs. The time is always 0: when a timer fires, its deadline moves there. */
 export interface Core {
   readonly name: NameState | undefined;
-  readonly removal: Requester;
+  readonly removal: ClusterState;
   readonly deadlines: { readonly name: number; readonly removal: number };
   /** Whether the silent hosts have been so for `abandonAfterMs`. */
   readonly hasWaited: boolean;
@@ -66,11 +68,13 @@ export class Machines {
   readonly configurations = new Interned<Configuration>();
   readonly requests = new Interned<HostRequest>();
   readonly #classes: typeof REAL_CLASSES;
+  readonly #usesCopies: boolean;
   readonly #handled = new Map<string, Handled>();
   readonly #applied = new Map<string, number | undefined>();
 
   /** Id 0 is the empty core, catalogue or configuration. */
-  constructor(hosts: readonly NodeId[], mutation: Mutation) {
+  constructor(hosts: readonly NodeId[], mutation: Mutation, { usesCopies }: { readonly usesCopies: boolean }) {
+    this.#usesCopies = usesCopies;
     this.#classes = { ...REAL_CLASSES, ...mutation };
     this.cores.idOf({
       name: undefined,
@@ -118,14 +122,15 @@ export class Machines {
 
   revive(id: number, facts: HostFacts): HostCore {
     const { name, removal } = this.cores.at(id);
-    const core = new HostCore(facts, OPTIONS, {
+    const options = this.#usesCopies ? { ...OPTIONS, placement: { ...PLACEMENT, zone: facts.id } } : OPTIONS;
+    const core = new HostCore(facts, options, {
       copies: new this.#classes.CopyRules(facts),
       leader: new this.#classes.LeaderRules(facts, OPTIONS),
       restores: new this.#classes.RestoreRules(facts, OPTIONS),
       removals: new this.#classes.RemovalRules(facts),
     });
     if (name !== undefined) core.names.set(NAME, { ...name, copies: name.copies.map((copy) => ({ ...copy })) });
-    Object.assign(core.cluster, removal);
+    Object.assign(core.cluster, removal, removal.planner && { planner: { ...removal.planner } });
     return core;
   }
 
@@ -192,7 +197,7 @@ function historyAfter(before: Catalogue, command: CatalogueCommand, index: numbe
   };
   switch (command.op) {
     case 'create':
-      return listing(index, command.voters?.length);
+      return listing(index, command.choice?.copies ?? command.voters?.length);
     case 'publish':
       return listing(command.number, command.voters?.length);
     case 'commit':
@@ -202,9 +207,11 @@ function historyAfter(before: Catalogue, command: CatalogueCommand, index: numbe
     case 'move':
       return {
         unemptied: [],
-        asked: command.voters?.length,
-        fewestAsked: Math.min(before.fewestAsked, (command.voters ?? hosts).length),
+        asked: command.choice?.copies ?? command.voters?.length,
+        fewestAsked: Math.min(before.fewestAsked, command.choice?.copies ?? (command.voters ?? hosts).length),
       };
+    case 'place':
+      return command.changes.some(({ voters }) => voters !== undefined) ? { unemptied: [] } : {};
     case 'refill':
       return { refilled: [...before.refilled, command.id], unemptied: [...before.unemptied, command.id] };
     case 'emptied':

@@ -8,6 +8,7 @@ export const INVARIANTS = {
   replicated: 'a committed restore is on a majority',
   withheld: 'a restore serves nothing before it commits',
   moveKeepsVoters: 'a move keeps the number of voters',
+  plannedChange: 'a plan replaces one host of a group with copies',
   refillKeepsVoters: 'a refill leaves two voters',
   underReplicated: 'missing voters are reported',
   removedHost: 'a removed host is no member',
@@ -22,6 +23,7 @@ export const INVARIANTS = {
 export type Situation =
   | `${CatalogueCommand['op']} ${'applied' | 'refused'}`
   | 'call refused'
+  | 'plan ignored'
   | 'copy deleted'
   | 'diverged copy deleted'
   | 'member rejoined'

@@ -1,5 +1,5 @@
 import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.js';
-import { checkCommittedRestore } from './invariants.js';
+import { checkCommittedRestore, checkPlannedChange } from './invariants.js';
 import { foundGroup, outcomesOfStep } from './raft.js';
 import { HOSTS, holdsForMajority, NAME, required } from './state.js';
 import type { World } from './world.js';
@@ -40,10 +40,13 @@ export function outcomesOf(world: World, requestId: number): readonly Outcome[] 
 export function commitCommand(world: World, command: CatalogueCommand): boolean {
   const before = required(world.shared.log.at(-1));
   const after = world.context.machines.apply(before, command);
+  if (after === before && command.op === 'place') world.reach('plan ignored');
   if (after === before) return true;
   world.reach(`${command.op} ${after === undefined ? 'refused' : 'applied'}`);
   if (after === undefined) return false;
+  const listing = world.catalogue.state.listings.get(NAME);
   world.append(after);
+  if (command.op === 'place') checkPlannedChange(world, required(listing));
   if (command.op === 'commit') checkCommittedRestore(world);
   if (command.op === 'create') {
     const { number, seats } = required(world.catalogue.state.listings.get(NAME));

@@ -159,6 +159,7 @@ export class World {
       hostsVersion: HOSTS.length - hosts.length,
       log: { storageId: FOUNDING_STORAGE, mark: host.mark },
       silentSinceMs: (id) => (id !== host.id && this.#isSilent(this.host(id)) ? sinceMs : undefined),
+      hasRoom: () => true,
       viewOf: (number) => this.#viewOf(host, number),
     };
   }
