@@ -59,12 +59,12 @@ export class HostClients {
     const { name } = call;
     switch (call.kind) {
       case 'clients':
-        return await this.#work(await this.open(host, name, { voters: call.voters }), call.forMs);
+        return await this.work(await this.open(host, name, { voters: call.voters }), call.forMs);
       case 'remove':
         return await this.remove(host, name);
       case 'recreate':
         await this.remove(host, name);
-        return !this.isStopped && (await this.#work(await this.open(host, name, {}), 0));
+        return !this.isStopped && (await this.work(await this.open(host, name, {}), 0));
       case 'move':
         return await host.move(name, { voters: call.voters });
       case 'refill':
@@ -128,7 +128,7 @@ export class HostClients {
   }
 
   /** Writes, and then reads and writes for `forMs`. */
-  async #work(handle: Handle, forMs: number): Promise<void> {
+  async work(handle: Handle, forMs: number): Promise<void> {
     const { clock, rng } = handle.process;
     const endsAtMs = this.#world.nowMs + forMs;
     for (let isRead = false; !this.isStopped; isRead = rng.next() < 0.5) {

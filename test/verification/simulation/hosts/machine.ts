@@ -1,6 +1,8 @@
 import { causeText, GraftError } from '../../../../src/base/errors.js';
 import type { GroupNumber } from '../../../../src/base/names.js';
-import { ReplicaHost, ReplicatedMap } from '../../../../src/host/index.js';
+import type { HostFacts } from '../../../../src/core/host/host-io.js';
+import { HostShell } from '../../../../src/host/host-shell.js';
+import { type HostOptions, ReplicaHost, ReplicatedMap } from '../../../../src/host/index.js';
 import type { ReplicaShell } from '../../../../src/replica/replica-shell.js';
 import { timePassed } from '../../../../src/runtime/timeouts.js';
 import type { HostStorage, SharedLog } from '../../../../src/storage/shared/host-storage.js';
@@ -38,6 +40,8 @@ export interface Handle {
 
 export interface HostProgram {
   readonly host: ReplicaHost<Handle>;
+  /** For observers, since reading the catalogue through the host would send messages. */
+  readonly facts: HostFacts;
   close(): Promise<void>;
 }
 
@@ -48,7 +52,7 @@ export interface MachineListener extends HostReports {
   isProvoked(error: GraftError): boolean;
   onReplica(handle: Handle): void;
   /** The durable state of a disk may have changed. */
-  onSync?(): void;
+  onSync?(machine: HostMachine): void;
   /** A host has closed although nobody has called `close()`. */
   onClosedItself(machine: HostMachine): void;
 }
@@ -66,6 +70,7 @@ export class StartFailure extends Error {}
 /** A machine that runs a `ReplicaHost`. */
 export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
   readonly rate: number;
+  readonly zone: string | undefined;
   /** False for a spare or a removed host, which nothing starts and nobody waits for. */
   isInService: boolean;
   /** The groups whose `start` function throws, before or after it has started the replica. */
@@ -81,6 +86,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
     super(spec, deps);
     const passageNow = (): Passage | undefined => this.#passage;
     this.rate = spec.rate;
+    this.zone = spec.zone;
     this.isInService = deps.plan.founders.includes(spec.id);
     this.#world = world;
     this.#storage = new SimulatedHostStorage({
@@ -131,7 +137,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
   }
 
   protected override checkDurable(): void {
-    this.#world.onSync?.();
+    this.#world.onSync?.(this);
   }
 
   protected async run(process: HostProcess): Promise<void> {
@@ -140,10 +146,12 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
     const numbers = new WeakMap<object, GroupNumber>();
     const clock = new ServiceClock(process.clock);
     this.#passage = this.passageOf(process);
-    const host = await ReplicaHost.start({
+    const { host, facts } = await startHost({
       ...{ id: this.id, rpc: process.driver, clock, rng: process.rng, timings, reads, balance, snapshotAfterBytes },
       cluster: isFounder ? { name: HOSTS_CLUSTER_NAME, voters: founders } : { name: HOSTS_CLUSTER_NAME },
       join: !isFounder,
+      zone: this.zone,
+      ...this.deps.plan.placement,
       compareChecksums,
       storage: this.#watchedStorage(numbers),
       timeoutMs: CALL_TIMEOUT * timings.electionTimeoutMinMs,
@@ -175,7 +183,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
       await timePassed(process.clock, 1);
       if (clock.pending > 0) this.#world.violate('close leaves no timer', `${this.id} has left ${clock.pending}`);
     };
-    process.program = { host, close };
+    process.program = { host, facts, close };
   }
 
   #failStart(name: string, when: 'before' | 'after'): void {
@@ -216,4 +224,10 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
     };
     return { open };
   }
+}
+
+/** Does what `ReplicaHost.start` does, and keeps the facts of the shell. */
+async function startHost(options: HostOptions<Handle>): Promise<Omit<HostProgram, 'close'>> {
+  const shell = await HostShell.start(options, options.start);
+  return { host: new ReplicaHost(shell), facts: shell.facts };
 }

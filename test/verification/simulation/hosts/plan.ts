@@ -29,7 +29,7 @@ export type HostFault =
   | { readonly kind: 'removeHost'; readonly whom: Whom; readonly by: Whom };
 
 export interface HostPlan<Fault = HostFault> extends PlanOf<Fault> {
-  readonly machines: readonly { readonly id: string; readonly rate: number }[];
+  readonly machines: readonly { readonly id: string; readonly rate: number; readonly zone?: string | undefined }[];
   /** The other machines are spares, which join at `addHost`. */
   readonly founders: readonly string[];
   readonly timings: {
@@ -38,6 +38,7 @@ export interface HostPlan<Fault = HostFault> extends PlanOf<Fault> {
     readonly heartbeatIntervalMs: number;
     readonly requestIntervalMs?: number;
   };
+  readonly placement?: { readonly copies: number | undefined; readonly repairAfterMs: number };
   readonly disk: DiskPlan;
   readonly compareChecksums: boolean;
   readonly balance: boolean;

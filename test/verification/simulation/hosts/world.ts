@@ -36,6 +36,8 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
   readonly clients = new HostClients(this, this.plan);
   /** The hosts whose removal was asked for. */
   readonly leaving = new Set<HostMachine>();
+  /** The hosts whose removal has returned. */
+  protected readonly removed = new Set<HostMachine>();
   /** The founders that have been seen to count in the catalogue. Until all have, a lost disk may be a lost cluster. */
   readonly #founded = new Set<string>();
 
@@ -52,7 +54,7 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
   async play(untilStep: number): Promise<void> {
     const playback = new Playback<HostFault>(this, untilStep);
     await playback.injectFaults(() => this.beforeHealing(playback));
-    await this.#awaitRest(playback);
+    await this.awaitRest(playback);
     await this.settled(Promise.all(this.serving.map(({ host }) => this.readAll(host))));
     this.clients.verify();
     await this.settled(Promise.all(this.serving.map((machine) => machine.close())));
@@ -99,7 +101,7 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
   }
 
   /** No request is made here: the hosts must recover by themselves, and then send only beats and what the catalogue needs. */
-  async #awaitRest(playback: Playback<HostFault>): Promise<void> {
+  protected async awaitRest(playback: Playback<HostFault>): Promise<void> {
     const { electionTimeoutMinMs: minMs } = this.plan.timings;
     let problem: string | undefined;
     while (this.nowMs < this.quietSinceMs + (CALL_TIMEOUT + MAX_RECOVERY) * minMs) {
@@ -160,7 +162,10 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
   /** `LEADER` leads the first group, or else the catalogue. */
   protected resolveRole(): string {
     const leadsCatalogue = ({ host }: HostMachine): boolean => host?.election.isLeader() === true;
-    return (this.#leases.leaderOf(EVERYWHERE[0])?.machine ?? this.#machines.find(leadsCatalogue))?.id ?? 'a';
+    return (
+      (this.#leases.leaderOf(EVERYWHERE[0])?.machine ?? this.#machines.find(leadsCatalogue))?.id ??
+      this.plan.founders[0]
+    );
   }
 
   protected describeFault(fault: HostFault, nameOf: (whom: string) => string): string {
@@ -223,7 +228,9 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
     const machine = this.machine(id);
     this.leaving.add(machine);
     await by.members.remove(id);
-    if (this.machine(by.id).host === by) machine.retire();
+    if (this.machine(by.id).host !== by) return;
+    this.removed.add(machine);
+    machine.retire();
   }
 }
 

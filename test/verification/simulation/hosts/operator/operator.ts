@@ -117,7 +117,7 @@ export class Operator {
   /** @returns false if there was nothing to do. */
   async #call(host: Host, attempt: Attempt): Promise<unknown> {
     const { clients, traffic } = this.#world;
-    const { kind, name, voters, signal } = attempt;
+    const { kind, name, voters, copies, signal } = attempt;
     switch (kind) {
       case 'create':
         return await this.#create(host, attempt);
@@ -127,7 +127,7 @@ export class Operator {
         await clients.remove(host, name);
         return kind === 'remove' || (!clients.isStopped && (await this.#create(host, attempt)));
       case 'move':
-        return await this.#place(attempt, () => host.move(name, { voters, signal }));
+        return await this.#place(attempt, () => host.move(name, { voters, copies, signal }));
       case 'refill':
         return await host.refill(name, { signal });
       case 'backUp':
@@ -140,23 +140,25 @@ export class Operator {
   }
 
   /** Creates the group, and then writes to it and backs it up on one of its hosts. */
-  async #create(host: Host, { name, voters, signal }: Attempt): Promise<void> {
+  async #create(host: Host, { name, voters, copies, signal }: Attempt): Promise<void> {
     const world = this.#world;
     const { clients, traffic } = world;
-    const end = world.targets.request(name, voters);
-    await clients.open(host, name, { voters, signal }).catch((error) => {
+    const end = world.targets.request(name, voters, copies);
+    await clients.open(host, name, { voters, copies, signal }).catch((error) => {
       if (error.code !== 'NOT_HERE') throw error;
     });
     end('perhaps applied');
-    void world.call(world.machine(voters?.[0] ?? host.id), 'backUp', async (holder) => {
+    const hosts =
+      copies === undefined ? voters : world.machine(host.id).program?.facts.catalogue.listings.get(name)?.voters;
+    void world.call(world.machine(hosts?.[0] ?? host.id), 'backUp', async (holder) => {
       const handle = await clients.open(holder, name, { create: false });
       await traffic.write(handle);
       await traffic.backUp(handle);
     });
   }
 
-  async #place({ name, voters }: Attempt, call: () => Promise<void>): Promise<void> {
-    const end = this.#world.targets.request(name, voters);
+  async #place({ name, voters, copies }: Attempt, call: () => Promise<void>): Promise<void> {
+    const end = this.#world.targets.request(name, voters, copies);
     try {
       await call();
       end('applied');
@@ -169,14 +171,15 @@ export class Operator {
   async #restore(host: Host, attempt: Attempt): Promise<void> {
     const world = this.#world;
     const { restores, backups } = world.traffic;
-    const { kind, name, voters, signal, random } = attempt;
+    const { kind, name, voters, copies, signal, random } = attempt;
     const replace = kind !== 'restoreIfAbsent';
     const restore = restores.begin({
       ...{ name, replace, backup: random.pick(backups), isReadable: kind !== 'restoreUnreadable' },
-      countTarget: () => (voters ?? world.plan.founders).filter((id) => !world.leaving.has(world.machine(id))).length,
+      countTarget: () =>
+        copies ?? (voters ?? world.plan.founders).filter((id) => !world.leaving.has(world.machine(id))).length,
     });
     try {
-      await this.#place(attempt, () => host.restore(name, restore.file, { voters, replace, signal }));
+      await this.#place(attempt, () => host.restore(name, restore.file, { voters, copies, replace, signal }));
     } catch (error) {
       if (isRefusal(error)) restores.refused(restore, error.code);
       throw error;

@@ -30,6 +30,8 @@ export interface Action {
   readonly whom: Whom;
   readonly name: string;
   readonly voters: readonly string[] | undefined;
+  /** Instead of `voters`. */
+  readonly copies?: number | undefined;
   readonly manner: keyof typeof MANNERS;
   readonly forMs: number;
   /** Seeds the remaining choices, so that shrinking does not change them. */
@@ -123,13 +125,14 @@ export function isAction(fault: OperatorFault): fault is Action {
 
 export function describeOperatorFault(fault: OperatorFault, nameOf = (whom: Whom) => whom): string {
   if (!isAction(fault)) return describeHostFault(fault, nameOf);
-  const { kind, name, voters, manner, forMs } = fault;
+  const { kind, name, voters, copies, manner, forMs } = fault;
   const whom = nameOf(fault.whom);
   if (kind === 'survey') return 'note which groups work';
   if (kind === 'outage') return `${whom} is down until the healing`;
   if (kind === 'loseDisk') return `loseDisk of ${whom}, start again after ${formatMs(forMs)}`;
   if (kind === 'failStart') return `the start of ${name} fails on ${whom} for ${formatMs(forMs)}`;
-  const placement = /^move|create|restore/.test(kind) ? ` (voters: ${voters?.join(' ') ?? 'all'})` : '';
+  const policy = copies === undefined ? `voters: ${voters?.join(' ') ?? 'all'}` : `copies: ${copies}`;
+  const placement = /^move|create|restore/.test(kind) ? ` (${policy})` : '';
   return `${nameOf(fault.via)}: ${kind} ${/Host|cancelRemoval/.test(kind) ? whom : name}${placement}, ${manner}`;
 }
 

@@ -6,7 +6,7 @@ import type { HostView } from '../world.js';
 import { describeOperatorFault, describeOperatorPlan, drawOperatorPlan, type OperatorPlan } from './plan.js';
 import { OperatorWorld } from './world.js';
 
-function failed(call: string, code: string, source: string) {
+export function failed(call: string, code: string, source: string) {
   const pattern = new RegExp(`^${call} fails on \\w+ with ${code}`);
   const matches = ({ text }: { readonly text: string }): boolean => pattern.test(text);
   return { ...noted(`${call} fails with ${code}`, source), matches };

@@ -5,6 +5,7 @@ import type { HostMachine } from '../machine.js';
 interface Request {
   readonly name: string;
   readonly voters: readonly string[] | undefined;
+  readonly copies: number | undefined;
   /** `Infinity` while the call may still take effect. */
   endedAtMs: number;
 }
@@ -19,9 +20,13 @@ export class Targets {
   }
 
   /** Call it before the request, and call the result when that can no longer take effect. */
-  request(name: string, voters: Request['voters']): (outcome: 'applied' | 'perhaps applied' | 'refused') => void {
+  request(
+    name: string,
+    voters: Request['voters'],
+    copies?: number,
+  ): (outcome: 'applied' | 'perhaps applied' | 'refused') => void {
     const calledAtMs = this.#world.nowMs;
-    const request = { name, voters, endedAtMs: Number.POSITIVE_INFINITY };
+    const request = { name, voters, copies, endedAtMs: Number.POSITIVE_INFINITY };
     this.#requests.add(request);
     return (outcome) => {
       request.endedAtMs = this.#world.nowMs;
@@ -42,10 +47,14 @@ export class Targets {
       host.status().unhealthy.some((group) => group.name === name && group.problem === 'underReplicated'),
     );
     if (isReported) this.#world.note('a group is reported as under-replicated');
-    const targets = [...this.#requests].filter((each) => each.name === name).map(({ voters }) => voters ?? hosts);
-    const fits = (target: readonly string[]): boolean =>
-      target.filter((id) => hosts.includes(id)).join() === holders.join() &&
-      isReported === holders.length < target.length;
+    const targets = [...this.#requests]
+      .filter((each) => each.name === name)
+      .map(({ voters, copies }) => copies ?? voters ?? hosts);
+    const fits = (target: number | readonly string[]): boolean =>
+      typeof target === 'number'
+        ? holders.length === target && !isReported
+        : target.filter((id) => hosts.includes(id)).join() === holders.join() &&
+          isReported === holders.length < target.length;
     if (targets.some(fits)) return undefined;
     return `${name} is on ${holders}, belongs on ${targets.join(' or ')}, and is ${isReported ? '' : 'not '}reported as under-replicated`;
   }

@@ -94,7 +94,7 @@ export class OperatorWorld extends HostWorld {
     if (fault.kind === 'loseDisk') return this.#loseDisk(fault);
     if (fault.kind === 'outage') this.machine(fault.whom).crash('kill');
     else if (fault.kind === 'survey') {
-      for (const name of [CATALOGUE, ...this.names]) if (this.#hasLeader(name)) this.working.add(name);
+      for (const name of [CATALOGUE, ...this.names]) if (this.hasLeader(name)) this.working.add(name);
     } else this.#operator.perform(fault);
     return undefined;
   }
@@ -135,7 +135,7 @@ export class OperatorWorld extends HostWorld {
 
   // ---------------------------------------------------------------- checks
 
-  #hasLeader(name: string): boolean {
+  protected hasLeader(name: string): boolean {
     return this.serving.some(({ host }) =>
       (name === CATALOGUE ? host : host?.peek(name)?.map.replica)?.election.isLeader(),
     );
@@ -150,7 +150,7 @@ export class OperatorWorld extends HostWorld {
     const endsAtMs = this.nowMs + MAX_INTERRUPTION * minMs;
     for (let troubleAtMs = this.nowMs; this.nowMs <= troubleAtMs + minMs; ) {
       await playback.wait(minMs / 4);
-      const broken = [...this.working].find((name) => !this.#hasLeader(name));
+      const broken = [...this.working].find((name) => !this.hasLeader(name));
       if (broken === undefined && !this.serving.some(({ process }) => this.isCalling(process))) continue;
       troubleAtMs = this.nowMs;
       if (this.nowMs < endsAtMs) continue;

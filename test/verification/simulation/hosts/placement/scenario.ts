@@ -1,0 +1,55 @@
+import { noted } from '../../../../../src/testing/engine/coverage.js';
+import type { Scenario } from '../../../../../src/testing/engine/runner.js';
+import type { HostEvent } from '../machine.js';
+import { failed } from '../operator/scenario.js';
+import { HOST_SCENARIO } from '../scenario.js';
+import type { HostView } from '../world.js';
+import {
+  describePlacementFault,
+  describePlacementPlan,
+  drawLargePlan,
+  drawPlacementPlan,
+  type PlacementWorldPlan,
+} from './plan.js';
+import { CountingWorld, PlacementWorld } from './world.js';
+
+const COMMON_COVERAGE = [
+  noted('a write returns'),
+  noted('a read returns'),
+  noted('a voter leaves a group that can spare no other', 'rule G23'),
+  noted('a copy is deleted', 'rule G24'),
+  noted('a group awaits its repair', 'rule G25'),
+  noted('a lost host returns', 'rule G25'),
+  noted('removeHost succeeds', 'rule G26'),
+];
+
+/** Four to nine hosts in zones, whose groups have `copies`. */
+export const PLACEMENT_SCENARIO: Scenario<PlacementWorldPlan, HostEvent, HostView> = {
+  coverage: [
+    ...COMMON_COVERAGE,
+    ...['move', 'refill', 'restore', 'cancelRemoval', 'removing a lost host'].map((call) => noted(`${call} succeeds`)),
+    failed('move', 'UNSAFE_CHANGE', 'rule G22'),
+    failed('removeHost', 'UNSAFE_CHANGE', 'rule G26'),
+    noted('a restore is abandoned', 'rule G27'),
+    noted('a disk is lost', 'rule G3'),
+  ],
+  drawPlan: drawPlacementPlan,
+  describePlan: describePlacementPlan,
+  describeFault: (fault) => describePlacementFault(fault),
+  describeEvent: HOST_SCENARIO.describeEvent,
+  start(plan, observers, untilStep) {
+    const world = new PlacementWorld(plan, observers);
+    return { world, done: world.play(untilStep) };
+  },
+};
+
+/** The same with 32 hosts. */
+export const LARGE_SCENARIO: typeof PLACEMENT_SCENARIO = {
+  ...PLACEMENT_SCENARIO,
+  coverage: COMMON_COVERAGE,
+  drawPlan: drawLargePlan,
+  start(plan, observers, untilStep) {
+    const world = new CountingWorld(plan, observers);
+    return { world, done: world.play(untilStep) };
+  },
+};

@@ -1,0 +1,71 @@
+// `npm run simulate -- --placement` runs more seeds.
+import { afterEach, expect, test, vi } from 'vitest';
+import { CatalogueState } from '../../../../../src/core/host/catalogue-state.js';
+import { LeaderRules } from '../../../../../src/core/host/leader-rules.js';
+import { PlacementPlan } from '../../../../../src/core/host/placement-plan.js';
+import { PlacementRules } from '../../../../../src/core/host/placement-rules.js';
+import { RestoreRules } from '../../../../../src/core/host/restore-rules.js';
+import { runScenario } from '../../../../../src/testing/engine/runner.js';
+import { action } from '../operator/stories.js';
+import { placementStory } from './plan.js';
+import { LARGE_SCENARIO, PLACEMENT_SCENARIO } from './scenario.js';
+
+const OPTIONS = { timeout: 120_000 };
+
+afterEach(() => vi.restoreAllMocks());
+
+/** The groups are created on a, b and c. Then d joins in the zone of a, and the actions follow. */
+async function breachOf({ actions = [], names = ['p0'], copies = 3, scenario = PLACEMENT_SCENARIO }) {
+  const schedule = [
+    ...names.map((name) => ({ ...action('create', { name, copies }), atMs: 3_000 })),
+    { kind: 'addHost', whom: 'd', atMs: 5_000 },
+    ...actions.map((each) => ({ ...each, atMs: 8_000 })),
+  ];
+  return (await runScenario(scenario, 1, { plan: () => placementStory([...'abcd'], schedule, 11_000) })).breach;
+}
+
+test('hosts at rest send only beats', OPTIONS, async () => {
+  expect(await breachOf({ scenario: LARGE_SCENARIO })).toBeUndefined();
+});
+
+test.each([
+  {
+    mutant: 'a planned move removes before it adds (rule G23)',
+    mutate: () => vi.spyOn(LeaderRules.prototype, 'maySpare').mockReturnValue(true),
+    actions: [action('failStart', { whom: 'd', forMs: 2_000 }), action('removeHost', { via: 'b' })],
+    breaks: 'a move keeps the copies',
+  },
+  {
+    mutant: 'the only copy is deleted before it has moved (rule G24)',
+    mutate: () => vi.spyOn(CatalogueState.prototype, 'hasLeft').mockReturnValue(true),
+    copies: 1,
+    actions: [action('survey'), ...[...'abc'].map((whom) => action('removeHost', { via: 'd', whom }))],
+    breaks: 'a working group keeps its quorum',
+  },
+  {
+    mutant: 'a restore is committed without a majority (rule G27)',
+    mutate: () => vi.spyOn(RestoreRules.prototype, 'isReplicated').mockReturnValue(true),
+    actions: [
+      action('restore', { copies: 3 }),
+      action('survey'),
+      ...[...'bcd'].map((whom) => action('failStart', { whom, forMs: 12_000 })),
+    ],
+    breaks: 'a restored group is replicated',
+  },
+  {
+    mutant: 'no host ever counts as lost (rule G25)',
+    mutate: () => vi.spyOn(PlacementRules.prototype, 'isOutage').mockReturnValue(true),
+    actions: [{ kind: 'loseHost', whom: 'a' }],
+    breaks: 'a lost host is replaced',
+  },
+  {
+    mutant: 'a new host gets no copies (rule G22)',
+    mutate: () => vi.spyOn(PlacementPlan.prototype, 'isUneven').mockReturnValue(false),
+    names: ['p0', 'p1'],
+    breaks: 'all rest after healing',
+  },
+])('the simulation notices if $mutant', OPTIONS, async ({ mutate, breaks, ...story }) => {
+  expect(await breachOf(story)).toBeUndefined();
+  mutate();
+  expect((await breachOf(story))?.invariant).toBe(breaks);
+});
