@@ -59,12 +59,12 @@ export class HostClients {
     const { name } = call;
     switch (call.kind) {
       case 'clients':
-        return await this.work(await this.open(host, name, { voters: call.voters }), call.forMs);
+        return await this.#work(await this.open(host, name, { voters: call.voters }), call.forMs);
       case 'remove':
         return await this.remove(host, name);
       case 'recreate':
         await this.remove(host, name);
-        return !this.isStopped && (await this.work(await this.open(host, name, {}), 0));
+        return !this.isStopped && (await this.#work(await this.open(host, name, {}), 0));
       case 'move':
         return await host.move(name, { voters: call.voters });
       case 'refill':
@@ -84,7 +84,7 @@ export class HostClients {
   }
 
   /** Reads every group that a host has, and looks up every name that was ever used. */
-  async readAll(host: Host, read = (handle: Handle) => this.#read(handle)): Promise<void> {
+  async readAll(host: Host, read = (handle: Handle) => this.read(handle)): Promise<void> {
     const listed = await host.names();
     for (const name of this.names.names) {
       if (!listed.includes(name)) this.names.lookUp(name)(undefined);
@@ -128,17 +128,17 @@ export class HostClients {
   }
 
   /** Writes, and then reads and writes for `forMs`. */
-  async work(handle: Handle, forMs: number): Promise<void> {
+  async #work(handle: Handle, forMs: number): Promise<void> {
     const { clock, rng } = handle.process;
     const endsAtMs = this.#world.nowMs + forMs;
     for (let isRead = false; !this.isStopped; isRead = rng.next() < 0.5) {
-      await (isRead ? this.#read(handle) : this.#write(handle));
+      await (isRead ? this.read(handle) : this.write(handle));
       if (this.#world.nowMs >= endsAtMs) return;
       await timePassed(clock, rng.next() * THINK_TIME * this.#plan.timings.electionTimeoutMinMs);
     }
   }
 
-  async #read({ map, number }: Handle): Promise<void> {
+  async read({ map, number }: Handle): Promise<void> {
     const [key, calledAt] = [String(number), this.#world.nowMs];
     const value = (await map.get(key))?.slice(0, -PADDING.length);
     this.#history.push({ kind: 'read', key, value, calledAt, returnedAt: this.#world.nowMs });
@@ -146,7 +146,7 @@ export class HostClients {
   }
 
   /** A write is in the history from its call on, since the process may die before it returns. */
-  async #write({ map, number }: Handle): Promise<void> {
+  async write({ map, number }: Handle): Promise<void> {
     this.#values += 1;
     const call = {
       kind: 'write',

@@ -16,6 +16,8 @@ export const HOST_INVARIANTS = {
   'a failed restore serves nothing': { kind: 'safety', source: 'rule G27' },
   'a restored group is replicated': { kind: 'safety', source: 'rule G27' },
   'a move keeps the copies': { kind: 'safety', source: 'rule G23' },
+  'a call runs at most once': { kind: 'safety', source: 'rule G28' },
+  'a call says whether it ran': { kind: 'safety', source: 'rule G28' },
   'a lost host is replaced': { kind: 'liveness', source: 'rule G25' },
   'only beats at rest': { kind: 'liveness', source: 'rule G8' },
   'a working group keeps its quorum': { kind: 'liveness', source: 'rules G23, G24 and G26' },

@@ -51,6 +51,8 @@ export interface MachineListener extends HostReports {
   /** Whether the world has provoked this error, although no fault of the network or a disk could. */
   isProvoked(error: GraftError): boolean;
   onReplica(handle: Handle): void;
+  /** The hosts' option of that name. */
+  serve?(handle: Handle, request: number): Promise<number>;
   /** The durable state of a disk may have changed. */
   onSync?(machine: HostMachine): void;
   /** A host has closed although nobody has called `close()`. */
@@ -151,6 +153,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
       cluster: isFounder ? { name: HOSTS_CLUSTER_NAME, voters: founders } : { name: HOSTS_CLUSTER_NAME },
       join: !isFounder,
       zone: this.zone,
+      serve: this.#world.serve?.bind(this.#world),
       ...this.deps.plan.placement,
       compareChecksums,
       storage: this.#watchedStorage(numbers),

@@ -10,8 +10,14 @@ export type PlacementFault =
   | OperatorFault
   /** The host stays down after the healing. */
   | { readonly kind: 'loseHost'; readonly whom: Whom }
-  /** Clients read and write a group, wherever it is. */
-  | { readonly kind: 'work'; readonly whom: Whom; readonly name: string; readonly forMs: number };
+  /** Clients read and write a group, through `call()`. */
+  | {
+      readonly kind: 'work';
+      readonly whom: Whom;
+      readonly name: string;
+      readonly forMs: number;
+      readonly salt: number;
+    };
 
 export interface PlacementWorldPlan extends HostPlan<PlacementFault> {
   /** Whether the lost hosts are removed after the repair. Otherwise they return with their old disks. */
@@ -31,7 +37,7 @@ const { electionTimeoutMinMs: MIN_MS, electionTimeoutMaxMs: MAX_MS } = SPARSE_TI
 /** Most worlds are small, since the beats grow with the square of the hosts. */
 export function drawPlacementPlan(seed: number): PlacementWorldPlan {
   const random = new PlanRandom(derivedRng(seed, 'placement plan'));
-  const count = Number(random.weighted({ 4: 52, 5: 24, 6: 16, 7: 4, 8: 2, 9: 2 }));
+  const count = Number(random.weighted({ 4: 62, 5: 20, 6: 13, 7: 2, 8: 1, 9: 2 }));
   const ids = [...'abcdefghi'].slice(0, Math.min(MAX_HOSTS, count + random.pick([0, 1, 1, 2])));
   const zones = random.pick(['', 'xy', 'xyz', 'xyz', 'xxxyz']);
   const machines = ids.map((id, at) => ({
@@ -61,7 +67,7 @@ function drawSchedule(
   { machines, founders, placement }: Pick<HostPlan, 'machines' | 'founders' | 'placement'>,
 ): PlacementWorldPlan['schedule'] {
   const weights = { ...drawKinds(random, OPERATIONS, FAULTS), ...HOST_CHANGES };
-  const names = ['p0', 'p1', 'p2', 'p3', 'p4'].slice(0, random.pick([1, 2, 2, 2, 3, 3, 5]));
+  const names = ['p0', 'p1', 'p2', 'p3', 'p4'].slice(0, random.pick([1, 1, 1, 2, 2, 2, 2, 3, 4]));
   const [ids, hosts] = [machines.map(({ id }) => id), [...founders]];
   const whom = (): Whom => (random.chance(0.2) ? 'LEADER' : random.pick(hosts));
   const common = new CommonFaultDraw(random, { minMs: MIN_MS, maxMs: MAX_MS, machinesSleep: false, ids, whom });
@@ -96,13 +102,15 @@ function drawSchedule(
     atMs: MAX_MS,
   }));
   let atMs = MAX_MS + random.between(0.5, 1.2) * MIN_MS;
-  for (let left = Number(random.weighted({ 3: 45, 6: 48, 12: 7 })); left > 0; ) {
+  for (let left = Number(random.weighted({ 3: 50, 5: 45, 12: 5 })); left > 0; ) {
     const drawn = fault(random.weighted(weights), random.upTo(4 * MIN_MS));
     if (drawn === undefined) continue;
     left -= 1;
     atMs += random.upTo(random.chance(0.5) ? 0.1 : 1.6) * MIN_MS;
     if (random.chance(0.5)) {
-      schedule.push({ kind: 'work', whom: whom(), name: random.pick(names), forMs: random.upTo(MIN_MS), atMs });
+      const { name, forMs, salt } = drawAction('survey');
+      schedule.push({ kind: 'work', whom: whom(), name, forMs: forMs / 2, salt, atMs });
+      atMs += random.upTo(20);
     }
     schedule.push({ ...drawn, atMs });
   }
@@ -132,7 +140,7 @@ export function drawLargePlan(seed: number): PlacementWorldPlan {
   const schedule = [
     ...names.map((name) => ({ ...action('create', { name, via: host(), whom: host(), copies: 3 }), atMs: 5_000 })),
     { ...action('removeHost', { via: host(), whom: ids[0] }), atMs: 8_000 },
-    ...names.map((name) => ({ kind: 'work', whom: host(), name, forMs: MIN_MS, atMs: 12_000 })),
+    ...names.map((name, salt) => ({ kind: 'work', salt, whom: host(), name, forMs: MIN_MS, atMs: 12_000 })),
     { kind: 'addHost', whom: ids.at(-1), atMs: 12_000 },
     { kind: 'loseHost', whom: host(), atMs: 13_000 },
   ];
@@ -140,6 +148,7 @@ export function drawLargePlan(seed: number): PlacementWorldPlan {
 }
 
 export function describePlacementFault(fault: PlacementFault, nameOf = (whom: Whom) => whom): string {
+  if (fault.kind === 'work') return `${nameOf(fault.whom)} and others call ${fault.name} for ${formatMs(fault.forMs)}`;
   return fault.kind === 'loseHost' ? `${nameOf(fault.whom)} is lost` : describeOperatorFault(fault, nameOf);
 }
 

@@ -20,6 +20,8 @@ const COMMON_COVERAGE = [
   noted('a copy is deleted', 'rule G24'),
   noted('a group awaits its repair', 'rule G25'),
   noted('a lost host returns', 'rule G25'),
+  noted('a call runs on another host', 'rule G28'),
+  noted('call succeeds', 'rule G28'),
   noted('removeHost succeeds', 'rule G26'),
 ];
 
@@ -30,6 +32,7 @@ export const PLACEMENT_SCENARIO: Scenario<PlacementWorldPlan, HostEvent, HostVie
     ...['move', 'refill', 'restore', 'cancelRemoval', 'removing a lost host'].map((call) => noted(`${call} succeeds`)),
     failed('move', 'UNSAFE_CHANGE', 'rule G22'),
     failed('removeHost', 'UNSAFE_CHANGE', 'rule G26'),
+    ...['NO_LEADER', 'OUTCOME_UNKNOWN', 'CALL_FAILED'].map((code) => failed('call', code, 'rule G28')),
     noted('a restore is abandoned', 'rule G27'),
     noted('a disk is lost', 'rule G3'),
   ],

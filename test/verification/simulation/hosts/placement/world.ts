@@ -1,23 +1,29 @@
 import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.js';
 import type { Playback } from '../../../../../src/testing/engine/runner.js';
-import type { HostMachine } from '../machine.js';
+import { PlanRandom, seededRng } from '../../../../../src/testing/random.js';
+import type { Handle, HostMachine } from '../machine.js';
 import { isAction } from '../operator/plan.js';
 import { OperatorWorld } from '../operator/world.js';
 import { bundleIn } from '../world.js';
 import { CopyWatch } from './copy-watch.js';
 import { awaitsRepair, findMisplacement } from './layout.js';
 import { describePlacementFault, type PlacementFault, type PlacementWorldPlan } from './plan.js';
+import { RoutedCalls } from './routed-calls.js';
 
 /** How long a repair may take after the healing, in election timeouts. It includes the backoff of a failed copy. */
 const MAX_REPAIR = 30;
 /** After this many election timeouts, a group without a leader is taken to need a lost host. */
 const MAX_ELECTION = 4;
-const COUNTED_INTERVALS = 5;
+const LATER_CALLS = 2;
+const MAX_ABORT_DELAY_MS = 30;
+/** A whole number of heartbeat intervals, and of seconds. */
+const COUNTED_MS = 4_000;
 
 /** The operator's world with zones, groups with `copies`, and hosts that stay away. */
 export class PlacementWorld extends OperatorWorld {
   declare readonly plan: PlacementWorldPlan;
   readonly #copies = new CopyWatch(this);
+  readonly #calls = new RoutedCalls(this);
   readonly #lost: HostMachine[] = [];
 
   override onSync(machine: HostMachine): void {
@@ -43,13 +49,25 @@ export class PlacementWorld extends OperatorWorld {
     machine.retire();
   }
 
-  #work({ whom, name, forMs }: Extract<PlacementFault, { kind: 'work' }>): void {
-    const { clients } = this;
-    const holder = [this.machine(whom), ...this.serving].find(({ host }) => host?.peek(name) !== undefined);
-    if (holder === undefined) return;
-    void this.call(holder, 'work', async (host) =>
-      clients.work(await clients.open(host, name, { create: false }), forMs),
-    );
+  /** The first call is in flight when the next item of the schedule strikes, and the others follow within `forMs`. */
+  #work({ whom, name, forMs, salt }: Extract<PlacementFault, { kind: 'work' }>): void {
+    const random = new PlanRandom(seededRng(salt));
+    const callOn = (machine: HostMachine): void => {
+      const aborts = new AbortController();
+      if (random.chance(0.1)) this.later(random.upTo(MAX_ABORT_DELAY_MS), () => aborts.abort());
+      void this.call(machine, 'call', (host) => this.#calls.call(host, name, aborts.signal));
+    };
+    callOn(this.machine(whom));
+    for (let left = LATER_CALLS; left > 0; left--)
+      this.later(random.upTo(forMs), () => callOn(this.machine(random.pick(this.plan.founders))));
+  }
+
+  /** An operation lies within its call, so if this history is linearizable, so is that of the callers. */
+  async serve(handle: Handle, id: number): Promise<number> {
+    this.#calls.onServe(handle, id);
+    this.traffic.restores.served(handle, 'serves a call');
+    await (id % 2 === 0 ? this.clients.write(handle) : this.clients.read(handle));
+    return id;
   }
 
   // ---------------------------------------------------------------- after the healing
@@ -63,6 +81,11 @@ export class PlacementWorld extends OperatorWorld {
 
   protected override findProblem(): string | undefined {
     return super.findProblem() ?? findMisplacement(this.serving);
+  }
+
+  protected override async readAll(host: HostMachine['host']): Promise<void> {
+    await super.readAll(host);
+    for (const name of this.names) if (host.peek(name) !== undefined) await this.clients.read(host.peek(name));
   }
 
   get #leader(): HostMachine | undefined {
@@ -117,12 +140,15 @@ export class CountingWorld extends PlacementWorld {
       if (bundle === undefined) sent.catalogue += 1;
       else sent[isBeat ? 'beats' : 'other'] += 1;
     });
-    await playback.wait(COUNTED_INTERVALS * this.plan.timings.heartbeatIntervalMs);
+    await playback.wait(COUNTED_MS);
     untap();
     const hosts = this.serving.length;
-    const pairs = 2 * (hosts - 1) * COUNTED_INTERVALS;
-    const text = `${hosts} hosts send ${JSON.stringify(sent)} in ${COUNTED_INTERVALS} intervals`;
+    const [round, intervals] = [2 * (hosts - 1), COUNTED_MS / this.plan.timings.heartbeatIntervalMs];
+    // The catalogue never sleeps: its leader sends heartbeats, and one further message a second.
+    const catalogue = round * (intervals + COUNTED_MS / 1_000);
+    const text = `${hosts} hosts send ${JSON.stringify(sent)} in ${intervals} intervals`;
     this.note(text);
-    if (sent.beats !== hosts * pairs || sent.catalogue > 0 || sent.other > 0) this.violate('only beats at rest', text);
+    if (sent.beats !== hosts * round * intervals || sent.catalogue > catalogue || sent.other > 0)
+      this.violate('only beats at rest', text);
   }
 }

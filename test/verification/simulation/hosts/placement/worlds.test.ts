@@ -5,6 +5,7 @@ import { LeaderRules } from '../../../../../src/core/host/leader-rules.js';
 import { PlacementPlan } from '../../../../../src/core/host/placement-plan.js';
 import { PlacementRules } from '../../../../../src/core/host/placement-rules.js';
 import { RestoreRules } from '../../../../../src/core/host/restore-rules.js';
+import { CallRouter } from '../../../../../src/host/call-router.js';
 import { runScenario } from '../../../../../src/testing/engine/runner.js';
 import { action } from '../operator/stories.js';
 import { placementStory } from './plan.js';
@@ -15,11 +16,11 @@ const OPTIONS = { timeout: 120_000 };
 afterEach(() => vi.restoreAllMocks());
 
 /** The groups are created on a, b and c. Then d joins in the zone of a, and the actions follow. */
-async function breachOf({ actions = [], names = ['p0'], copies = 3, scenario = PLACEMENT_SCENARIO }) {
+async function breachOf({ actions = [], names = ['p0'], policy = { copies: 3 }, scenario = PLACEMENT_SCENARIO }) {
   const schedule = [
-    ...names.map((name) => ({ ...action('create', { name, copies }), atMs: 3_000 })),
+    ...names.map((name) => ({ ...action('create', { name, ...policy }), atMs: 3_000 })),
     { kind: 'addHost', whom: 'd', atMs: 5_000 },
-    ...actions.map((each) => ({ ...each, atMs: 8_000 })),
+    ...actions.map((each) => ({ atMs: 8_000, ...each })),
   ];
   return (await runScenario(scenario, 1, { plan: () => placementStory([...'abcd'], schedule, 11_000) })).breach;
 }
@@ -38,8 +39,8 @@ test.each([
   {
     mutant: 'the only copy is deleted before it has moved (rule G24)',
     mutate: () => vi.spyOn(CatalogueState.prototype, 'hasLeft').mockReturnValue(true),
-    copies: 1,
-    actions: [action('survey'), ...[...'abc'].map((whom) => action('removeHost', { via: 'd', whom }))],
+    policy: { voters: ['a'] },
+    actions: [action('survey'), action('move', { copies: 1 }), { ...action('removeHost', { via: 'b' }), atMs: 9_000 }],
     breaks: 'a working group keeps its quorum',
   },
   {
@@ -63,6 +64,16 @@ test.each([
     mutate: () => vi.spyOn(PlacementPlan.prototype, 'isUneven').mockReturnValue(false),
     names: ['p0', 'p1'],
     breaks: 'all rest after healing',
+  },
+  {
+    mutant: 'a call whose answer is lost is sent again (rule G28)',
+    mutate: () => vi.spyOn(CallRouter.prototype, 'mayTryElsewhere').mockReturnValue(true),
+    actions: [
+      { kind: 'isolate', whom: 'd', ways: 'in', forMs: 3_000 },
+      action('work', { whom: 'd' }),
+      { kind: 'crash', whom: 'a', how: 'kill', forMs: 1_000, atMs: 8_100 },
+    ],
+    breaks: 'a call runs at most once',
   },
 ])('the simulation notices if $mutant', OPTIONS, async ({ mutate, breaks, ...story }) => {
   expect(await breachOf(story)).toBeUndefined();
