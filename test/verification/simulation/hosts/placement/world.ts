@@ -144,7 +144,7 @@ export class CountingWorld extends PlacementWorld {
     untap();
     const hosts = this.serving.length;
     const [round, intervals] = [2 * (hosts - 1), COUNTED_MS / this.plan.timings.heartbeatIntervalMs];
-    // The catalogue never sleeps: its leader sends heartbeats, and one further message a second.
+    // The catalogue never sleeps: its leader sends heartbeats, and an empty append once a second.
     const catalogue = round * (intervals + COUNTED_MS / 1_000);
     const text = `${hosts} hosts send ${JSON.stringify(sent)} in ${intervals} intervals`;
     this.note(text);
