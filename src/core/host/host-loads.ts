@@ -38,6 +38,11 @@ export class HostLoads {
     return this.#onAllHosts + (this.#copies.get(id) ?? 0);
   }
 
+  /** Whether a group that is placed on particular hosts has this one. */
+  isTargeted(id: NodeId): boolean {
+    return this.#copies.has(id);
+  }
+
   /** Leaves out the groups that are on all hosts, whose preferred leaders rotate (rule G13, balance). */
   leadersOn(id: NodeId): number {
     return this.#leaders.get(id) ?? 0;

@@ -75,12 +75,24 @@ export class PlacementPlan {
   /** Replaces a lost host, or extends a target that a recovery has left short. That is urgent, so any free host will do. */
   #repair(group: PlacedListing): void {
     const isShort = group.voters.length < (group.copies ?? 0);
-    for (const from of isShort ? [undefined] : group.voters.filter((id) => this.#input.lost.includes(id))) {
+    const lost = isShort ? [undefined] : group.voters.filter((id) => this.#input.lost.includes(id));
+    for (const from of [...this.#fullDestinations(group), ...lost]) {
       const to = this.#replacementsFor(group, from).find((id) => this.#isFree(group, id));
       if (to === undefined || (from !== undefined && !this.keepsZones(group, from, to))) continue;
       this.#move(group, from, to);
       return;
     }
+  }
+
+  /**
+   * The hosts that ran out of room before their copy could vote, if that holds up a repair or a removal. Any other move waits:
+   * cancelling it would free the room, and balancing would begin it again.
+   */
+  #fullDestinations(group: PlacedListing): readonly NodeId[] {
+    const { facts } = this;
+    const full = missingVoters(group).filter((id) => isReachable(facts, id) && !facts.hasRoom(id));
+    const isLeaving = (id: NodeId): boolean => this.#input.lost.includes(id) || facts.catalogue.retirements.has(id);
+    return full.length > 0 && reportedVoters(group).some(isLeaving) ? full : [];
   }
 
   /** Waits for the best host, which saves a second move. The operator has asked for the removal, so it may cost a zone. */
@@ -97,7 +109,7 @@ export class PlacementPlan {
   #replacementsFor(group: PlacedListing, from: NodeId | undefined): readonly NodeId[] {
     const { facts, loads } = this;
     const isFilling = (id: NodeId): boolean => isReachable(facts, id) && !facts.catalogue.retirements.has(id);
-    if (missingVoters(group).some(isFilling)) return [];
+    if (missingVoters(group).some((id) => id !== from && isFilling(id))) return [];
     const [others, holders] = [group.voters.filter((id) => id !== from), reportedVoters(group)];
     const ranked = rankHosts(loads, this.#candidates, { number: group.number, others, holders });
     const fewest = Math.min(...ranked.map((id) => loads.sharingZone(id, others)));

@@ -32,7 +32,8 @@ export class PlacementRules {
     else state.planner ??= { repairsAtMs: step.nowMs + repairAfterMs, overdueRevision: 0 };
     // A command contains the catalogue's index, so a new one would cancel the one in flight after every entry.
     const { attempt, planner } = state;
-    const op = attempt?.request.kind === 'propose' ? attempt.request.command.op : undefined;
+    const command = attempt?.request.kind === 'propose' ? attempt.request.command : undefined;
+    const op = command?.op;
     const isInFlight = attempt !== undefined && attempt.retryAtMs === undefined;
     const { id } = this.facts;
     const known = catalogue.profiles.get(id);
@@ -43,6 +44,8 @@ export class PlacementRules {
     }
     if (planner === undefined || catalogue.loads.placed === 0) return undefined;
     if (op === 'place' && isInFlight) return attempt.request;
+    const hasFailed = command?.op === 'place' && command.seenIndex === catalogue.index;
+    if (hasFailed && !step.isDue(attempt?.retryAtMs ?? 0)) return attempt?.request;
     planner.planAtMs ??= step.nowMs + PLAN_DELAY_MS + PLAN_DELAY_MS_PER_GROUP * catalogue.listings.size;
     if (!step.isDue(planner.planAtMs)) return undefined;
     planner.planAtMs = undefined;
@@ -90,7 +93,7 @@ export class PlacementRules {
    * have all been replaced does not count, or losses that are months apart would add up.
    */
   protected isOutage(silent: readonly NodeId[], hosts: readonly NodeId[]): boolean {
-    const replaced = silent.filter((id) => this.facts.catalogue.loads.copiesOn(id) === 0).length;
+    const replaced = silent.filter((id) => !this.facts.catalogue.loads.isTargeted(id)).length;
     return 3 * (silent.length - replaced) > hosts.length - replaced;
   }
 }

@@ -18,6 +18,8 @@ ${COMMAND} --ci                 runs a fixed range of seeds, and a range derived
 --replicas       simulates the replicas of a map
 --operator       simulates replicas under a careless operator, with failing disks and wrong clocks
 --hosts          simulates hosts with many groups; with --operator, under a careless operator
+--placement      simulates 4 to 9 hosts in zones, whose groups have copies
+--many-hosts     simulates 32 such hosts, of which one joins, one is lost and one is removed
 --jetstream      simulates the cores of pool members on JetStream, with a model of the bucket
 --election-core  simulates bare electors
 --pool-core      simulates the cores of pool voters and members

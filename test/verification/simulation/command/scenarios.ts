@@ -18,6 +18,7 @@ import { POOL_BUGS } from '../bugs/pool-bugs.js';
 import { coreScenario } from '../cores/core-world.js';
 import { HOST_BUGS } from '../host-bugs/host-bugs.js';
 import { HOST_OPERATOR_SCENARIO } from '../hosts/operator/scenario.js';
+import { LARGE_SCENARIO, PLACEMENT_SCENARIO } from '../hosts/placement/scenario.js';
 import { HOST_SCENARIO } from '../hosts/scenario.js';
 import { POOL_SCENARIO } from '../pools/scenario.js';
 import { MAP_BUGS } from '../replica-bugs/map-bugs.js';
@@ -83,6 +84,8 @@ export const SCENARIOS = {
     ciSeeds: [{ from: 1, count: 100 }],
     comparedSeeds: 3,
   },
+  placement: { ...entry('--placement', PLACEMENT_SCENARIO, 3), ciSeeds: [{ from: 1, count: 20 }], comparedSeeds: 1 },
+  'many-hosts': { ...entry('--many-hosts', LARGE_SCENARIO, 1), ciSeeds: [{ from: 1, count: 1 }], comparedSeeds: 0 },
   jetstream: entry('--jetstream', jetStream, 20),
   'election-core': entry('--election-core', electionCore, 20),
   'pool-core': entry('--pool-core', poolCore, 20),
