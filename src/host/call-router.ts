@@ -1,6 +1,6 @@
 import { GraftError } from '../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../base/names.js';
-import { preferenceOrder } from '../core/covers/group-covers.js';
+import { preferenceOrder } from '../base/preference-order.js';
 import type { Listing } from '../core/host/catalogue-records.js';
 import { unknownGroup } from '../core/host/catalogue-state.js';
 import { targetVoters, votersAmong } from '../core/host/target.js';

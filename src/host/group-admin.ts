@@ -1,7 +1,7 @@
 import { GraftError } from '../base/errors.js';
 import { describe, type NodeId, parseVoters } from '../base/names.js';
 import { checkOptions, invalidOption } from '../base/options.js';
-import { preferenceOrder } from '../core/covers/group-covers.js';
+import { preferenceOrder } from '../base/preference-order.js';
 import type { Listing } from '../core/host/catalogue-records.js';
 import { targetVoters } from '../core/host/target.js';
 import type { AdministeredGroups } from '../replica/admin.js';

@@ -1,5 +1,6 @@
 import type { GroupNumber, NodeId } from '../base/names.js';
-import { type GroupCovers, preferenceOrder } from '../core/covers/group-covers.js';
+import { preferenceOrder } from '../base/preference-order.js';
+import type { GroupCovers } from '../core/covers/group-covers.js';
 import type { Administered } from '../replica/admin.js';
 import type { DiskShareDeps } from '../replica/disk-share.js';
 import type { ReplicaSpace } from '../replica/disk-space.js';

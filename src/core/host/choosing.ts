@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
+import { preferenceOrder } from '../../base/preference-order.js';
 import { quorumSize } from '../../base/quorum.js';
-import { preferenceOrder } from '../covers/group-covers.js';
 import type { GroupId, HostChoice, Listing } from './catalogue-records.js';
 import type { HostLoads } from './host-loads.js';
 

@@ -1,6 +1,7 @@
 // Beats, epochs and their records (docs/internals/groups.md, rules G5 to G7).
+
 import { describe, expect, test } from 'vitest';
-import { preferenceOrder } from '../../../src/core/covers/group-covers.js';
+import { preferenceOrder } from '../../../src/base/preference-order.js';
 import { LEASE_MS } from '../election/electors.js';
 import { VOTERS } from '../replication/one-replicator.js';
 import { A, B, BeatPair } from './beat-pair.js';
