@@ -23,7 +23,7 @@ const host = await ReplicaHost.start({
   handler: { asyncError: () => undefined },
   serve: (map, { key, value }) => (value === undefined ? map.get(key) : map.set(key, value)),
   async start(given) {
-    const map = await ReplicatedMap.start({ ...given, historyBytes: 0 });
+    const map = await ReplicatedMap.start({ ...given, historyBytes: 1_024 });
     starts += 1;
     if (options.join) void watchMove(map.replica);
     return map;
