@@ -242,6 +242,7 @@ function dropBlanks() {
       .replace(/ ?([=,:;{}()[\]?|&<>*%]|[!+-]=) ?/g, '$1')
       // `a - -b` needs its space.
       .replace(/(?<![+-]) ?([+-]) (?![+-])/g, '$1')
+      .replace(/\brequire_chunks_election\b/g, '$$e')
       .replace(/\brequire_chunks_/g, '$$');
   return {
     name: 'drop-blanks',
