@@ -199,11 +199,12 @@ export class GroupBackups<Group> {
     const { catalogue, groups, reconciler, settings } = this.#host;
     const { signal } = options;
     const failures = new Map<NodeId, unknown>();
+    const ranked = options.stale === true ? await this.#newestFirst(name, signal) : [];
     for (let round = 1; ; ) {
       signal?.throwIfAborted();
       assertOpen(this.#host, 'backup');
       if (catalogue.machine.awaited.has(name) && groups.get(name) === undefined) throw awaitsRestore(name);
-      const id = this.#sourcesOf(name, options).find((each) => !failures.has(each));
+      const id = [...ranked, ...this.#sourcesOf(name, options)].find((each) => !failures.has(each));
       if (id !== undefined) {
         try {
           return await attempt(id);
@@ -220,6 +221,30 @@ export class GroupBackups<Group> {
       // Unlike a plain timer, this ends when the host closes.
       await reconciler.until(name, () => false, { signal, timeoutMs: settlingMs(settings) / 2 });
     }
+  }
+
+  /**
+   * Orders the copies of a group with `copies` by how much they have applied. A recovery may drop the group, and a stale backup
+   * is then all that is left of it. Other groups come from the calling host, as in release 0.3.
+   */
+  async #newestFirst(name: string, signal: AbortSignal | undefined): Promise<readonly NodeId[]> {
+    const sources = this.#sourcesOf(name, { stale: true });
+    if (sources.length < 2 || this.#policyOf(name).copies === undefined) return [];
+    const probes = new AbortController();
+    const stopListening = onAbort(signal, () => probes.abort(signal?.reason));
+    const outcomes = await Promise.allSettled(
+      sources.map(async (id) => {
+        signal?.throwIfAborted();
+        const { term, index } = (await this.#takeFrom(id, name, { stale: true, signal: probes.signal })).stream;
+        return { id, term, index };
+      }),
+    );
+    stopListening();
+    probes.abort('ended');
+    return outcomes
+      .flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
+      .sort((one, other) => other.term - one.term || other.index - one.index)
+      .map(({ id }) => id);
   }
 
   /** The hosts that can be asked for a group, the best first. Preferred leaders are spread evenly, and so is then the work. */

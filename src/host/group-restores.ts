@@ -126,7 +126,7 @@ export class GroupRestores<Group> {
 
   /** The core abandons the restore if this ends before it is committed. @returns as {@link #restore}. */
   async #run(plan: RestorePlan): Promise<unknown> {
-    const { catalogue, facts, id, reconciler, settings } = this.#host;
+    const { calls, catalogue, facts, id, reconciler, settings } = this.#host;
     const { name, bytes, voters, copies, seenIndex, replace, signal } = plan;
     const hosts = copies !== undefined ? [id] : targetVoters(catalogue.placementOf(plan));
     const noSpace = this.#host.disk.refusal(`the restore of group ${describe(name)}`, hosts, bytes, this.#bytes);
@@ -142,7 +142,9 @@ export class GroupRestores<Group> {
       if (reserved === undefined) throw restoreOvertaken(name);
       const release = await this.#writes.acquire();
       const firstTerm = await this.#write(plan, reserved).finally(release);
-      // Hosts may have failed or filled up while the copy was written.
+      // Hosts may have been cut off, failed or filled up while the copy was written.
+      const needsForce = replace && (await calls.findDiscardRefusal(name, 'replaced', plan));
+      if (needsForce) return needsForce;
       const placement =
         copies === undefined
           ? { voters, seenIndex }
