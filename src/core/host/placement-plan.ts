@@ -1,10 +1,11 @@
 import type { NodeId } from '../../base/names.js';
 import type { Listing, PlannedChange } from './catalogue-records.js';
 import { chooseLeader, rankHosts } from './choosing.js';
-import type { HostFacts } from './host-io.js';
+import type { HostFacts, Stalls } from './host-io.js';
 import type { HostLoads } from './host-loads.js';
 import { LeaderBalance } from './leader-balance.js';
-import { availableHosts, hasReachableQuorum, isReachable, votersAmong } from './target.js';
+import { hasLeavingVoter, missingVoters, reportedVoters } from './placement-stalls.js';
+import { availableHosts, hasReachableQuorum, isReachable } from './target.js';
 
 /** How many copies a host receives at once. */
 const MAX_INCOMING = 16;
@@ -20,6 +21,7 @@ export interface PlanInput {
   readonly mayBalance: boolean;
   /** A group that has not acknowledged a revision up to this one has no working leader, so its move takes no resources. */
   readonly overdueRevision: number;
+  readonly stalls: Stalls | undefined;
 }
 
 /**
@@ -54,6 +56,7 @@ export class PlacementPlan {
   make(): readonly PlannedChange[] {
     for (const group of this.#groups) this.#countIncoming(group);
     const movable = this.#groups.filter((group) => group.copies !== undefined && this.hasQuorum(group));
+    for (const group of this.#unchanged(movable)) this.#redirect(group);
     for (const group of this.#unchanged(movable)) this.#repair(group);
     for (const group of this.#unchanged(movable)) this.#drain(group);
     if (this.#input.mayBalance) this.#balance(movable);
@@ -76,7 +79,7 @@ export class PlacementPlan {
   #repair(group: PlacedListing): void {
     const isShort = group.voters.length < (group.copies ?? 0);
     const lost = isShort ? [undefined] : group.voters.filter((id) => this.#input.lost.includes(id));
-    for (const from of [...this.#fullDestinations(group), ...lost]) {
+    for (const from of lost) {
       const to = this.#replacementsFor(group, from).find((id) => this.#isFree(group, id));
       if (to === undefined || (from !== undefined && !this.keepsZones(group, from, to))) continue;
       this.#move(group, from, to);
@@ -85,20 +88,31 @@ export class PlacementPlan {
   }
 
   /**
-   * The hosts that ran out of room before their copy could vote, if that holds up a repair or a removal. Any other move waits:
-   * cancelling it would free the room, and balancing would begin it again.
+   * Replaces a destination that has stalled or run out of room, if that holds up a repair or a removal. Any other move waits:
+   * if it were cancelled, balancing would begin it again.
    */
-  #fullDestinations(group: PlacedListing): readonly NodeId[] {
+  #redirect(group: PlacedListing): void {
     const { facts } = this;
-    const full = missingVoters(group).filter((id) => isReachable(facts, id) && !facts.hasRoom(id));
-    const isLeaving = (id: NodeId): boolean => this.#input.lost.includes(id) || facts.catalogue.retirements.has(id);
-    return full.length > 0 && reportedVoters(group).some(isLeaving) ? full : [];
+    const { stalled = [], tried = [] } = this.#input.stalls?.moves[group.number] ?? {};
+    const holders = reportedVoters(group);
+    const isLeaving = hasLeavingVoter(facts, group, this.#input.lost);
+    if (!isLeaving && holders.length >= (group.copies ?? 0)) return;
+    const full = missingVoters(group).filter((id) => isLeaving && isReachable(facts, id) && !facts.hasRoom(id));
+    const isRemoval = holders.some((id) => facts.catalogue.retirements.has(id));
+    for (const from of [...full, ...stalled]) {
+      const to = this.#replacementsFor(group, from, tried).find((id) => this.#isFree(group, id));
+      if (to === undefined || !(isRemoval || holders.includes(to) || this.keepsZones(group, from, to))) continue;
+      this.#move(group, from, to);
+      return;
+    }
   }
 
   /** Waits for the best host, which saves a second move. The operator has asked for the removal, so it may cost a zone. */
   #drain(group: PlacedListing): void {
     for (const from of group.voters.filter((id) => this.facts.catalogue.retirements.has(id))) {
-      const [to] = this.#replacementsFor(group, from);
+      // The slots of a host on which moves stall may never become free.
+      const blocked = this.#input.stalls?.suspects.filter((id) => !this.#isFree(group, id));
+      const [to] = this.#replacementsFor(group, from, blocked);
       if (to === undefined || !this.#isFree(group, to)) continue;
       this.#move(group, from, to);
       return;
@@ -106,14 +120,19 @@ export class PlacementPlan {
   }
 
   /** The candidates in the zones that the group uses least, the best first. None while another of its copies is being filled. */
-  #replacementsFor(group: PlacedListing, from: NodeId | undefined): readonly NodeId[] {
+  #replacementsFor(group: PlacedListing, from: NodeId | undefined, without: readonly NodeId[] = []): readonly NodeId[] {
     const { facts, loads } = this;
     const isFilling = (id: NodeId): boolean => isReachable(facts, id) && !facts.catalogue.retirements.has(id);
-    if (missingVoters(group).some((id) => id !== from && isFilling(id))) return [];
+    const { moves, suspects = [] } = this.#input.stalls ?? {};
+    const stalled = moves?.[group.number]?.stalled ?? [];
+    if (missingVoters(group).some((id) => id !== from && isFilling(id) && !stalled.includes(id))) return [];
     const [others, holders] = [group.voters.filter((id) => id !== from), reportedVoters(group)];
-    const ranked = rankHosts(loads, this.#candidates, { number: group.number, others, holders });
+    const candidates = this.#candidates.filter((id) => !without.includes(id));
+    const ranked = rankHosts(loads, candidates, { number: group.number, others, holders });
     const fewest = Math.min(...ranked.map((id) => loads.sharingZone(id, others)));
-    return ranked.filter((id) => loads.sharingZone(id, others) === fewest);
+    const best = ranked.filter((id) => loads.sharingZone(id, others) === fewest);
+    const trusted = best.filter((id) => holders.includes(id) || !suspects.includes(id));
+    return trusted.length > 0 ? trusted : best;
   }
 
   // ---------------------------------------------------------------- balance
@@ -250,12 +269,4 @@ export class PlacementPlan {
   protected hasSlot(id: NodeId): boolean {
     return (this.#incoming.get(id) ?? 0) < MAX_INCOMING;
   }
-}
-
-function reportedVoters({ report }: Listing): readonly NodeId[] {
-  return votersAmong(report?.members ?? []);
-}
-
-function missingVoters({ voters, report }: PlacedListing): readonly NodeId[] {
-  return voters.filter((id) => !report?.members.some((member) => member.id === id && member.role === 'voter'));
 }

@@ -1,6 +1,15 @@
 import type { NodeId } from '../../base/names.js';
-import type { ClusterState, HostCoreOptions, HostFacts, HostRequest, HostStep, PlannerState } from './host-io.js';
+import type {
+  ClusterState,
+  HostCoreOptions,
+  HostFacts,
+  HostRequest,
+  HostStep,
+  PlannerState,
+  Stalls,
+} from './host-io.js';
 import { PlacementPlan, type PlanInput } from './placement-plan.js';
+import { findStalls, type StallInput } from './placement-stalls.js';
 import { availableHosts, silentAmong, targetOf } from './target.js';
 
 /** A plan passes over all groups, so changes are collected before it: for 50 ms, and a further second for 20,000 groups. */
@@ -66,8 +75,9 @@ export class PlacementRules {
       planner.overdueRevision = planner.awaited.revision;
       planner.awaited = undefined;
     }
-    const { overdueRevision } = planner;
-    const plan = this.createPlan({ lost, overdueRevision, mayBalance: lost.length === silent.length });
+    planner.stalls = this.watchMoves({ before: planner.stalls, lost, repairAfterMs }, step);
+    const { overdueRevision, stalls } = planner;
+    const plan = this.createPlan({ lost, overdueRevision, stalls, mayBalance: lost.length === silent.length });
     const changes = plan.make();
     if (plan.awaitsReports) {
       planner.awaited ??= { revision: seenIndex, overdueAtMs: step.nowMs + ACKNOWLEDGE_WITHIN_MS };
@@ -75,6 +85,10 @@ export class PlacementRules {
     } else planner.awaited = undefined;
     if (hosts.some((id) => !silent.includes(id) && !facts.hasRoom(id))) step.isDue(step.nowMs + RECHECK_ROOM_MS);
     return changes.length === 0 ? undefined : { kind: 'propose', command: { op: 'place', changes, seenIndex } };
+  }
+
+  protected watchMoves(input: StallInput, step: HostStep): Stalls | undefined {
+    return findStalls(this.facts, input, step);
   }
 
   protected createPlan(input: PlanInput): PlacementPlan {

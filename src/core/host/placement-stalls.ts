@@ -1,0 +1,60 @@
+import type { GroupNumber, NodeId } from '../../base/names.js';
+import type { Listing } from './catalogue-records.js';
+import type { HostFacts, HostStep, MoveWatch, Stalls } from './host-io.js';
+import { hasReachableQuorum, isReachable, votersAmong } from './target.js';
+
+// Finds destinations that answer beats but whose copies do not come to vote (docs/internals/groups.md, rule G25, repair).
+
+/** Twice the longest backoff of a copy whose start has failed. */
+const MIN_JOIN_MS = 60_000;
+/** A copy that has joined may be receiving a large snapshot, so it gets this many times as long. */
+const CATCH_UP_FACTOR = 12;
+
+export interface StallInput {
+  readonly before: Stalls | undefined;
+  readonly lost: readonly NodeId[];
+  readonly repairAfterMs: number;
+}
+
+/** Returns undefined if there is nothing to remember. */
+export function findStalls(facts: HostFacts, input: StallInput, step: HostStep): Stalls | undefined {
+  const { before, lost, repairAfterMs } = input;
+  const joinMs = Math.max(repairAfterMs, MIN_JOIN_MS);
+  const deadlines = { joinsAtMs: step.nowMs + joinMs, votesAtMs: step.nowMs + CATCH_UP_FACTOR * joinMs };
+  const moves: Record<GroupNumber, MoveWatch> = {};
+  const suspects = new Set(before?.suspects);
+  let isAtRest = true;
+  for (const group of facts.catalogue.listings.values()) {
+    if (group.copies === undefined) continue;
+    if (missingVoters(group).length === 0 && !hasLeavingVoter(facts, group, lost)) continue;
+    isAtRest = false;
+    const known = before?.moves[group.number];
+    const revision = facts.catalogue.revisionOf(group);
+    // A group without a working leader admits nobody, which is not the fault of the destination.
+    const canAdmit = group.report?.revision === revision && hasReachableQuorum(facts, reportedVoters(group));
+    const waiting = (canAdmit ? missingVoters(group) : [])
+      .filter((id) => isReachable(facts, id) && id !== group.refilling)
+      .map((id) => known?.waiting.find((each) => each.id === id) ?? { id, ...deadlines });
+    const hasJoined = (id: NodeId): boolean => group.report?.members.some((member) => member.id === id) === true;
+    const stalled = waiting
+      .filter(({ id, joinsAtMs, votesAtMs }) => step.isDue(hasJoined(id) ? votesAtMs : joinsAtMs))
+      .map(({ id }) => id);
+    for (const id of stalled) suspects.add(id);
+    const tried = [...new Set([...(known?.tried ?? []), ...stalled])];
+    if (waiting.length + tried.length > 0) moves[group.number] = { waiting, stalled, tried };
+  }
+  if (isAtRest || suspects.size + Object.keys(moves).length === 0) return undefined;
+  return { moves, suspects: [...suspects].filter((id) => facts.catalogue.profiles.has(id)) };
+}
+
+export function hasLeavingVoter({ catalogue }: HostFacts, group: Listing, lost: readonly NodeId[]): boolean {
+  return reportedVoters(group).some((id) => lost.includes(id) || catalogue.retirements.has(id));
+}
+
+export function reportedVoters({ report }: Listing): readonly NodeId[] {
+  return votersAmong(report?.members ?? []);
+}
+
+export function missingVoters({ voters = [], report }: Listing): readonly NodeId[] {
+  return voters.filter((id) => !report?.members.some((member) => member.id === id && member.role === 'voter'));
+}
