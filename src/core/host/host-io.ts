@@ -102,12 +102,28 @@ export interface Requester {
   attempt: { readonly request: HostRequest; readonly retryAtMs?: number } | undefined;
 }
 
+/** The destinations of one group. */
+export interface MoveWatch {
+  readonly waiting: readonly { readonly id: NodeId; readonly joinsAtMs: number; readonly votesAtMs: number }[];
+  /** Those of `waiting` whose time is up. */
+  readonly stalled: readonly NodeId[];
+  /** All that have stalled. The move is not redirected to them, so it comes to an end. */
+  readonly tried: readonly NodeId[];
+}
+
+export interface Stalls {
+  readonly moves: Readonly<Record<GroupNumber, MoveWatch>>;
+  /** The hosts on which a move has stalled since all groups were last at rest. Repairs and removals choose them last. */
+  readonly suspects: readonly NodeId[];
+}
+
 /** The timers of the catalogue's leader. A new leader starts them again. */
 export interface PlannerState {
   /** No host counts as lost before this. */
   repairsAtMs: number;
   /** Whether too many hosts for a repair were silent at the last plan. */
   isOutage?: boolean;
+  stalls?: Stalls | undefined;
   planAtMs?: number | undefined;
   /** Moves up to this revision should have been acknowledged by now, and those up to `awaited` will be next. */
   overdueRevision: number;

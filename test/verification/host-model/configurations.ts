@@ -6,6 +6,8 @@ import type { Activity } from './world.js';
 export interface HostConfiguration {
   readonly name: string;
   readonly purpose: string;
+  /** Whether the planner may give up on a destination that is slow to join. */
+  readonly hasStalls?: boolean;
   readonly hosts: number;
   /** These operations have finished in the first state. */
   readonly setup: readonly Operation[];
@@ -406,6 +408,15 @@ const ROWS: readonly (Omit<HostConfiguration, keyof typeof DEFAULTS> & Partial<H
       { kind: 'retire', hosts: 'b' },
     ],
     slow: ['join', 'timer a'],
+    sometimes: ['place applied', 'host removed', 'join denied'],
+  },
+  {
+    name: 'hosts-drain-stalled',
+    purpose: 'the replacement for the only copy is given up while it joins',
+    setup: copiesOn('c'),
+    script: [{ kind: 'retire', hosts: 'c' }],
+    hasStalls: true,
+    slow: ['join'],
     sometimes: ['place applied', 'host removed', 'join denied'],
   },
   {

@@ -50,7 +50,10 @@ export class HostCluster implements Explorable {
     this.#configuration = configuration;
     this.#slow = new Set(['recover', ...configuration.slow]);
     this.context = {
-      machines: new Machines(this.#ids, mutation, { usesCopies: script.some(({ copies }) => copies !== undefined) }),
+      machines: new Machines(this.#ids, mutation, {
+        usesCopies: script.some(({ copies }) => copies !== undefined),
+        hasStalls: configuration.hasStalls === true,
+      }),
       script,
       factKeys: new Interned(),
       reached: new Set(),

@@ -14,6 +14,7 @@ import type {
   NameState,
 } from '../../../src/core/host/host-io.js';
 import { LeaderRules } from '../../../src/core/host/leader-rules.js';
+import { PlacementRules } from '../../../src/core/host/placement-rules.js';
 import { RemovalRules } from '../../../src/core/host/removal-rules.js';
 import { RestoreRules } from '../../../src/core/host/restore-rules.js';
 import { type Configuration, Interned, NAME } from './state.js';
@@ -26,6 +27,13 @@ const OPTIONS: HostCoreOptions = { balance: false, abandonAfterMs: 5_000 };
 /** One flag, `Core.hasWaited`, stands for both timeouts. */
 const PLACEMENT = { limit: 10, repairAfterMs: OPTIONS.abandonAfterMs, usesCopies: true };
 const NEVER = Number.POSITIVE_INFINITY;
+
+/** The timers of stalled moves multiply the states, so only configurations with `hasStalls` have them. */
+class PatientRules extends PlacementRules {
+  protected override watchMoves(): undefined {
+    return undefined;
+  }
+}
 
 /** The catalogue after some entry. */
 export interface Catalogue {
@@ -68,12 +76,18 @@ export class Machines {
   readonly configurations = new Interned<Configuration>();
   readonly requests = new Interned<HostRequest>();
   readonly #classes: typeof REAL_CLASSES;
+  readonly #hasStalls: boolean;
   readonly #usesCopies: boolean;
   readonly #handled = new Map<string, Handled>();
   readonly #applied = new Map<string, number | undefined>();
 
   /** Id 0 is the empty core, catalogue or configuration. */
-  constructor(hosts: readonly NodeId[], mutation: Mutation, { usesCopies }: { readonly usesCopies: boolean }) {
+  constructor(
+    hosts: readonly NodeId[],
+    mutation: Mutation,
+    { usesCopies, hasStalls }: Readonly<Record<'usesCopies' | 'hasStalls', boolean>>,
+  ) {
+    this.#hasStalls = hasStalls;
     this.#usesCopies = usesCopies;
     this.#classes = { ...REAL_CLASSES, ...mutation };
     this.cores.idOf({
@@ -128,6 +142,7 @@ export class Machines {
       leader: new this.#classes.LeaderRules(facts, OPTIONS),
       restores: new this.#classes.RestoreRules(facts, OPTIONS),
       removals: new this.#classes.RemovalRules(facts),
+      placement: new (this.#hasStalls ? PlacementRules : PatientRules)(facts, options),
     });
     if (name !== undefined) core.names.set(NAME, { ...name, copies: name.copies.map((copy) => ({ ...copy })) });
     Object.assign(core.cluster, removal, removal.planner && { planner: { ...removal.planner } });
