@@ -174,7 +174,7 @@ class StateMachineWorld<Command, Machine extends TestedMachine<Command>> extends
     }
   }
 
-  /** Time stands still while a database does real I/O. */
+  /** Simulated time is paused while a database does real I/O. */
   override async until(condition: () => boolean, limitMs = DEFAULT_LIMIT_MS): Promise<number> {
     const startMs = this.nowMs;
     let isMet = false;

@@ -48,7 +48,7 @@ interface DatabasesDeps<Command, Machine extends TestedMachine<Command>> {
 /** The databases of one world. */
 export class SimulatedDatabases<Command, Machine extends TestedMachine<Command>> {
   readonly deps: DatabasesDeps<Command, Machine>;
-  /** Set while the user's async code runs. It may do real I/O, so simulated time has to stand still. */
+  /** Set while the user's async code runs. It may do real I/O, so simulated time has to be paused. */
   pending: Promise<unknown> | undefined;
   /** The last restore on any replica. */
   lastRestore: Write | undefined;
