@@ -249,6 +249,12 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     return this.#context.reconciler.core.admits(this.name, this.number, id);
   }
 
+  mayBeOn(host: NodeId): boolean {
+    const { number, voters, report } = this.#context.catalogue.machine.listings.get(this.name) ?? {};
+    if (number !== this.number || voters === undefined || report === undefined) return true;
+    return voters.includes(host) || report.members.some(({ id }) => id === host);
+  }
+
   onStep(replica: ReplicaControl): void {
     // Each recovered group is a cluster of one, and would take writes beside its working original (rule G19).
     if (this.#context.catalogue.control.isHeld) replica.stopLeading();

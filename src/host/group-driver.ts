@@ -8,8 +8,10 @@ import { decodeFrame, encodeFrame } from '../wire/election/codec.js';
 import type { LaneName } from './bundles.js';
 import type { HostLinks } from './host-links.js';
 
-/** The address in a group's option `join`. A copy that knows no members asks all hosts. */
+/** The address in a group's option `join`. It stands for all hosts that may have the group. */
 export const ALL_HOSTS = 'all-hosts';
+/** The local catalogue may be outdated, so one hello in this many also goes to the other hosts. */
+const BROADCAST_EVERY = 5;
 
 /** The owner of a {@link GroupDriver}. */
 export interface DriverOwner extends ReplicaEnvironment {
@@ -18,6 +20,8 @@ export interface DriverOwner extends ReplicaEnvironment {
   onDriverClosed(): void;
   /** A caller on another host waits for this group. */
   onAwaited(): void;
+  /** False if the local catalogue says that this host has no replica of the group. */
+  mayBeOn(host: NodeId): boolean;
 }
 
 /** The driver of one group's replica. Its messages travel in the bundles of the host. */
@@ -30,6 +34,7 @@ export class GroupDriver extends EnvironmentDriver implements RpcDriver, PeerCha
   #receiveElection: DriverContext['receive'] | undefined;
   #receiveLog: PeerReceiver | undefined;
   #isClosed = false;
+  #hellos = 0;
 
   constructor(owner: DriverOwner, links: HostLinks, group: GroupNumber) {
     super();
@@ -76,7 +81,11 @@ export class GroupDriver extends EnvironmentDriver implements RpcDriver, PeerCha
 
   /** A hello goes to the known members anyway. */
   sendToAddress(_address: string, payload: Uint8Array): void {
-    for (const host of this.#links.peers) if (!this.#peers.includes(host)) this.#send('groups', host, payload);
+    const isBroadcast = ++this.#hellos % BROADCAST_EVERY === 0;
+    for (const host of this.#links.peers) {
+      if (this.#peers.includes(host)) continue;
+      if (isBroadcast || this.environment.mayBeOn(host)) this.#send('groups', host, payload);
+    }
   }
 
   /** Tells the other members that a caller waits, so that they put this group first (rule G11, rationing). */

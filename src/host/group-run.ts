@@ -22,6 +22,7 @@ const POLICY: ReplicaPolicy = Object.freeze({
   closesOnDivergence: true,
   queuesEarlyReads: true,
   refusesReplacedLog: false,
+  joinsWithBackoff: true,
 });
 
 /** What all runs of a host share. */
@@ -53,6 +54,7 @@ export interface RunListener {
   /** The replica's view may have changed. */
   onChange(): void;
   admits(id: NodeId): boolean;
+  mayBeOn(host: NodeId): boolean;
   /** Never rejects. */
   onClosing(run: GroupRun): Promise<void>;
 }
@@ -110,6 +112,10 @@ export class GroupRun implements DriverOwner {
 
   admits(id: NodeId): boolean {
     return this.#listener.admits(id);
+  }
+
+  mayBeOn(host: NodeId): boolean {
+    return this.#listener.mayBeOn(host);
   }
 
   /** Follows the catalogue's choice of a leader. A new priority wakes the group, so a resting one waits for a slot. */

@@ -57,6 +57,7 @@ const STANDALONE: ReplicaPolicy = Object.freeze({
   closesOnDivergence: false,
   queuesEarlyReads: false,
   refusesReplacedLog: true,
+  joinsWithBackoff: false,
 });
 
 /** Creates the environment of a replica that shares nothing. */

@@ -11,6 +11,8 @@ export interface ReplicaPolicy {
   readonly queuesEarlyReads: boolean;
   /** Refuse to start on a log that another one has replaced (rule 38, a lost disk). */
   readonly refusesReplacedLog: boolean;
+  /** Repeat a request to join with a backoff, or the joining groups would keep a slow host overloaded (rule G17). */
+  readonly joinsWithBackoff: boolean;
 }
 
 /** A running group, whose version tells how far an upgrade of the user's code has come. */

@@ -162,7 +162,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       incarnation,
       location: ownLocation(clock),
       log: content,
-      membership: options.membership && { gate: environment, ...options.membership },
+      membership: options.membership && {
+        gate: environment,
+        backsOff: environment.policy.joinsWithBackoff,
+        ...options.membership,
+      },
       covers: environment.covers,
       stoppedAtMs: environment.stoppedAtMs,
     });

@@ -9,6 +9,10 @@ import { availableHosts, hasReachableQuorum, isReachable } from './target.js';
 
 /** How many copies a host receives at once. */
 const MAX_INCOMING = 16;
+/** Balancing is not urgent, so it leaves most of those slots to repairs, and most of the CPU to clients. */
+const MAX_INCOMING_FOR_BALANCE = 4;
+/** Balancing also spares a host that has this many moving groups, or many new hosts would overload a few old ones. */
+const MAX_MOVING_FOR_BALANCE = 16;
 /** How many groups one command changes, apart from the rest of a chain of leaderships. */
 const MAX_CHANGES = 64;
 
@@ -41,6 +45,8 @@ export class PlacementPlan {
   /** The hosts that may get further copies. */
   readonly #candidates: NodeId[];
   readonly #incoming = new Map<NodeId, number>();
+  /** How many of the groups in which a host votes are filling a new replica. */
+  readonly #moving = new Map<NodeId, number>();
 
   constructor(facts: HostFacts, input: PlanInput) {
     const { catalogue } = facts;
@@ -70,7 +76,13 @@ export class PlacementPlan {
     if (missing.length === 0 || !this.hasQuorum(group)) return;
     if (!isAcknowledged && revision <= this.#input.overdueRevision) return;
     this.awaitsReports ||= !isAcknowledged;
-    for (const id of missing) this.#incoming.set(id, (this.#incoming.get(id) ?? 0) + 1);
+    this.#countMove(group, missing);
+  }
+
+  #countMove(group: PlacedListing, destinations: readonly NodeId[]): void {
+    for (const id of destinations) this.#incoming.set(id, (this.#incoming.get(id) ?? 0) + 1);
+    if (this.#input.stalls?.moves[group.number]?.stalled.length) return;
+    for (const id of reportedVoters(group)) this.#moving.set(id, (this.#moving.get(id) ?? 0) + 1);
   }
 
   // ---------------------------------------------------------------- repair and removal
@@ -149,7 +161,7 @@ export class PlacementPlan {
     this.#sortCandidates();
     for (const group of this.#unchanged(settled)) this.#spread(group);
     for (const group of this.#unchanged(settled)) this.#level(group, mean);
-    if (this.#changes.size > 0 || !hosts.every((id) => this.hasSlot(id))) return;
+    if (this.#changes.size > 0 || !hosts.every((id) => this.hasBalanceSlot([id], id))) return;
     for (const group of this.#unchanged(settled)) this.#level(group, undefined);
     // Moves take preferred leaders along, so earlier changes would cause needless transfers.
     if (this.#changes.size === 0) this.#levelLeaders();
@@ -162,7 +174,7 @@ export class PlacementPlan {
     if (group.voters.every((id) => inZoneOf(id) === 1)) return;
     for (const from of this.#fullestFirst(group)) {
       const to = this.#candidates.find((id) => inZoneOf(id) + 2 <= inZoneOf(from) && this.#accepts(group, id));
-      if (to === undefined || !this.hasSlot(to)) continue;
+      if (to === undefined || !this.hasBalanceSlot(group.voters, to)) continue;
       this.#move(group, from, to);
       return;
     }
@@ -174,7 +186,8 @@ export class PlacementPlan {
       for (const to of this.#candidates) {
         const [more, fewer] = [loads.copiesOn(from), loads.copiesOn(to)];
         if (!this.isUneven(more, fewer) || (mean !== undefined && (more <= mean || fewer >= mean))) break;
-        if (!this.hasSlot(to) || !this.#accepts(group, to) || !this.keepsZones(group, from, to)) continue;
+        if (!this.hasBalanceSlot(group.voters, to) || !this.#accepts(group, to) || !this.keepsZones(group, from, to))
+          continue;
         this.#move(group, from, to);
         return;
       }
@@ -208,7 +221,7 @@ export class PlacementPlan {
     const voters = [...group.voters.filter((id) => id !== from), to].sort();
     const leader = voters.find((id) => id === group.leader) ?? chooseLeader(this.loads, voters, group.turn);
     this.#record(group, { voters, leader });
-    if (!reportedVoters(group).includes(to)) this.#incoming.set(to, (this.#incoming.get(to) ?? 0) + 1);
+    if (!reportedVoters(group).includes(to)) this.#countMove(group, [to]);
     this.#sortCandidates();
   }
 
@@ -268,5 +281,13 @@ export class PlacementPlan {
   /** Rule G23: a new host would otherwise get its whole share at once, before it can tell that it has no room for it. */
   protected hasSlot(id: NodeId): boolean {
     return (this.#incoming.get(id) ?? 0) < MAX_INCOMING;
+  }
+
+  /** Rule G23: overloaded hosts lose their leases, and the elections that follow keep them overloaded. */
+  protected hasBalanceSlot(holders: readonly NodeId[], to: NodeId): boolean {
+    return (
+      (this.#incoming.get(to) ?? 0) < MAX_INCOMING_FOR_BALANCE &&
+      holders.every((id) => (this.#moving.get(id) ?? 0) < MAX_MOVING_FOR_BALANCE)
+    );
   }
 }

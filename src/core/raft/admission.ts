@@ -18,6 +18,8 @@ export interface MembershipOptions {
   readonly needsAddresses?: boolean | undefined;
   /** Decides whether this replica, as leader, may add a new id now. Default: it always may. */
   readonly gate?: { admits(id: NodeId): boolean } | undefined;
+  /** Whether the interval between the hellos of an unlisted replica doubles, up to that of a listed one. Default: false. */
+  readonly backsOff?: boolean | undefined;
 }
 
 export type AdmissionEffect =
@@ -61,6 +63,7 @@ export class Admission {
   #servedAtMs = Number.NEGATIVE_INFINITY;
   #servedInTerm: Term = 0;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
+  #unlistedHelloMs = UNLISTED_HELLO_MS;
   /** When {@link tick} has work, unless something else happens before. */
   nextDeadlineMs = Number.POSITIVE_INFINITY;
 
@@ -112,7 +115,8 @@ export class Admission {
     const isSettled = member !== undefined && this.#admittedVersion > 0 && (this.#isAddressListed || !hasRoles);
     this.nextDeadlineMs = isSettled ? Math.max(this.#notBeforeMs, this.#servedAtMs + UNSERVED_MS) : this.#notBeforeMs;
     if (nowMs < this.nextDeadlineMs) return undefined;
-    this.#notBeforeMs = nowMs + (member === undefined ? UNLISTED_HELLO_MS : LISTED_HELLO_MS);
+    this.#notBeforeMs = nowMs + (member === undefined ? this.#unlistedHelloMs : LISTED_HELLO_MS);
+    if (this.#options.backsOff) this.#unlistedHelloMs = Math.min(LISTED_HELLO_MS, 2 * this.#unlistedHelloMs);
     this.nextDeadlineMs = this.#notBeforeMs;
     return { kind: 'hello', message: this.helloOf(log) };
   }

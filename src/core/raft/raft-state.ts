@@ -224,7 +224,9 @@ export class RaftState {
     // A recovered member whose address the founders lack needs time to reach them. New logs do not vote that early anyway.
     const listensMs = membership?.needsAddresses ? timings.electionTimeoutMinMs : 0;
     const foundAfterMs = founders.length === 1 || join ? timings.electionTimeoutMaxMs : listensMs;
-    const options = { configuration, resendAfterMs: RESEND_AFTER_MS, foundAfterMs, recovered: log };
+    // A blocked event loop delays the end of a write too, and must not cost a leadership that the timings would keep.
+    const stalledAfterMs = timings.electionTimeoutMinMs;
+    const options = { configuration, resendAfterMs: RESEND_AFTER_MS, foundAfterMs, stalledAfterMs, recovered: log };
     return new Replicator({ recentBytes: this.#recentBytes, ...options }, this.#parts.replicator);
   }
 

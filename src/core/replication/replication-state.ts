@@ -41,6 +41,8 @@ export interface ReplicatorOptions {
   readonly resendAfterMs: number;
   /** How long to ask whether the cluster exists before founding it (rule 40, founding). Default 0. */
   readonly foundAfterMs?: number | undefined;
+  /** How long a write may take before the disk counts as stalled. Default and minimum: one second. */
+  readonly stalledAfterMs?: number | undefined;
   /** The size limit of the cache for entries that are already durable. Default 8 MiB. */
   readonly recentBytes?: number | undefined;
   readonly recovered: Pick<RecoveredLog, 'hardState' | 'log' | 'snapshotIndex' | 'snapshotVoters'>;
@@ -97,7 +99,7 @@ export class FlushedEntries {
 }
 
 const RECENT_BYTES = 8 * 1_048_576;
-/** The disk is considered stalled when no pending write has finished for this long. */
+/** The disk is considered stalled when no pending write has finished for at least this long. */
 const STALLED_AFTER_MS = 1_000;
 
 /** The log of one replica and its sequence of writes, shared by sender and receiver. */
@@ -110,6 +112,7 @@ export class ReplicationState {
   commitIndex: LogIndex;
   election: ElectionFacts;
   readonly #recentBytes: number;
+  readonly #stalledAfterMs: number;
   #saved: HardState;
   /** The newest write that included term and vote. */
   #hardStateWrite: WriteNumber = 0;
@@ -120,7 +123,8 @@ export class ReplicationState {
   #stallsAtMs = Number.POSITIVE_INFINITY;
   #effects: ReplicatorEffect[] = [];
 
-  constructor({ configuration, resendAfterMs, recentBytes, recovered }: ReplicatorOptions, flushed: FlushedEntries) {
+  constructor(options: ReplicatorOptions, flushed: FlushedEntries) {
+    const { configuration, resendAfterMs, recentBytes, stalledAfterMs = 0, recovered } = options;
     const { hardState, log, snapshotIndex, snapshotVoters } = recovered;
     this.id = configuration.own.voter;
     this.configuration = configuration;
@@ -128,6 +132,7 @@ export class ReplicationState {
     this.log = new LogView(log);
     this.flushed = flushed;
     this.#recentBytes = recentBytes ?? RECENT_BYTES;
+    this.#stalledAfterMs = Math.max(STALLED_AFTER_MS, stalledAfterMs);
     this.commitIndex = Math.max(snapshotIndex, log.base.index);
     this.election = { ...hardState, leads: false };
     this.#saved = hardState;
@@ -223,7 +228,7 @@ export class ReplicationState {
   #write(records: readonly LogRecord[]): void {
     const { term, votedFor } = this.election;
     this.#newestWrite += 1;
-    if (this.#stallsAtMs === Number.POSITIVE_INFINITY) this.#stallsAtMs = this.#nowMs + STALLED_AFTER_MS;
+    if (this.#stallsAtMs === Number.POSITIVE_INFINITY) this.#stallsAtMs = this.#nowMs + this.#stalledAfterMs;
     const state: LogRecord[] = this.#isHardStateSaved ? [] : [{ kind: 'hardState', term, votedFor }];
     if (state.length > 0) {
       this.#saved = { term, votedFor };
@@ -239,7 +244,7 @@ export class ReplicationState {
 
   written(upTo: WriteNumber): void {
     this.#written = upTo;
-    this.#stallsAtMs = upTo < this.#newestWrite ? this.#nowMs + STALLED_AFTER_MS : Number.POSITIVE_INFINITY;
+    this.#stallsAtMs = upTo < this.#newestWrite ? this.#nowMs + this.#stalledAfterMs : Number.POSITIVE_INFINITY;
     this.flushed.written(upTo);
     this.configuration.onWritten(upTo);
     this.log.evict(this.flushed.last, this.#recentBytes);

@@ -115,11 +115,22 @@ describe.each([
     rule: 'a host receives 16 copies at once',
     mutant: [PlacementPlan, 'hasSlot', () => true],
     story() {
+      const planner = new Planner('a b c').create(100).lose('c').join('d');
+      for (const { name } of planner.listings) planner.stuck.add(name);
+      return planner.run(PAST_REPAIR_MS).moves;
+    },
+    well: 16,
+    harm: 100,
+  },
+  {
+    rule: 'balancing takes only 4 of those slots',
+    mutant: [PlacementPlan, 'hasBalanceSlot', () => true],
+    story() {
       const planner = new Planner('a b c').create(100).join('d');
       for (const { name } of planner.listings) planner.stuck.add(name);
       return planner.run(5_000).moves;
     },
-    well: 16,
+    well: 4,
     harm: 75,
   },
   {
