@@ -1,5 +1,5 @@
 // `npm run build`: makes dist/ as it is published. Each entry point is bundled, with shared chunks, as ES modules and,
-// in dist/cjs, as CommonJS. The code keeps its names and line breaks, and a comment names the source file of each part,
+// in dist/cjs, as CommonJS. Functions keep their names and line breaks, and a comment names the source file of each part,
 // so stack traces can be read without source maps.
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -61,7 +61,7 @@ await bundle(ENTRIES, {
   exports: 'named',
   strict: true,
   dynamicImportInCjs: false,
-  plugins: [inlineRuntime(), dropBlanks()],
+  plugins: [inlineRuntime(), shortenPrivateFields(), dropBlanks()],
   codeSplitting: sharedChunks([]),
 });
 write('cjs/package.json', '{ "type": "commonjs" }\n');
@@ -229,6 +229,33 @@ function inlineRuntime() {
       for (const [file, chunk] of Object.entries(chunks)) {
         const load = (target) => `require("${pathFrom(file, target)}")`;
         chunk.code = chunk.code.replace(load(RUNTIME), () => (file === HOME ? helpers : load(HOME)));
+      }
+    },
+  };
+}
+
+/** Numbers the private fields that hold data. Methods and functions keep their names, since stack traces show those. */
+function shortenPrivateFields() {
+  return {
+    name: 'shorten-private-fields',
+    async generateBundle(_, chunks) {
+      const { parseSync, Visitor } = await import('rolldown/utils');
+      for (const chunk of Object.values(chunks)) {
+        const [uses, functions, shortNames] = [[], new Set(), new Map()];
+        const noteFunction = ({ key, value }) => {
+          if (key.type === 'PrivateIdentifier' && value?.type.endsWith('FunctionExpression')) functions.add(key.name);
+        };
+        new Visitor({
+          PrivateIdentifier: (node) => uses.push(node),
+          MethodDefinition: noteFunction,
+          PropertyDefinition: noteFunction,
+        }).visit(parseSync(chunk.fileName, chunk.code).program);
+        const fields = uses.filter(({ name }) => !functions.has(name)).sort((one, other) => one.start - other.start);
+        const parts = fields.map(({ name, start }, at) => {
+          if (!shortNames.has(name)) shortNames.set(name, `#$${shortNames.size.toString(36)}`);
+          return chunk.code.slice(fields[at - 1]?.end ?? 0, start) + shortNames.get(name);
+        });
+        chunk.code = parts.join('') + chunk.code.slice(fields.at(-1)?.end ?? 0);
       }
     },
   };
