@@ -1,4 +1,6 @@
 // The status and the stored record of a schedule. schedule-rules.ts decides how the record changes.
+
+import { fieldsOf, isCount, tryParseJson } from './json.js';
 import type { Term } from './messages.js';
 import { shortLine } from './names.js';
 
@@ -104,15 +106,10 @@ export function encodeScheduleRecord(record: ScheduleRecord): string {
 
 /** Returns `undefined` unless `text` is the JSON of a record. */
 export function parseScheduleRecord(text: string): ScheduleRecord | undefined {
-  let fields: Readonly<Record<string, unknown>>;
-  try {
-    fields = Object(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
+  const fields = fieldsOf(tryParseJson(text));
   const { version, token, pattern, timezone, afterMs, nextMs } = fields;
   const last = readRunStatus(fields['last']);
-  if (!isWhole(version) || !isWhole(token) || !isTime(afterMs)) return undefined;
+  if (!isCount(version) || !isCount(token) || !isTime(afterMs)) return undefined;
   if (typeof pattern !== 'string' || typeof timezone !== 'string') return undefined;
   if ((nextMs !== undefined && !isTime(nextMs)) || (fields['last'] !== undefined && last === undefined))
     return undefined;
@@ -123,7 +120,7 @@ export function parseScheduleRecord(text: string): ScheduleRecord | undefined {
   return {
     ...{ version, token, pattern, timezone, afterMs, nextMs, retryAtMs },
     last: last && hasFailed ? { ...last, state: 'failed' } : last,
-    failures: isWhole(fields['failures']) ? fields['failures'] : undefined,
+    failures: isCount(fields['failures']) ? fields['failures'] : undefined,
     requestedMs: time('requestedMs'),
     requests: readPairs(fields['requests'], (id) => typeof id === 'string'),
     gaps: readPairs(fields['gaps'], isTime),
@@ -140,10 +137,10 @@ function readPairs<First>(list: unknown, isFirst: (value: unknown) => value is F
 
 /** Returns `undefined` unless `value` is a {@link RunStatus}. */
 export function readRunStatus(value: unknown): RunStatus | undefined {
-  const fields: Readonly<Record<string, unknown>> = Object(value);
+  const fields = fieldsOf(value);
   const { atMs, attempt } = fields;
   const state = RUN_STATES.find((each) => each === fields['state']);
-  if (!isTime(atMs) || !isWhole(attempt) || state === undefined) return undefined;
+  if (!isTime(atMs) || !isCount(attempt) || state === undefined) return undefined;
   return { atMs, attempt, state, ...(fields['isManual'] === true && { isManual: true }) };
 }
 
@@ -153,8 +150,4 @@ const MAX_TIME_MS = 253_402_300_800_000;
 /** Whether `value` is a wall time that can be printed as a date. */
 export function isTime(value: unknown): value is number {
   return typeof value === 'number' && Math.abs(value) < MAX_TIME_MS;
-}
-
-function isWhole(value: unknown): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }

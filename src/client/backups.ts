@@ -1,11 +1,11 @@
 import type { BackupProgress, SnapshotStream } from '../base/backups.js';
 import { GraftError } from '../base/errors.js';
+import { isCount, isRecord } from '../base/json.js';
 import { describe, type NodeId } from '../base/names.js';
 import { checkOptions, type OptionTable, ofType, oneOf } from '../base/options.js';
 import { ABORT_SIGNAL } from '../runtime/timeouts.js';
 import { warn } from '../runtime/warnings.js';
 import type { NodeReport } from '../transport/control/node-report.js';
-import { isRecord } from '../transport/json.js';
 import type { AdminClient } from './admin-client.js';
 
 /** The options of `ClusterClient.snapshot`. */
@@ -73,7 +73,7 @@ export async function downloadSnapshot(admin: AdminClient, request: SnapshotRequ
   });
   const numberIn = (field: string): number => {
     const value = isRecord(result) ? result[field] : undefined;
-    if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
+    if (isCount(value)) return value;
     throw new GraftError(
       'MALFORMED_MESSAGE',
       `the response of ${id} to a request for a backup lacks the field ${field}`,

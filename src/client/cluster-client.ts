@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
+import { type JsonObject, parseJsonObject } from '../base/json.js';
 import { type ClusterName, describe, type NodeId, parseClusterName, parseNodeId, parseVoters } from '../base/names.js';
 import {
   checkOptions,
@@ -23,7 +24,6 @@ import type { Arrival, AskFailure, Inquirer, Question } from '../transport/contr
 import { isRefusal, type NodeRefusal, type NodeReport, readArrival } from '../transport/control/node-report.js';
 import type { ControlError } from '../transport/control/protocol.js';
 import { encodeTriggerTarget } from '../transport/control/trigger-request.js';
-import { type JsonObject, parseJsonObject } from '../transport/json.js';
 import { AdminClient } from './admin-client.js';
 import { downloadSnapshot, type RemoteSnapshot, type SnapshotRequest } from './backups.js';
 import { type ClusterMembers, RemoteMembers } from './cluster-members.js';

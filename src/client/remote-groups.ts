@@ -1,8 +1,8 @@
 import { GraftError } from '../base/errors.js';
+import { INVALID, isRecord, parseJsonObject } from '../base/json.js';
 import type { NodeId } from '../base/names.js';
 import { type GroupDescription, readGroupDescription } from '../transport/control/group-description.js';
 import type { NodeReport } from '../transport/control/node-report.js';
-import { INVALID, isRecord, parseJsonObject } from '../transport/json.js';
 import type { AdminCall, AdminClient, AdminResult } from './admin-client.js';
 
 /** Room for 20,000 groups that are each on 32 hosts with the longest ids. */

@@ -4,6 +4,7 @@ import { open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import type { SnapshotStream } from '../base/backups.js';
 import { causeText, GraftError } from '../base/errors.js';
+import { arrayOf, INVALID, isCount, matching, memberOf, objectWith, optional, parseJsonObject } from '../base/json.js';
 import { describe, isNodeId, type NodeId } from '../base/names.js';
 import { invalidOption } from '../base/options.js';
 import { MAX_MEMBERS } from '../core/membership/roster.js';
@@ -11,16 +12,6 @@ import { inspectBackup } from '../replica/backup-reader.js';
 import { hashOf } from '../replica/recovering-log.js';
 import { errnoOf, logFailure, unlessMissing } from '../storage/files/file-system.js';
 import { makeDirectory, syncDirectory } from '../storage/files/node-file-system.js';
-import {
-  arrayOf,
-  INVALID,
-  matching,
-  memberOf,
-  numberWhere,
-  objectWith,
-  optional,
-  parseJsonObject,
-} from '../transport/json.js';
 import { isGroupName } from './options.js';
 
 /** A group in a backup of all groups. */
@@ -83,7 +74,7 @@ const MANIFEST = 'manifest.json';
 const MANIFEST_VERSION = 1;
 
 const text = matching((value): value is string => typeof value === 'string');
-const count = numberWhere((value) => Number.isSafeInteger(value) && value >= 0);
+const count = matching(isCount);
 const name = matching(isGroupName);
 const readGroup = objectWith<SavedGroup>({
   name,

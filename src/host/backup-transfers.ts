@@ -1,5 +1,6 @@
 import type { SnapshotStream } from '../base/backups.js';
 import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
+import { INVALID, isCount, type JsonObject, matching, memberOf, objectWith, parseJsonObject } from '../base/json.js';
 import { describe, type NodeId } from '../base/names.js';
 import type { GroupId } from '../core/host/catalogue-records.js';
 import type { SnapshotOptions } from '../replica/backups.js';
@@ -7,7 +8,6 @@ import { drawStorageId } from '../replica/replica-log.js';
 import { onAbort } from '../runtime/timeouts.js';
 import { type AdminMessage, decodeAdminResponse } from '../transport/control/admin.js';
 import { ReplyStream } from '../transport/control/reply-stream.js';
-import { INVALID, type JsonObject, memberOf, numberWhere, objectWith, parseJsonObject } from '../transport/json.js';
 import { assertOpen, type HostParts } from './host-parts.js';
 import type { HostRequests } from './host-requests.js';
 import { parseGroupName } from './options.js';
@@ -40,7 +40,7 @@ const MAX_UPLOADS = 16;
 /** The time for computing the checksum of a large database, on top of `timeoutMs`. A host that falls silent is given up much sooner. */
 const RESPONSE_MS = 900_000;
 
-const count = numberWhere((value) => Number.isSafeInteger(value) && value >= 0);
+const count = matching(isCount);
 const readOpened = objectWith<Omit<SnapshotStream, typeof Symbol.asyncIterator> & Pick<GroupSnapshot, 'isFilling'>>({
   ...{ bytes: count, index: count, term: count, unappliedEntries: count },
   isFilling: memberOf([true, false]),

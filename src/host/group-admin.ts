@@ -1,4 +1,5 @@
 import { GraftError } from '../base/errors.js';
+import type { JsonObject } from '../base/json.js';
 import { describe, type NodeId, parseVoters } from '../base/names.js';
 import { checkOptions, invalidOption } from '../base/options.js';
 import { preferenceOrder } from '../base/preference-order.js';
@@ -7,7 +8,6 @@ import { targetVoters } from '../core/host/target.js';
 import type { AdministeredGroups } from '../replica/admin.js';
 import { timePassed, within } from '../runtime/timeouts.js';
 import type { DescribedMember, GroupDescription } from '../transport/control/group-description.js';
-import type { JsonObject } from '../transport/json.js';
 import type { AdminReply } from '../transport/rpc-driver.js';
 import type { GroupCalls } from './group-calls.js';
 import { GroupWaits } from './group-waits.js';

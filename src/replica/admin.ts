@@ -1,8 +1,8 @@
 import type { SnapshotStream } from '../base/backups.js';
 import { GraftError } from '../base/errors.js';
+import type { JsonObject } from '../base/json.js';
 import { describe, type NodeId, parseNodeId } from '../base/names.js';
 import { invalidOption } from '../base/options.js';
-import type { JsonObject } from '../transport/json.js';
 import type { AdminReply } from '../transport/rpc-driver.js';
 import type { Backups, SnapshotOptions } from './backups.js';
 import type { ReplicaMembers } from './members.js';

@@ -1,4 +1,6 @@
 // The status of schedules as it travels to operators. It is the same JSON for clusters and for both kinds of pool.
+
+import { isCount, type JsonObject, readValidItems, tryParseJson } from '../base/json.js';
 import { isClusterName, shortLine } from '../base/names.js';
 import { isTime, readRunStatus, type ScheduleStatus } from '../base/schedule.js';
 
@@ -74,14 +76,11 @@ export function jsonBytes(value: object): number {
 }
 
 /** Reads the fields that {@link fitSchedules} has added to a message, and skips whatever is invalid. */
-export function readListedSchedules({
-  schedules,
-  omittedSchedules,
-}: Readonly<Record<string, unknown>>): ListedSchedules {
+export function readListedSchedules({ schedules, omittedSchedules }: JsonObject): ListedSchedules {
   const omitted = readCount(omittedSchedules);
   return {
     ...(Array.isArray(schedules) && {
-      schedules: schedules.slice(0, MAX_LISTED).flatMap((each) => readStatus(each) ?? []),
+      schedules: readValidItems(schedules, readStatus, MAX_LISTED),
     }),
     ...(omitted > 0 && { omittedSchedules: omitted }),
   };
@@ -95,16 +94,12 @@ export interface RelayedSchedule extends ScheduleStatus {
 
 /** Parses the field `Schedules` of proto/pool.proto. `term` and `frame` are 0 in a heartbeat. */
 export function parseRelayedSchedules(json: string | undefined): readonly RelayedSchedule[] {
-  let list: unknown;
-  try {
-    list = JSON.parse(json ?? '[]');
-  } catch {
-    return [];
-  }
-  return (Array.isArray(list) ? list.slice(0, MAX_LISTED) : []).flatMap((each) => {
-    const status = readStatus(each);
-    return status === undefined ? [] : { ...status, term: readCount(each.term), frame: readCount(each.frame) };
-  });
+  return readValidItems(tryParseJson(json ?? '[]'), readRelayed, MAX_LISTED);
+}
+
+function readRelayed(fields: JsonObject): RelayedSchedule | undefined {
+  const status = readStatus(fields);
+  return status && { ...status, term: readCount(fields['term']), frame: readCount(fields['frame']) };
 }
 
 /** Also redacts the credentials that the error of a store may contain. */
@@ -114,8 +109,7 @@ function shortened<Status extends ScheduleStatus>(status: Status, maxLength: num
   return { ...status, problem: readText(problem, maxLength), error: readText(error, maxLength) };
 }
 
-function readStatus(value: unknown): ScheduleStatus | undefined {
-  const fields: Readonly<Record<string, unknown>> = Object(value);
+function readStatus(fields: JsonObject): ScheduleStatus | undefined {
   const { name } = fields;
   const [pattern, timezone] = [readText(fields['pattern'], MAX_TEXT_LENGTH), readText(fields['timezone'])];
   if (!isClusterName(name) || pattern === undefined || timezone === undefined) return undefined;
@@ -140,5 +134,5 @@ function readText(value: unknown, maxLength?: number): string | undefined {
 }
 
 function readCount(value: unknown): number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value > 0 ? value : 0;
+  return isCount(value) && value > 0 ? value : 0;
 }

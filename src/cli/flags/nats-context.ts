@@ -1,6 +1,7 @@
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { causeText, GraftError } from '../../base/errors.js';
+import { isRecord } from '../../base/json.js';
 import { describe } from '../../base/names.js';
 import type { OnIgnored } from '../../base/options.js';
 import { warnIgnored } from '../../runtime/warnings.js';
@@ -11,7 +12,6 @@ import {
   readPasswordFile,
   shownPath,
 } from '../../transport/credential-files.js';
-import { isRecord } from '../../transport/json.js';
 import { UsageError } from '../exit.js';
 
 /** Only a `file` expands `~` and variables, since a password may contain such characters. */

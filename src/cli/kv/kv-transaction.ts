@@ -1,5 +1,6 @@
 // The body of `POST /txn`, and the limits on keys, values and lifetimes that it shares with the other routes.
 import { causeText } from '../../base/errors.js';
+import { isCount, isRecord } from '../../base/json.js';
 import { describe } from '../../base/names.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../client/kv/kv-protocol.js';
 import { type KeyVersion, MAP_LIMITS, type MapWrite, type TransactionCommand } from '../../replica/map/commands.js';
@@ -50,7 +51,7 @@ function readCondition(condition: unknown, at: number): KeyVersion {
   const name = `conditions[${at}]`;
   const fields = readFields(condition, name, ['key', 'version']);
   const [key, version] = [readKey(fields, name), fields.get('version')];
-  if (typeof version === 'number' && Number.isSafeInteger(version) && version >= 0) return { key, version };
+  if (isCount(version)) return { key, version };
   throw badRequest(`${name}.version is ${describe(version)}: give a version, or 0 for a key that must not exist`);
 }
 
@@ -82,8 +83,7 @@ function readText(text: unknown, name: string): string {
 
 function readFields(object: unknown, name: string, known: readonly string[]): ReadonlyMap<string, unknown> {
   const advice = `give an object with ${known.join(', ')}`;
-  if (typeof object !== 'object' || object === null || Array.isArray(object))
-    throw badRequest(`${name} is ${describe(object)}: ${advice}`);
+  if (!isRecord(object)) throw badRequest(`${name} is ${describe(object)}: ${advice}`);
   const unknown = Object.keys(object).find((field) => !known.includes(field));
   if (unknown !== undefined) throw badRequest(`${name} has ${describe(unknown)}: ${advice}`);
   return new Map(Object.entries(object));

@@ -1,5 +1,5 @@
+import { type JsonObject, parseJsonObject } from '../../base/json.js';
 import { TimeLimit, untilAborted } from '../../runtime/timeouts.js';
-import { type JsonObject, parseJsonObject } from '../../transport/json.js';
 import { connectionFailure, KvFailure, responseFailure } from './kv-protocol.js';
 
 /** The limit of a body that is read as a whole, and of one line of a stream. */

@@ -1,7 +1,5 @@
 // What the client knows of the HTTP API of `graft kv` (docs/reference/kv.openapi.yaml): its limits, lines and errors.
 import { causeText, type GraftErrorCode, isError } from '../../base/errors.js';
-import { printable } from '../../base/names.js';
-import { type KeyVersion, MAP_LIMITS, type MapChanges, type MapEntry } from '../../runtime/map-calls.js';
 import {
   arrayOf,
   INVALID,
@@ -11,7 +9,9 @@ import {
   matching,
   numberWhere,
   objectWith,
-} from '../../transport/json.js';
+} from '../../base/json.js';
+import { printable } from '../../base/names.js';
+import { type KeyVersion, MAP_LIMITS, type MapChanges, type MapEntry } from '../../runtime/map-calls.js';
 
 export const MAX_KEY_BYTES = 1_024;
 /** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */

@@ -1,5 +1,6 @@
 import { readFile, stat, statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
+import { fieldsOf, tryParseJson } from '../../base/json.js';
 import { LOCAL_FILE_SYSTEMS } from '../files/node-file-system.js';
 import { isAlive } from './liveness-socket.js';
 
@@ -30,14 +31,7 @@ export function formatOwner({ pid, host, kernel, socket, volume }: LockOwner): s
 
 /** Parses a record; undefined if it was not written by this protocol. */
 export function parseOwner(text: string): LockOwner | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-  if (typeof value !== 'object' || value === null) return undefined;
-  const { pid, host, kernel, socket, volume }: { [field in keyof LockOwner]?: unknown } = value;
+  const { pid, host, kernel, socket, volume } = fieldsOf(tryParseJson(text));
   if (!Number.isSafeInteger(pid) || typeof pid !== 'number') return undefined;
   if (typeof host !== 'string' || typeof kernel !== 'string' || typeof volume !== 'string') return undefined;
   if (typeof socket !== 'string' || !SOCKET_NAME.test(socket)) return undefined;

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { GraftError } from '../../base/errors.js';
+import { isRecord } from '../../base/json.js';
 import { describe, isNodeId, type NodeId } from '../../base/names.js';
 import type { Overwrite } from '../files/durable-writes.js';
 import { type DurableState, NEW_STATE } from './term-log.js';
@@ -243,7 +244,7 @@ function parseObject(bytes: Uint8Array, file: string, what: string): ParsedObjec
   } catch (error) {
     throw corrupt(file, `JSON in ${what}`, `${bytes.length} bytes that are not JSON`, error);
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
+  if (!isRecord(value)) {
     throw corrupt(file, `a JSON object in ${what}`, Array.isArray(value) ? 'an array' : describe(value));
   }
   return { text, fields: { ...value } };

@@ -7,7 +7,7 @@
 // carry a request and a response, a slow client holds at most one window in memory, and a lost part can be re-read.
 import { randomUUID } from 'node:crypto';
 import { causeText, GraftError } from '../../base/errors.js';
-import { isRecord, type JsonObject, parseJsonObject } from '../json.js';
+import { isRecord, type JsonObject, parseJsonObject } from '../../base/json.js';
 import type { AdminReply, DriverContext } from '../rpc-driver.js';
 import { CONTROL_VERSION } from './protocol.js';
 import { ReplyStream, STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from './reply-stream.js';

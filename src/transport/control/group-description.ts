@@ -1,7 +1,17 @@
 // The results of the administrative requests `groups.list`, `groups.show` and `groups.move` (docs/reference/formats.md).
+
+import {
+  arrayOf,
+  INVALID,
+  isCount,
+  type JsonReader,
+  matching,
+  memberOf,
+  objectWith,
+  optional,
+} from '../../base/json.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
 import type { TransferProgress } from '../../base/states.js';
-import { arrayOf, INVALID, type JsonReader, matching, memberOf, numberWhere, objectWith, optional } from '../json.js';
 import { sanitizeRemoteText } from './node-report.js';
 
 /** A host that is a member of a group, or should become one. */
@@ -40,7 +50,7 @@ export interface GroupDescription {
 const id = matching(isNodeId);
 const ids = arrayOf(id, 255);
 const flag = memberOf([true, false]);
-const count = numberWhere((value) => Number.isSafeInteger(value) && value >= 0);
+const count = matching(isCount);
 const text: JsonReader<string> = (value) => (typeof value === 'string' ? sanitizeRemoteText(value) : INVALID);
 
 const readMember = objectWith<DescribedMember>({

@@ -1,3 +1,17 @@
+import {
+  arrayOf,
+  INVALID,
+  isCount,
+  isRecord,
+  type JsonReader,
+  lenient,
+  matching,
+  memberOf,
+  numberWhere,
+  objectWith,
+  optional,
+  parseJsonObject,
+} from '../../base/json.js';
 import { type ClusterName, isNodeId, MAX_NAME_LENGTH, type NodeId } from '../../base/names.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
 import {
@@ -14,19 +28,6 @@ import {
 import type { Timings } from '../../base/timings.js';
 import type { Measured, Spread } from '../../core/tuning/measured.js';
 import { type ListedSchedules, readListedSchedules } from '../../wire/schedule-json.js';
-import {
-  arrayOf,
-  INVALID,
-  isRecord,
-  type JsonReader,
-  lenient,
-  matching,
-  memberOf,
-  numberWhere,
-  objectWith,
-  optional,
-  parseJsonObject,
-} from '../json.js';
 import type { Arrival } from './inquirer.js';
 import { CONTROL_ERRORS, CONTROL_VERSION, type ControlError } from './protocol.js';
 
@@ -125,7 +126,7 @@ export function isRefusal(response: NodeReport | NodeRefusal): response is NodeR
 
 const id = matching(isNodeId);
 const flag = memberOf([true, false]);
-const count = numberWhere((value) => Number.isSafeInteger(value) && value >= 0);
+const count = matching(isCount);
 const duration = numberWhere((value) => value >= 0);
 const finite = numberWhere((value) => Number.isFinite(value) && value >= 0);
 const positive = numberWhere((value) => Number.isFinite(value) && value > 0);

@@ -1,10 +1,10 @@
 // The control protocol: the status and step-down requests that a node serves over any transport.
 import { causeText, GraftError } from '../../base/errors.js';
+import { parseJsonObject } from '../../base/json.js';
 import { type ClusterName, describe, isNodeId, type NodeId } from '../../base/names.js';
 import type { TriggerOutcome, TriggerRequest } from '../../base/trigger.js';
 import { toTriggerOutcome } from '../../runtime/schedule/remote-trigger.js';
 import { fitSchedules, jsonBytes } from '../../wire/schedule-json.js';
-import { parseJsonObject } from '../json.js';
 import type { NodeControls } from '../rpc-driver.js';
 import { decodeTriggerBody } from './trigger-request.js';
 

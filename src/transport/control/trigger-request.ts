@@ -2,9 +2,10 @@
 //
 // The request is in the field `to`, as `trigger:SCHEDULE:TERM:ID`. That is not a valid node id, so a node of release 0.3
 // rejects it. It would skip a new field, in JSON as in gRPC, and then step down.
+
+import { parseJsonObject } from '../../base/json.js';
 import type { NodeId } from '../../base/names.js';
 import { readTriggerRequest, type TriggerRequest } from '../../base/trigger.js';
-import { parseJsonObject } from '../json.js';
 
 export function encodeTriggerTarget({ schedule, term, id }: TriggerRequest): NodeId {
   return `trigger:${schedule}:${term}:${id}` as NodeId;

@@ -1,11 +1,11 @@
 import type { LookupFunction } from 'node:net';
 import { GraftError } from '../../base/errors.js';
+import { parseJsonObject } from '../../base/json.js';
 import { describe, printable } from '../../base/names.js';
 import { onAbort } from '../../runtime/timeouts.js';
 import { type RawReport, readReport, writeAdminRequest, writeStepDownRequest } from '../../wire/peer/peer.pb.js';
 import { readPayload } from '../../wire/protobuf.js';
 import { STREAM_WINDOW_PARTS } from '../control/reply-stream.js';
-import { parseJsonObject } from '../json.js';
 import { GRPC, parseUrl } from '../peers/addresses.js';
 import type { CredentialOptions } from '../peers/credentials.js';
 import {

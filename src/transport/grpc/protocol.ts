@@ -1,8 +1,9 @@
 // What both ends of the gRPC driver agree on: the methods of proto/peer.proto, status codes and packets.
+
+import { parseJsonObject } from '../../base/json.js';
 import { describe, printable } from '../../base/names.js';
 import { writePacket } from '../../wire/peer/peer.pb.js';
 import { WireWriter } from '../../wire/protobuf.js';
-import { parseJsonObject } from '../json.js';
 
 export const SERVICE = 'graft.peer.Peer';
 export type GrpcMethod = 'Listen' | 'Send' | 'Status' | 'StepDown' | 'Admin';

@@ -2,13 +2,13 @@
 // administrative requests go to `*.from.admin`, unless the node or somebody's permissions date from release 0.3.
 import { randomUUID } from 'node:crypto';
 import { GraftError } from '../../base/errors.js';
+import { parseJsonObject } from '../../base/json.js';
 import { type ClusterName, parseNodeId } from '../../base/names.js';
 import { pause } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import { encodeAdminRequest } from '../control/admin.js';
 import type { AdminRequest } from '../control/inquirer.js';
 import { MAX_ANSWER_BYTES } from '../control/node-report.js';
-import { parseJsonObject } from '../json.js';
 import { ClusterSubjects } from './subjects.js';
 
 export interface NatsRequest {

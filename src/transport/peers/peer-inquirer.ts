@@ -1,13 +1,13 @@
 import type { LookupFunction } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import { GraftError } from '../../base/errors.js';
+import { isRecord, type JsonObject, parseJsonObject } from '../../base/json.js';
 import { isNodeId, type NodeId, parseNodeId } from '../../base/names.js';
 import { checkOptions, checkValue, type OptionTable, required } from '../../base/options.js';
 import { MAX_ADMIN_RESPONSE_BYTES } from '../control/admin.js';
 import type { AdminRequest, Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.js';
 import { MAX_ANSWER_BYTES } from '../control/node-report.js';
 import { encodeQuestion, type QuestionKind } from '../control/protocol.js';
-import { isRecord, type JsonObject, parseJsonObject } from '../json.js';
 import { NameResolver } from '../name-resolver.js';
 import { type PeerProtocol, withoutLogin } from './addresses.js';
 import { CLUSTER_HEADER, TO_HEADER } from './authentication.js';

@@ -1,6 +1,7 @@
 // The JSON that a pool on JetStream keeps in its bucket, and that its members exchange. Operators can read it with any
 // key-value client. Every decoder returns `undefined` for invalid input.
 
+import { fieldsOf, isCount, type JsonObject, readValidItems, tryParseJson } from '../../base/json.js';
 import type { Term } from '../../base/messages.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
@@ -161,7 +162,7 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | Drain
   const fields = parse(payload);
   const { kind, session, member, everyMs, renewal, groups, election, elections, asker } = fields;
   if (kind === 'rollCall') return isNodeId(asker) ? { kind, asker } : undefined;
-  if (kind === 'released') return { kind, elections: readList(elections, readReleased) };
+  if (kind === 'released') return { kind, elections: readValidItems(elections, readReleased) };
   if (!isCount(session)) return undefined;
   if (kind === 'absent') return { kind, session };
   if (kind === 'confirmed' && isCount(renewal)) return { kind, session, renewal };
@@ -169,8 +170,14 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | Drain
   if (kind === 'stepDown' && isElectionName(election)) return { kind, session, election };
   if (!isNodeId(member) || !isDuration(everyMs)) return undefined;
   if (kind === 'present') {
-    const pausedGroups = readList(fields['pausedGroups'], readShardCount, MAX_GROUPS);
-    const present = { kind, session, member, everyMs, groups: readList(groups, readShardCount, MAX_GROUPS) } as const;
+    const pausedGroups = readValidItems(fields['pausedGroups'], readShardCount, MAX_GROUPS);
+    const present = {
+      kind,
+      session,
+      member,
+      everyMs,
+      groups: readValidItems(groups, readShardCount, MAX_GROUPS),
+    } as const;
     return pausedGroups.length === 0 ? present : { ...present, pausedGroups };
   }
   const [bucket, { isLeading, promiseMs }] = [readBucket(fields['bucket']), fields];
@@ -195,8 +202,8 @@ export function decodeMemberReport(payload: Uint8Array): MemberReport | undefine
     kind,
     session,
     member,
-    elections: readList(elections, readElectionReport),
-    groups: readList(groups, readGroup, MAX_GROUPS),
+    elections: readValidItems(elections, readElectionReport),
+    groups: readValidItems(groups, readGroup, MAX_GROUPS),
     bucket: readBucket(bucket),
     trouble: readText(trouble),
     ...readListedSchedules(rest),
@@ -204,15 +211,15 @@ export function decodeMemberReport(payload: Uint8Array): MemberReport | undefine
   };
 }
 
-function readProfile({ metadata, isDraining, failures }: Fields): MemberProfile {
+function readProfile({ metadata, isDraining, failures }: JsonObject): MemberProfile {
   return limitProfile({
     metadata: typeof metadata === 'string' ? metadata : '',
     isDraining: isDraining === true,
-    failures: readList(failures, readFailure, MAX_FAILURES),
+    failures: readValidItems(failures, readFailure, MAX_FAILURES),
   });
 }
 
-function readFailure({ election, error, agoMs, isFailing }: Fields): WorkFailure | undefined {
+function readFailure({ election, error, agoMs, isFailing }: JsonObject): WorkFailure | undefined {
   if (!isElectionName(election) || typeof error !== 'string' || !isCount(agoMs)) return undefined;
   return { election, error, agoMs, isFailing: isFailing === true };
 }
@@ -228,17 +235,17 @@ function readText(value: unknown): string | undefined {
   return typeof value === 'string' ? value.slice(0, MAX_TEXT_LENGTH).replace(/\p{Cc}/gu, '?') : undefined;
 }
 
-function readGroup({ group, shards, names }: Fields): ShardGroup | undefined {
+function readGroup({ group, shards, names }: JsonObject): ShardGroup | undefined {
   if (!isElectionName(group) || !isCount(shards) || shards > MAX_SHARDS) return undefined;
   return { group, shards, ...(Array.isArray(names) && { names: names.slice(0, MAX_SHARD_NAMES).filter(isShardName) }) };
 }
 
-function readElectionReport({ election, term, leaseLeftMs }: Fields): MemberElectionReport | undefined {
+function readElectionReport({ election, term, leaseLeftMs }: JsonObject): MemberElectionReport | undefined {
   if (!isElectionName(election) || typeof leaseLeftMs !== 'number') return undefined;
   return { election, term: isCount(term) ? term : undefined, leaseLeftMs };
 }
 
-function readShardCount(fields: Fields): ShardCount | undefined {
+function readShardCount(fields: JsonObject): ShardCount | undefined {
   const { group, led, shards, isPaused, isDraining, limit, refused, digest, names, load, isFailing, stopping } = fields;
   if (!isElectionName(group) || !isCount(led)) return undefined;
   return {
@@ -257,41 +264,28 @@ function readShardCount(fields: Fields): ShardCount | undefined {
   };
 }
 
-function readReleased({ election, revision, record, isDrained }: Fields): ReleasedElection | undefined {
+function readReleased({ election, revision, record, isDrained }: JsonObject): ReleasedElection | undefined {
   const known = readElectionRecord(fieldsOf(record));
   if (!isElectionName(election) || !isCount(revision) || known === undefined) return undefined;
   return { election, revision, record: known, ...(isDrained === true && { isDrained }) };
 }
 
-function readElectionRecord({ session, member, term, promiseMs, isFree, bucket }: Fields): ElectionRecord | undefined {
+function readElectionRecord({
+  session,
+  member,
+  term,
+  promiseMs,
+  isFree,
+  bucket,
+}: JsonObject): ElectionRecord | undefined {
   if (!isCount(session) || !isNodeId(member) || !isCount(term) || !isDuration(promiseMs)) return undefined;
   if (typeof isFree !== 'boolean') return undefined;
   return { session, member, term, promiseMs, isFree, ...(isCount(bucket) && { bucket }) };
 }
 
-type Fields = Readonly<Record<string, unknown>>;
-
-/** Reads the first `max` items of a list, and skips invalid ones. Anything but an array is an empty list. */
-function readList<Item>(value: unknown, read: (fields: Fields) => Item | undefined, max?: number): Item[] {
-  return Array.isArray(value) ? value.slice(0, max).flatMap((item) => read(fieldsOf(item)) ?? []) : [];
-}
-
-/** Anything but a JSON object has no fields, and so fails every check. */
-function parse(value: Uint8Array | undefined): Fields {
-  if (value === undefined) return {};
-  try {
-    return fieldsOf(JSON.parse(new TextDecoder().decode(value)));
-  } catch {
-    return {};
-  }
-}
-
-function fieldsOf(value: unknown): Fields {
-  return typeof value === 'object' && value !== null ? (value as Fields) : {};
-}
-
-function isCount(value: unknown): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
+/** Unlike `parseJsonObject`, it tolerates invalid UTF-8: members of all releases must agree on which records are valid. */
+function parse(value: Uint8Array | undefined): JsonObject {
+  return value === undefined ? {} : fieldsOf(tryParseJson(new TextDecoder().decode(value)));
 }
 
 function isDuration(value: unknown): value is number {

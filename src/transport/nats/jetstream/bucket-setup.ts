@@ -1,7 +1,7 @@
 import { GraftError } from '../../../base/errors.js';
+import { isRecord, type JsonObject } from '../../../base/json.js';
 import { type Attempt, onAbort, pause } from '../../../runtime/timeouts.js';
 import type { BucketContext } from '../../bucket-driver.js';
-import { isRecord, type JsonObject } from '../../json.js';
 import type { ChannelSetup } from '../nats-channel.js';
 import {
   apiPrefixFlag,

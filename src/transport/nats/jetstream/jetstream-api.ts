@@ -1,6 +1,6 @@
 import { causeText, GraftError } from '../../../base/errors.js';
+import { isRecord, type JsonObject } from '../../../base/json.js';
 import { describe } from '../../../base/names.js';
-import { isRecord, type JsonObject } from '../../json.js';
 
 /** The JetStream error codes that are handled here. */
 export const JETSTREAM_ERROR = {

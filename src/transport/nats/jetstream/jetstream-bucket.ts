@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { GraftError } from '../../../base/errors.js';
+import { isRecord } from '../../../base/json.js';
 import { TimeLimit } from '../../../runtime/timeouts.js';
 import type { BucketContext, BucketReply, BucketWrite, OpenBucket } from '../../bucket-driver.js';
 import { Reassembler, toFragments } from '../../fragments.js';
-import { isRecord } from '../../json.js';
 import { type ChannelTimeouts, NatsChannel, type SubjectListener } from '../nats-channel.js';
 import type { NatsLink } from '../nats-link.js';
 import {

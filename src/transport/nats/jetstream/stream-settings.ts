@@ -1,4 +1,4 @@
-import { isRecord, type JsonObject } from '../../json.js';
+import { isRecord, type JsonObject } from '../../../base/json.js';
 import {
   DEFAULT_API_PREFIX,
   describeNoJetstream,

@@ -1,4 +1,4 @@
-// Readers for JSON from the network. Each returns the checked value, or INVALID.
+// Parses and validates JSON that another process has written. A `JsonReader` returns the checked value, or INVALID.
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -7,6 +7,34 @@ export type JsonReader<T> = (value: unknown) => T | typeof INVALID;
 
 export function isRecord(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** Whether `value` is a safe integer from 0. */
+export function isCount(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
+}
+
+/** Returns `undefined` if `text` is not JSON. */
+export function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Treats anything but an object as an empty one, so that the caller only has to check the fields. */
+export function fieldsOf(value: unknown): JsonObject {
+  return isRecord(value) ? value : {};
+}
+
+/** Reads the first `max` objects of an array, and skips invalid ones. Anything but an array counts as empty. */
+export function readValidItems<Item>(
+  value: unknown,
+  read: (fields: JsonObject) => Item | undefined,
+  max?: number,
+): Item[] {
+  return Array.isArray(value) ? value.slice(0, max).flatMap((item) => read(fieldsOf(item)) ?? []) : [];
 }
 
 /** Returns `undefined` unless `bytes` are a JSON object in valid UTF-8. */
