@@ -1,4 +1,5 @@
 import { GraftError } from './errors.js';
+import { printable } from './printable.js';
 
 declare const nodeIdBrand: unique symbol;
 
@@ -78,28 +79,6 @@ export function parseVoters(voters: readonly string[], what: string): NodeId[] {
   throw new GraftError('INVALID_CLUSTER', `${what} names ${describe(twice)} twice: each voter has one vote`);
 }
 
-/** Characters that a terminal interprets, hides, or treats as a line break. */
-const UNSEEN = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
-const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
-
-/**
- * Escapes control characters, so that `text` stays on one line and cannot drive a terminal. Everything that is written
- * to a log or a terminal passes through here. A second pass changes nothing, and a line of JSON keeps its meaning.
- */
-export function printable(text: string): string {
-  return text.replace(UNSEEN, (character) => SHORT_ESCAPES[character] ?? escapeUnits(character));
-}
-
-/** Returns the stack trace of `error` with one frame per line. Line breaks in its message are escaped. */
-export function printableStack({ stack, message }: Error): string {
-  const [text, heading] = [String(stack ?? message), String(message)];
-  const at = text.indexOf(heading);
-  const end = at < 0 ? 0 : at + heading.length;
-  return printable(text.slice(0, end)) + text.slice(end).split(FRAME_START).map(printable).join('\n');
-}
-
-const FRAME_START = /\n(?= +at )/;
-
 /** Formats a value for an error message: quoted, escaped and truncated, so that it cannot flood or forge a log. */
 export function describe(value: unknown): string {
   if (typeof value === 'string') {
@@ -123,30 +102,4 @@ function describeFunction(name: string, source: string): string {
 
 function isPlainName(name: unknown): boolean {
   return typeof name === 'string' && /^\w{1,64}$/.test(name);
-}
-
-/** Escapes each UTF-16 code unit as JSON does. */
-function escapeUnits(text: string): string {
-  let escaped = '';
-  for (let at = 0; at < text.length; at++) escaped += `\\u${text.charCodeAt(at).toString(16).padStart(4, '0')}`;
-  return escaped;
-}
-
-export const MAX_ERROR_LENGTH = 200;
-/** Text beyond this is dropped before redaction, which bounds the cost of the regular expressions. */
-const MAX_SCANNED = 2_000;
-
-/**
- * Makes untrusted text safe for a terminal or a log: one line of limited length, without control characters or the
- * credentials of URLs, which database clients often put into their errors.
- */
-export function shortLine(text: string, maxLength = MAX_ERROR_LENGTH): string {
-  const line = printable(
-    text
-      .slice(0, MAX_SCANNED)
-      .replace(/:\/\/[^\s/"]*@/g, '://***@')
-      .replace(/\s+/g, ' '),
-  );
-  // Also replaces half of a surrogate pair, which the cut may leave and UTF-8 cannot encode.
-  return (line.length > maxLength ? `${line.slice(0, maxLength - 1)}…` : line).replace(/\p{Cs}/gu, '?');
 }

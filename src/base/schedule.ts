@@ -2,7 +2,7 @@
 
 import { fieldsOf, isCount, tryParseJson } from './json.js';
 import type { Term } from './messages.js';
-import { shortLine } from './names.js';
+import { shortLine } from './printable.js';
 
 const RUN_STATES = ['running', 'finished', 'failed', 'interrupted', 'abandoned'] as const;
 

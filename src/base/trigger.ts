@@ -1,6 +1,7 @@
 // A request for a manual run of a schedule, and its outcome, as they travel between processes and threads.
 import type { Term } from './messages.js';
-import { isClusterName, shortLine } from './names.js';
+import { isClusterName } from './names.js';
+import { shortLine } from './printable.js';
 import { isTime } from './schedule.js';
 
 export interface TriggerRequest {

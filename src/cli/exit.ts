@@ -1,5 +1,5 @@
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
-import { printable, printableStack } from '../base/names.js';
+import { printable, printableStack } from '../base/printable.js';
 import { pause } from '../runtime/timeouts.js';
 
 /**

@@ -1,10 +1,11 @@
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
 import { type ClusterName, describe, type NodeId, parseNodeId } from '../base/names.js';
 import { checkValue, milliseconds } from '../base/options.js';
+import { sanitizeRemoteText } from '../base/printable.js';
 import { Attempt } from '../runtime/timeouts.js';
 import { type AdminMessage, adminOff, decodeAdminResponse, encodeAdminRequest } from '../transport/control/admin.js';
 import type { Inquirer } from '../transport/control/inquirer.js';
-import { type NodeReport, sanitizeRemoteText } from '../transport/control/node-report.js';
+import type { NodeReport } from '../transport/control/node-report.js';
 import type { ClusterStatus } from './cluster-status.js';
 import { withoutHeld } from './problems.js';
 import { StreamDownload, type StreamPeer } from './stream-download.js';

@@ -1,6 +1,7 @@
 import { Console } from 'node:console';
 import { GraftError, type GraftErrorCode, isError } from '../base/errors.js';
-import { describe, printableStack } from '../base/names.js';
+import { describe } from '../base/names.js';
+import { printableStack } from '../base/printable.js';
 
 /** The part of a logger that is used here. `console` has it, and so have the loggers of pino and winston. */
 export interface LoggerLike {

@@ -1,6 +1,6 @@
 import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
-import { printable } from '../base/names.js';
 import type { OnIgnored, OptionNames } from '../base/options.js';
+import { printable } from '../base/printable.js';
 import { diagnose, diagnosisOf } from '../base/remedies.js';
 import type { Clock } from './clock.js';
 import { GuardedEvents } from './events.js';

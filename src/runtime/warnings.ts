@@ -1,6 +1,6 @@
 import type { GraftError } from '../base/errors.js';
-import { printable } from '../base/names.js';
 import type { OnIgnored } from '../base/options.js';
+import { printable } from '../base/printable.js';
 
 /** Emits `error` as a warning of the process, with the type `GraftWarning`. */
 export function warn(error: Pick<GraftError, 'message'> & Partial<GraftError>): void {

@@ -4,7 +4,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { causeText, GraftError } from '../base/errors.js';
-import { printable } from '../base/names.js';
+import { printable } from '../base/printable.js';
 
 /** Far more than a system's bundle of CA certificates. */
 const MAX_FILE_BYTES = 4 * 1_048_576;

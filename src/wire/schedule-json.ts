@@ -1,7 +1,8 @@
 // The status of schedules as it travels to operators. It is the same JSON for clusters and for both kinds of pool.
 
 import { isCount, type JsonObject, readValidItems, tryParseJson } from '../base/json.js';
-import { isClusterName, shortLine } from '../base/names.js';
+import { isClusterName } from '../base/names.js';
+import { shortLine } from '../base/printable.js';
 import { isTime, readRunStatus, type ScheduleStatus } from '../base/schedule.js';
 
 /** The most entries that are read from one message. */

@@ -1,7 +1,8 @@
 // What graft status shows of a pool that is too large to list, and of servers without a name.
 
 import { expect, test } from 'vitest';
-import { MAX_ERROR_LENGTH, parseNodeId } from '../../src/base/names.js';
+import { parseNodeId } from '../../src/base/names.js';
+import { MAX_ERROR_LENGTH } from '../../src/base/printable.js';
 import { parseElectionName, parsePoolName } from '../../src/core/pool/ids.js';
 import { MAX_CLAIMS } from '../../src/core/pool/messages.js';
 import { MAX_FAILURES, MAX_METADATA_LENGTH } from '../../src/core/pool/profile.js';

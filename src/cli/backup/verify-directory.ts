@@ -1,4 +1,5 @@
-import { describe, printable } from '../../base/names.js';
+import { describe } from '../../base/names.js';
+import { printable } from '../../base/printable.js';
 import { BackupDirectory, type HostBackup } from '../../host/backup-directory.js';
 import { FILES_AT_ONCE } from '../../host/group-backups.js';
 import type { BackupProgress } from '../../host/index.js';

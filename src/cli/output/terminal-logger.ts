@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { printable } from '../../base/names.js';
+import { printable } from '../../base/printable.js';
 import { type Advice, advise } from '../../base/remedies.js';
 import type { LoggerLike } from '../../pool/index.js';
 import { clockTime } from '../text/time-text.js';

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { causeText, GraftError } from '../../base/errors.js';
-import { printable } from '../../base/names.js';
+import { printable } from '../../base/printable.js';
 import type { Output } from './output.js';
 
 /** Notes are dropped while this many bytes are unread, so that they cannot fill the memory. */

@@ -1,4 +1,4 @@
-import { shortLine } from '../../base/names.js';
+import { shortLine } from '../../base/printable.js';
 import { verdictMessages } from '../../base/verdict.js';
 import { MAX_METADATA_LENGTH } from '../../core/pool/profile.js';
 import type { ElectionProblem } from '../../pool/client/election-problems.js';

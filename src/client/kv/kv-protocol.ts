@@ -10,7 +10,7 @@ import {
   numberWhere,
   objectWith,
 } from '../../base/json.js';
-import { printable } from '../../base/names.js';
+import { printable } from '../../base/printable.js';
 import { type KeyVersion, MAP_LIMITS, type MapChanges, type MapEntry } from '../../runtime/map-calls.js';
 
 export const MAX_KEY_BYTES = 1_024;

@@ -1,6 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import { describe, type NodeId, shortLine } from '../../base/names.js';
+import { describe, type NodeId } from '../../base/names.js';
+import { shortLine } from '../../base/printable.js';
 import type { ElectionName, Session } from './ids.js';
 
 /** What a member tells others about itself, such as `{ address: 'http://10.0.0.7:8080' }`. */

@@ -1,5 +1,5 @@
 import { causeText } from '../../base/errors.js';
-import { shortLine } from '../../base/names.js';
+import { shortLine } from '../../base/printable.js';
 import type { WorkState } from '../../base/states.js';
 import type { ElectionName } from '../../core/pool/ids.js';
 import { MAX_FAILURES, type MemberProfile, type WorkFailure } from '../../core/pool/profile.js';

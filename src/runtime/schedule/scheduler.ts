@@ -8,7 +8,8 @@
 import { BackOff } from '../../base/backoff.js';
 import { causeText, GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import { describe, shortLine } from '../../base/names.js';
+import { describe } from '../../base/names.js';
+import { shortLine } from '../../base/printable.js';
 import type { RunStatus, ScheduleRecord, ScheduleStatus } from '../../base/schedule.js';
 import {
   nextScheduleStep,

@@ -11,8 +11,8 @@ import {
   optional,
 } from '../../base/json.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
+import { sanitizeRemoteText } from '../../base/printable.js';
 import type { TransferProgress } from '../../base/states.js';
-import { sanitizeRemoteText } from './node-report.js';
 
 /** A host that is a member of a group, or should become one. */
 export interface DescribedMember {

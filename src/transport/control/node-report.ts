@@ -13,6 +13,7 @@ import {
   parseJsonObject,
 } from '../../base/json.js';
 import { type ClusterName, isNodeId, MAX_NAME_LENGTH, type NodeId } from '../../base/names.js';
+import { sanitizeRemoteText } from '../../base/printable.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
 import {
   GROUP_PROBLEMS,
@@ -176,7 +177,7 @@ const readReplica = objectWith<ReplicaStatus>({
 
 const errorCode = matching((value): value is string => typeof value === 'string' && /^[A-Z_]{1,64}$/.test(value));
 const name: JsonReader<string> = (value) =>
-  typeof value === 'string' ? sanitizeRemoteText(value.slice(0, MAX_NAME_LENGTH)) : INVALID;
+  typeof value === 'string' ? sanitizeRemoteText(value, MAX_NAME_LENGTH) : INVALID;
 const readUnhealthy = objectWith<UnhealthyGroup>({
   name,
   problem: memberOf(GROUP_PROBLEMS),
@@ -237,7 +238,7 @@ const readReport = objectWith<
   work: lenient(memberOf(WORK_STATES)),
   isLeadFailing: lenient(flag),
   incarnation: count,
-  host: (value) => (typeof value === 'string' ? sanitizeRemoteText(value.slice(0, MAX_HOST_LENGTH)) : undefined),
+  host: (value) => (typeof value === 'string' ? sanitizeRemoteText(value, MAX_HOST_LENGTH) : undefined),
   pid: lenient(count),
   uptimeMs: duration,
   timings: optional(keepingUnknownFields(readTimings)),
@@ -256,9 +257,4 @@ function readErrorCounts(value: unknown): Readonly<Record<string, number>> {
       (entry): entry is [string, number] => errorCode(entry[0]) !== INVALID && count(entry[1]) !== INVALID,
     ),
   );
-}
-
-/** Replaces control characters, which could move the cursor of a terminal. */
-export function sanitizeRemoteText(text: string): string {
-  return text.slice(0, 1_024).replace(/[\p{Cc}\p{Cf}]/gu, '\uFFFD');
 }

@@ -1,7 +1,8 @@
 import type { LookupFunction } from 'node:net';
 import { GraftError } from '../../base/errors.js';
 import { parseJsonObject } from '../../base/json.js';
-import { describe, printable } from '../../base/names.js';
+import { describe } from '../../base/names.js';
+import { printable } from '../../base/printable.js';
 import { onAbort } from '../../runtime/timeouts.js';
 import { type RawReport, readReport, writeAdminRequest, writeStepDownRequest } from '../../wire/peer/peer.pb.js';
 import { readPayload } from '../../wire/protobuf.js';

@@ -1,7 +1,8 @@
 // What both ends of the gRPC driver agree on: the methods of proto/peer.proto, status codes and packets.
 
 import { parseJsonObject } from '../../base/json.js';
-import { describe, printable } from '../../base/names.js';
+import { describe } from '../../base/names.js';
+import { printable } from '../../base/printable.js';
 import { writePacket } from '../../wire/peer/peer.pb.js';
 import { WireWriter } from '../../wire/protobuf.js';
 

@@ -4,6 +4,7 @@
 import { fieldsOf, isCount, type JsonObject, readValidItems, tryParseJson } from '../../base/json.js';
 import type { Term } from '../../base/messages.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
+import { sanitizeRemoteText } from '../../base/printable.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
 import { MAX_TIMING_MS } from '../../base/timings.js';
 import { readTriggerOutcome, readTriggerRequest } from '../../base/trigger.js';
@@ -205,7 +206,7 @@ export function decodeMemberReport(payload: Uint8Array): MemberReport | undefine
     elections: readValidItems(elections, readElectionReport),
     groups: readValidItems(groups, readGroup, MAX_GROUPS),
     bucket: readBucket(bucket),
-    trouble: readText(trouble),
+    trouble: typeof trouble === 'string' ? sanitizeRemoteText(trouble, MAX_TEXT_LENGTH) : undefined,
     ...readListedSchedules(rest),
     profile: profile === undefined ? undefined : readProfile(fieldsOf(profile)),
   };
@@ -226,12 +227,12 @@ function readFailure({ election, error, agoMs, isFailing }: JsonObject): WorkFai
 
 function readBucket(value: unknown): KnownBucket | undefined {
   const { id, createdMs, location: text } = fieldsOf(value);
-  const location = readText(text);
+  const location = readLocation(text);
   return isCount(id) && isCount(createdMs) && location !== undefined ? { id, createdMs, location } : undefined;
 }
 
-/** The string ends up in logs and terminals, so it is truncated and its control characters are replaced. */
-function readText(value: unknown): string | undefined {
+/** Members of different releases compare locations (rule J13), so this normalization is part of the protocol. */
+function readLocation(value: unknown): string | undefined {
   return typeof value === 'string' ? value.slice(0, MAX_TEXT_LENGTH).replace(/\p{Cc}/gu, '?') : undefined;
 }
 

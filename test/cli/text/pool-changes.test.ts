@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { MAX_ERROR_LENGTH, parseNodeId } from '../../../src/base/names.js';
+import { parseNodeId } from '../../../src/base/names.js';
+import { MAX_ERROR_LENGTH } from '../../../src/base/printable.js';
 import { PoolChanges } from '../../../src/cli/text/pool-changes.js';
 import { parseElectionName } from '../../../src/core/pool/ids.js';
 import { overviewOf } from '../../../src/pool/client/pool-overview.js';

@@ -40,7 +40,7 @@ describe('a response', () => {
     const groups = { ...counts, problems, retiring: ['c'], unhealthy: [failed, { name: 'y', problem: 'newer' }] };
     expect(read({ ...LEADER, groups })).toHaveProperty('groups', {
       ...groups,
-      unhealthy: [{ ...failed, name: 'x\uFFFD' }],
+      unhealthy: [{ ...failed, name: 'x\\u202e' }],
     });
     expect(read({ ...LEADER, groups: { ...groups, listed: -1 } })).toEqual(read(LEADER));
   });
@@ -82,7 +82,7 @@ describe('a response', () => {
     const refusal = { v: 1, id: 'a', cluster: 'jobs', error: 'noHeir', message: 'nobody' };
     expect(read(refusal)).toEqual({ id: 'a', error: 'noHeir', message: 'nobody' });
     expect(read({ ...refusal, error: 'tooTired', message: 'no\u001b[31m' })).toEqual({
-      ...{ id: 'a', error: 'failed', message: 'no\uFFFD[31m' },
+      ...{ id: 'a', error: 'failed', message: 'no\\u001b[31m' },
     });
   });
 
