@@ -1,4 +1,5 @@
 import type { ReplicaControl } from '../replica/replica-control.js';
+import { deferred } from '../runtime/deferred.js';
 import { untilAborted } from '../runtime/timeouts.js';
 import { type HostTask, RANK, type Rank, type RationedQueue } from './rationed-queue.js';
 
@@ -20,10 +21,8 @@ export class LeaderSlots {
 
   /** Runs `action` when a slot is free. */
   async run(rank: Rank, signal: AbortSignal | undefined, action: (replica: ReplicaControl) => unknown): Promise<void> {
-    const task = { begin: (): void => undefined, isAdvancing: false };
-    const granted = new Promise<void>((resolve) => {
-      task.begin = resolve;
-    });
+    const { promise: granted, resolve: begin } = deferred();
+    const task = { begin, isAdvancing: false };
     this.release();
     this.#queue.request(task, rank);
     try {

@@ -2,6 +2,7 @@ import type { GraftError } from '../base/errors.js';
 import { HostCore } from '../core/host/host-core.js';
 import type { HostCoreOptions, HostEffect, HostFacts, HostInput, HostRequest } from '../core/host/host-io.js';
 import type { Clock, Timer } from '../runtime/clock.js';
+import { deferred } from '../runtime/deferred.js';
 import { StepLoop } from '../runtime/step-loop.js';
 import { untilAborted, type Waiting } from '../runtime/timeouts.js';
 
@@ -113,10 +114,7 @@ export class Reconciler {
     signal?.throwIfAborted();
     if (condition()) return true;
     if (this.#isStopped) return false;
-    let finish: (isMet: boolean) => void;
-    const outcome = new Promise<boolean>((resolve) => {
-      finish = resolve;
-    });
+    const { promise: outcome, resolve: finish } = deferred<boolean>();
     const check = (): void => {
       const isMet = condition();
       if (isMet || this.#isStopped) finish(isMet);

@@ -3,6 +3,7 @@ import type { NodeId } from '../base/names.js';
 import { SHORTAGE } from '../core/replication/disk-budget.js';
 import type { Clock } from '../runtime/clock.js';
 import { Permits } from '../runtime/concurrency.js';
+import { nextTurn } from '../runtime/timeouts.js';
 import { TransferPermits } from './transfer-permits.js';
 
 /** How long entries are applied before the event loop gets a turn. */
@@ -101,8 +102,7 @@ export function ownLimits(clock: Pick<Clock, 'afterPendingInput'>): ReplicaLimit
     pending: { bytes: 0 },
     unapplied: { bytes: 0 },
     turns: {
-      use: (apply, endsAtMs) =>
-        apply(endsAtMs) ? undefined : new Promise((resolve) => clock.afterPendingInput(resolve)),
+      use: (apply, endsAtMs) => (apply(endsAtMs) ? undefined : nextTurn(clock)),
     },
     // Its caches and its state have bounds of their own.
     caches: { applied: () => undefined, forget: () => undefined },

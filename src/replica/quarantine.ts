@@ -6,6 +6,7 @@ import { rosterOf } from '../core/membership/roster.js';
 import type { Quarantine, SeatList } from '../core/membership/seats.js';
 import type { RaftEffect } from '../core/raft/raft-io.js';
 import type { LogRecord } from '../core/replication/log.js';
+import { deferred } from '../runtime/deferred.js';
 import type { LogPorts, LogStorage } from '../storage/segments/log-storage.js';
 
 // A replica that has closed with REPLICA_DIVERGED or ENTRIES_LOST stores that verdict (docs/internals/replication.md, rule 47,
@@ -41,8 +42,7 @@ export async function storeQuarantine(
   quarantine: Quarantine,
 ): Promise<boolean> {
   if (storage.format !== 2) return false;
-  let end = (): void => undefined;
-  const ended = new Promise<void>((resolve) => (end = resolve));
+  const { promise: ended, resolve: end } = deferred<unknown>();
   const log = await storage.open({ ...ports, written: end, failed: end });
   try {
     ports.checkReopened?.(log);

@@ -8,6 +8,7 @@ import { isUnfinishedRestore, type RecoveryPlan, recoveryRecords } from '../core
 import { HELD, REPLACED } from '../core/raft/succession.js';
 import type { LogIndex } from '../core/replication/log.js';
 import { systemClock } from '../runtime/clock.js';
+import { deferred } from '../runtime/deferred.js';
 import { warn } from '../runtime/warnings.js';
 import type { LogOwner, StoredLog } from '../storage/segments/log-storage.js';
 import type { SnapshotFile } from '../storage/segments/snapshot-format.js';
@@ -84,8 +85,7 @@ export class RecoveringLog implements AsyncDisposable {
       const text = 'storage does not declare format 2, so it could drop the id of the new cluster';
       throw new GraftError('INVALID_OPTION', `${text}: set format: 2 once it passes describeLogStorage`);
     }
-    let end = (_error: GraftError | undefined): void => undefined;
-    const written = new Promise<GraftError | undefined>((resolve) => (end = resolve));
+    const { promise: written, resolve: end } = deferred<GraftError | undefined>();
     const ports = { createStorageId: () => drawStorageId(rng), written: () => end(undefined), failed: end };
     return new RecoveringLog(await parsed.open(ports), options, owner, written);
   }

@@ -1,5 +1,6 @@
 import { GraftError } from '../base/errors.js';
 import type { Clock } from '../runtime/clock.js';
+import { nextTurn } from '../runtime/timeouts.js';
 import { StateDigest } from '../storage/segments/snapshot-format.js';
 import { ByteQueue, ChunkSplitter, joinViews, lengthPrefixOf } from '../wire/replica/state-chunks.js';
 
@@ -29,7 +30,7 @@ class Turns {
   }
 
   async next(): Promise<void> {
-    await new Promise<void>((resolve) => this.#clock.afterPendingInput(resolve));
+    await nextTurn(this.#clock);
     this.#endsAtMs = this.#clock.nowMs() + TURN_MS;
   }
 }

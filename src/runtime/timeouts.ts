@@ -11,7 +11,7 @@ import {
   type OptionRule,
   throwIgnored,
 } from '../base/options.js';
-import type { Timers } from './clock.js';
+import type { Clock, Timers } from './clock.js';
 
 // Timeouts and cancellation. `within` runs on the caller's clock, so it works in simulated time. `TimeLimit`, `pause`
 // and `Attempt` use real timers, and are for I/O.
@@ -138,6 +138,11 @@ export async function within(timers: Timers, timeoutMs: number, done: Promise<un
 /** Resolves after `ms` on these timers. */
 export function timePassed(timers: Timers, ms: number): Promise<void> {
   return new Promise((resolve) => timers.setTimer(ms, resolve));
+}
+
+/** Resolves once the event loop has handled its pending input. */
+export function nextTurn(clock: Pick<Clock, 'afterPendingInput'>): Promise<void> {
+  return new Promise((resolve) => clock.afterPendingInput(resolve));
 }
 
 /** Calls `expired` after `timeoutMs`, unless {@link end} is called first. */

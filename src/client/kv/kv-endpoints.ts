@@ -2,7 +2,15 @@ import { BackOff } from '../../base/backoff.js';
 import { GraftError } from '../../base/errors.js';
 import { systemClock } from '../../runtime/clock.js';
 import { Permits } from '../../runtime/concurrency.js';
-import { forManyCalls, onAbort, pause, TimeLimit, untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import {
+  forManyCalls,
+  nextTurn,
+  onAbort,
+  pause,
+  TimeLimit,
+  untilAborted,
+  type Waiting,
+} from '../../runtime/timeouts.js';
 import { KvExchange, type KvHttpRequest } from './kv-exchange.js';
 import { KvFailure, readKvVersion } from './kv-protocol.js';
 
@@ -137,7 +145,7 @@ export class KvEndpoints {
       this.#endpoints.set(exchange.endpoint, performance.now());
       // `fetch` frees a connection one turn after its response. Before that, the next request would take another one from
       // the pool, which may be dead.
-      await new Promise<void>((resolve) => systemClock.afterPendingInput(resolve));
+      await nextTurn(systemClock);
       return result;
     } catch (error) {
       exchange.abort();

@@ -19,6 +19,7 @@ import type { ShardGroup } from '../../core/pool/shards.js';
 import type { MemberStatus } from '../../core/pool/status.js';
 import type { Timers } from '../../runtime/clock.js';
 import { toCalendarMs } from '../../runtime/clock.js';
+import { deferred } from '../../runtime/deferred.js';
 import type { ScheduleStore } from '../../runtime/schedule/options.js';
 import { type Deadline, StepLoop } from '../../runtime/step-loop.js';
 import { within } from '../../runtime/timeouts.js';
@@ -192,10 +193,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
   async flush(): Promise<void> {
     const isDone = this.#backend.watchReleases();
     if (isDone === undefined) return;
-    let resolve = (): void => undefined;
-    const done = new Promise<void>((resolveDone) => {
-      resolve = resolveDone;
-    });
+    const { promise: done, resolve } = deferred();
     this.#flushes.set(resolve, isDone);
     await within(this.timers, this.#backend.promiseMs, done);
     this.#flushes.delete(resolve);
@@ -204,11 +202,9 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
   /** Resolves once this member leads nothing, has closed, or `isCancelled` after some step. */
   async untilLeadsNothing(isCancelled: () => boolean): Promise<void> {
     if (this.#ledCount === 0 || this.#loop.hasFailed) return;
-    let resolve = (): void => undefined;
-    await new Promise<void>((resolveDone) => {
-      resolve = resolveDone;
-      this.#flushes.set(resolve, () => this.#ledCount === 0 || isCancelled());
-    });
+    const { promise: done, resolve } = deferred();
+    this.#flushes.set(resolve, () => this.#ledCount === 0 || isCancelled());
+    await done;
     this.#flushes.delete(resolve);
   }
 

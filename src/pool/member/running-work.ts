@@ -3,6 +3,7 @@ import { type ElectionName, isElectionName } from '../../core/pool/ids.js';
 import { MAX_UNFINISHED, UNFINISHED_WORK, type WorkFailure } from '../../core/pool/profile.js';
 import { givenElection } from '../../core/pool/shard-names.js';
 import type { Clock } from '../../runtime/clock.js';
+import { type Deferred, deferred } from '../../runtime/deferred.js';
 import type { ScheduledJob } from '../../runtime/schedule/options.js';
 import { onAbort, untilAborted, within } from '../../runtime/timeouts.js';
 
@@ -25,8 +26,7 @@ export class RunningWork {
   readonly #overdue = new Map<Run, number>();
   readonly #closed = new AbortController();
   #isDraining = false;
-  #drained: Promise<void> | undefined;
-  #resolveDrained: (() => void) | undefined;
+  #drained: Deferred | undefined;
 
   /** @param onChange called when {@link unfinished} may have changed. */
   constructor(clock: Clock, onChange: () => void) {
@@ -82,10 +82,8 @@ export class RunningWork {
   /** Resolves once all work has returned, or the member has resumed. */
   async untilDrained(): Promise<void> {
     if (!this.#isDraining || this.#runs.size === 0) return;
-    this.#drained ??= new Promise((resolve) => {
-      this.#resolveDrained = resolve;
-    });
-    await this.#drained;
+    this.#drained ??= deferred();
+    await this.#drained.promise;
   }
 
   /**
@@ -124,7 +122,7 @@ export class RunningWork {
   }
 
   #endWait(): void {
-    this.#resolveDrained?.();
+    this.#drained?.resolve();
     this.#drained = undefined;
   }
 }

@@ -9,6 +9,7 @@ import {
   splitShard,
   withShardNames,
 } from '../../core/pool/shards.js';
+import { type Deferred, deferred } from '../../runtime/deferred.js';
 import { onAbort } from '../../runtime/timeouts.js';
 import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.js';
 import type { Leadership, Work } from '../../runtime/work/leader-task.js';
@@ -60,7 +61,7 @@ export class ShardedWork {
   #stopping: Promise<void> | undefined;
   /** The error with which `lead()` rejects. */
   #failure: unknown;
-  #settle: { readonly resolve: () => void; readonly reject: (failure: unknown) => void } | undefined;
+  #outcome: Deferred | undefined;
 
   constructor(group: ShardGroup, work: ShardWork | NamedShardWork, options: LeadOptions, deps: ShardedWorkDeps) {
     this.#group = group;
@@ -78,12 +79,10 @@ export class ShardedWork {
     const { signal } = this.#options;
     this.#join(this.#group);
     this.#blockUnfinished();
-    const over = new Promise<void>((resolve, reject) => {
-      this.#settle = { resolve, reject };
-    });
+    this.#outcome = deferred();
     const stopListening = onAbort(signal, () => void this.stop('lead() was aborted'));
     try {
-      await over;
+      await this.#outcome.promise;
       signal?.throwIfAborted();
     } finally {
       stopListening();
@@ -194,8 +193,8 @@ export class ShardedWork {
     await Promise.all([...this.#shards.values()].map((work) => work.close(reason, failure)));
     for (const shard of this.#shards.keys()) works.all.delete(electionOf(this.#group.group, shard));
     this.#failure ??= failure;
-    if (this.#failure === undefined) this.#settle?.resolve();
-    else this.#settle?.reject(this.#failure);
+    if (this.#failure === undefined) this.#outcome?.resolve();
+    else this.#outcome?.reject(this.#failure);
   }
 
   #workOn(election: ElectionName, name: string): Work {

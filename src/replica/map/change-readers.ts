@@ -2,6 +2,7 @@
 
 import { GraftError } from '../../base/errors.js';
 import { AsyncQueue } from '../../runtime/async-queue.js';
+import { deferred } from '../../runtime/deferred.js';
 import type { MapWatcher } from '../../runtime/map-calls.js';
 import { untilAborted } from '../../runtime/timeouts.js';
 import type { ChangeCursor, MapChange, MapChanges } from './change-history.js';
@@ -86,10 +87,7 @@ export class HistoryWatcher<Value> implements MapWatcher<Value> {
 
   async #untilChanged(): Promise<void> {
     const { listeners } = this.#store.machine.history;
-    let wake = (): void => undefined;
-    const changed = new Promise<void>((resolve) => {
-      wake = resolve;
-    });
+    const { promise: changed, resolve: wake } = deferred();
     this.#wake = wake;
     listeners.add(wake);
     try {

@@ -1,8 +1,9 @@
 import { GraftError } from '../../base/errors.js';
 import { SHORTAGE } from '../../core/replication/disk-budget.js';
 import { type Clock, calendarMs } from '../../runtime/clock.js';
+import { deferred } from '../../runtime/deferred.js';
 import { Host } from '../../runtime/host.js';
-import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import { nextTurn, timePassed, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { disksFull } from '../disk-space.js';
 import { jsonCodec, stringifyData } from '../json-codec.js';
 import { type HeapShortage, heapFull } from '../limits.js';
@@ -163,10 +164,8 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   /** Keeps the order of calls. Otherwise a delete could overtake the write of the same key that is catching up. */
   async #writeInTurn(command: WriteCommand<Value>, waiting: Waiting | undefined): Promise<MapResult> {
     const earlier = this.#lastWaiting;
-    let endTurn = (): void => undefined;
-    const turn: Promise<unknown> = new Promise<void>((resolve) => {
-      endTurn = resolve;
-    }).then(async () => {
+    const { promise: ended, resolve: endTurn } = deferred();
+    const turn: Promise<unknown> = ended.then(async () => {
       await earlier;
       if (this.#lastWaiting === turn) this.#lastWaiting = undefined;
     });
@@ -352,7 +351,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
       const { machineVersion = 1 } = election.status().replica ?? {};
       // The next proposal reports that the replica has closed.
       if (machineVersion >= TRANSACTIONS_VERSION || election.state === 'CLOSED') return true;
-      await new Promise<void>((resolve) => this.#clock.setTimer(UPGRADE_POLL_MS, resolve));
+      await timePassed(this.#clock, UPGRADE_POLL_MS);
     }
     return false;
   }
@@ -367,10 +366,6 @@ function withLimit<Value>(command: WriteCommand<Value>, limit: number): WriteCom
 
 function writesOf<Value>(command: WriteCommand<Value>): readonly MapWrite<Value>[] {
   return 'key' in command ? [command] : command.writes;
-}
-
-function nextTurn(clock: Clock): Promise<void> {
-  return new Promise((resolve) => clock.afterPendingInput(resolve));
 }
 
 function upgradeNeeded(): GraftError {

@@ -2,6 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import type { ScheduleRecord } from '../../base/schedule.js';
 import { MAX_RUN_REQUESTS } from '../../base/schedule-rules.js';
 import type { Timers } from '../clock.js';
+import { deferred } from '../deferred.js';
 
 const TIMEOUT_MS = 10_000;
 const MAX_REMEMBERED = 1_000;
@@ -40,10 +41,9 @@ export class RunRequests {
     if (this.#pending.size >= MAX_RUN_REQUESTS) {
       throw new GraftError('BUSY', `schedule ${this.#name} is recording ${MAX_RUN_REQUESTS} requests: try again later`);
     }
-    let settle: RunRequest['settle'] = () => undefined;
-    const result = new Promise<Date>((resolve, reject) => {
-      settle = (outcome) => (outcome instanceof GraftError ? reject(outcome) : resolve(outcome));
-    });
+    const { promise: result, resolve, reject } = deferred<Date>();
+    const settle: RunRequest['settle'] = (outcome) =>
+      outcome instanceof GraftError ? reject(outcome) : resolve(outcome);
     const request: RunRequest = { id, isSent: false, result, settle };
     this.#pending.set(id, request);
     const timer = this.#timers.setTimer(TIMEOUT_MS, () => {

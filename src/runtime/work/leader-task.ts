@@ -3,6 +3,7 @@ import { causeText, GraftError, isError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { WorkState } from '../../base/states.js';
 import type { Timers } from '../clock.js';
+import { deferred } from '../deferred.js';
 import { within } from '../timeouts.js';
 
 /** A leadership, as the work under `lead()` receives it. */
@@ -59,7 +60,7 @@ export class LeaderTask {
   readonly #work: Work;
   readonly #deps: LeaderTaskDeps;
   readonly #backoff: BackOff | undefined;
-  #settle: (failure: GraftError | undefined) => void = () => undefined;
+  readonly #outcome = deferred();
   #abort: AbortController | undefined;
   #lost: AbortController | undefined;
   #running: Promise<void> | undefined;
@@ -78,9 +79,7 @@ export class LeaderTask {
     this.#work = work;
     this.#deps = deps;
     this.#backoff = backoff;
-    this.ended = new Promise((resolve, reject) => {
-      this.#settle = (failure) => (failure === undefined ? resolve() : reject(failure));
-    });
+    this.ended = this.#outcome.promise;
   }
 
   get state(): WorkState {
@@ -137,6 +136,11 @@ export class LeaderTask {
     this.#stopped = true;
     await this.halt(reason);
     this.#settle(this.#failure ?? failure);
+  }
+
+  #settle(failure: GraftError | undefined): void {
+    if (failure === undefined) this.#outcome.resolve();
+    else this.#outcome.reject(failure);
   }
 
   #run(term: Term): void {

@@ -3,6 +3,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import type { GraftError } from '../../base/errors.js';
 import type { Message, MessageKind } from '../../base/messages.js';
 import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../../base/names.js';
+import { deferred } from '../../runtime/deferred.js';
 import type { Inquirer } from '../../transport/control/inquirer.js';
 import type { DriverContext, DriverPeer, NodeControls, RpcDriver } from '../../transport/rpc-driver.js';
 import { isSame, roundOf, route } from './samples.js';
@@ -100,7 +101,7 @@ export class Bench {
   /** Waits until `condition` is true. Checks it after every message and report. */
   async until(condition: () => boolean, what: string): Promise<void> {
     if (condition()) return;
-    const { promise, resolve } = withResolvers();
+    const { promise, resolve } = deferred();
     const check = () => {
       if (condition()) resolve();
     };
@@ -156,14 +157,6 @@ export class Bench {
     await Promise.allSettled(this.#peers.map((peer) => this.within(peer.driver.close(), `close of ${peer.id}`)));
     await this.network.close();
   }
-}
-
-function withResolvers(): { readonly promise: Promise<void>; readonly resolve: () => void } {
-  let resolve: () => void = () => undefined;
-  const promise = new Promise<void>((settled) => {
-    resolve = settled;
-  });
-  return { promise, resolve };
 }
 
 /** A fake node that records everything that the driver delivers or reports. */

@@ -13,6 +13,7 @@ import { type NodeBackend, type ServedSchedules, triggerServed } from '../../nod
 import { NodeReporter } from '../../node/node-reporter.js';
 import { type NodeStatus, StatusView } from '../../node/status.js';
 import { DeadlineTimer } from '../../runtime/deadline-timer.js';
+import { deferred } from '../../runtime/deferred.js';
 import { ownLocation } from '../../runtime/host.js';
 import { toTriggerOutcome } from '../../runtime/schedule/remote-trigger.js';
 import { within } from '../../runtime/timeouts.js';
@@ -53,8 +54,7 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
   readonly #sharedStatus = new SharedStatus();
   readonly #link: WorkerLink;
   readonly #pulse: NodeJS.Timeout;
-  #resolveStart: () => void = () => undefined;
-  #rejectStart: (error: Error) => void = () => undefined;
+  readonly #startOutcome = deferred();
   #joined: WorkerNodeFacts | undefined;
   #position: Position;
   #publishedSchedules: string | undefined;
@@ -86,10 +86,7 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
       changed: (work) => this.#callIgnoringErrors({ what: 'noteWork', work }),
       report: this.reporter.report,
     });
-    this.started = new Promise((resolve, reject) => {
-      this.#resolveStart = resolve;
-      this.#rejectStart = reject;
-    });
+    this.started = this.#startOutcome.promise;
     const hooks = { currentState: Boolean(handler.currentState), grantVote: Boolean(handler.grantVote) };
     const { cluster, timings, priority, observer, interop, preVote, firstTerm } = options.election;
     this.#position = this.reporter.hooks.position();
@@ -272,13 +269,13 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
         const origin = { cluster: settings.membership.name, id: settings.id, incarnation };
         this.#joined = event;
         this.reporter.identify(origin, this.#options.writeLine);
-        this.#resolveStart();
+        this.#startOutcome.resolve();
         return;
       }
       case 'startFailed':
         this.#hasStartFailed = true;
         // The worker ends first, since a rejected start must leave nothing running.
-        void this.#endWorker().then(() => this.#rejectStart(unpackError(event.error)));
+        void this.#endWorker().then(() => this.#startOutcome.reject(unpackError(event.error)));
         return;
       case 'stateChange':
         this.#onStateChange(event.change);
@@ -323,7 +320,8 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
   onWorkerExit(failure: GraftError | undefined): void {
     clearInterval(this.#pulse);
     if (this.#joined === undefined) {
-      if (!this.#hasStartFailed) this.#rejectStart(failure ?? new GraftError('NODE_CLOSED', 'start() was cancelled'));
+      if (!this.#hasStartFailed)
+        this.#startOutcome.reject(failure ?? new GraftError('NODE_CLOSED', 'start() was cancelled'));
       return;
     }
     if (failure === undefined || this.#isClosed) return;

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { GraftError } from '../../../base/errors.js';
+import { deferred } from '../../../runtime/deferred.js';
 import type { FromGuard, ProgramEnd, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
 import { type ProgramLeaseEnd, signalGroup, Watchdog } from './watchdog.js';
 
@@ -108,11 +109,6 @@ export class GuardProcess {
 /** The guard sends a liveness signal once a second. A busy machine may delay it. */
 const SILENCE_MS = 5_000;
 
-interface Settle {
-  readonly resolve: (ending: ProgramEnd) => void;
-  readonly reject: (error: Error) => void;
-}
-
 interface ProgramEvents {
   readonly started: (pid: number) => void;
   /** The program was asked to end. */
@@ -136,7 +132,7 @@ export class GuardedProgram {
   readonly #begunMs = performance.now();
   #pid: number | undefined;
   #wasKilled = false;
-  #settle: Settle | undefined;
+  readonly #outcome = deferred<ProgramEnd>();
 
   constructor(guard: GuardProcess, spec: RunSpec, events: ProgramEvents) {
     this.#guard = guard;
@@ -149,9 +145,7 @@ export class GuardedProgram {
       terminate: () => undefined,
       kill: () => this.#killGroup(),
     });
-    this.ended = new Promise((resolve, reject) => {
-      this.#settle = { resolve, reject };
-    });
+    this.ended = this.#outcome.promise;
     this.#run = guard.run(spec, (event) => this.#onEvent(event));
   }
 
@@ -182,9 +176,8 @@ export class GuardedProgram {
 
   guardLost(): void {
     this.#killGroup();
-    this.#end((settle) =>
-      settle.reject(new GraftError('INTERNAL', 'the guard process was killed, so the program is killed too')),
-    );
+    this.#end();
+    this.#outcome.reject(new GraftError('INTERNAL', 'the guard process was killed, so the program is killed too'));
   }
 
   #onEvent(event: RunEvent): void {
@@ -194,13 +187,15 @@ export class GuardedProgram {
     }
     if (event.kind === 'terminated') this.#events.terminated();
     if (event.kind === 'killed') this.#noteKilled();
-    if (event.kind === 'ended') this.#end((settle) => settle.resolve(event.ending));
+    if (event.kind === 'ended') {
+      this.#end();
+      this.#outcome.resolve(event.ending);
+    }
   }
 
-  #end(settle: (how: Settle) => void): void {
+  #end(): void {
     this.#watchdog.stop();
     this.#pid = undefined;
-    if (this.#settle !== undefined) settle(this.#settle);
   }
 
   /**
