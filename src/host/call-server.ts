@@ -1,9 +1,9 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { GroupNumber } from '../base/names.js';
 import type { MemberStep } from '../core/membership/membership-view.js';
+import { CallBudget } from './call-budget.js';
 import { CALL_KIND, CallCodec } from './call-codec.js';
 import type { GroupCopy } from './group-copy.js';
-import { CallBudget } from './host-limits.js';
 import { type HostParts, settlingMs } from './host-parts.js';
 import { type HostRequests, notRun } from './host-requests.js';
 import type { ServeOptions } from './options.js';

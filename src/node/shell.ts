@@ -18,11 +18,14 @@ import { LeaderTasks } from '../runtime/work/leader-tasks.js';
 import { type NodeControls, warmUpDriver } from '../transport/rpc-driver.js';
 import { NodeApi, type NodeBackend, type ServedSchedules, triggerServed } from './election-node.js';
 import { Eligibility } from './eligibility.js';
-import { EventLoopDelay, LeaderWatch, Measurements, TimingsWatch } from './health.js';
+import { EventLoopDelay } from './event-loop-delay.js';
+import { LeaderWatch } from './leader-watch.js';
 import { LeadershipTransfer } from './leadership-transfer.js';
+import { Measurements } from './measurements.js';
 import { NodeReporter } from './node-reporter.js';
 import type { ShellSettings } from './options.js';
 import { type NodeStatus, StatusView } from './status.js';
+import { TimingsWatch } from './timings-watch.js';
 import { Tracer } from './tracer.js';
 import { WarmUp } from './warm-up.js';
 

@@ -1,6 +1,6 @@
 // What the CLI makes of the answers of two voter sets (rule P13), and of clones (rule P14).
 import { expect, test } from 'vitest';
-import { poolTroublesOf } from '../../src/pool/client/pool-overview.js';
+import { poolTroublesOf } from '../../src/pool/client/voter-health.js';
 import { VoterReports } from '../../src/pool/client/voter-reports.js';
 import { seenSpread, voterReport } from './pool-reports.js';
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseTimings, type Timings } from '../../src/base/timings.js';
 import { type Measured, NOTHING_MEASURED } from '../../src/core/tuning/measured.js';
-import { TimingsWatch } from '../../src/node/health.js';
+import { TimingsWatch } from '../../src/node/timings-watch.js';
 
 const MINUTE = 60_000;
 

@@ -4,8 +4,8 @@ import type { CallLimit, ClusterClient, ClusterStatus } from '../../client/index
 import { mayBeStalled, STALL_MS } from '../../client/problems.js';
 import { parseGivenElection } from '../../core/pool/shard-names.js';
 import { VoterClient } from '../../pool/client/pool-client.js';
-import { missingOf, poolTroublesOf } from '../../pool/client/pool-overview.js';
 import { backendVerdict, electionVerdict, listedTroubles, poolVerdict } from '../../pool/client/pool-verdict.js';
+import { missingOf, poolTroublesOf } from '../../pool/client/voter-health.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';

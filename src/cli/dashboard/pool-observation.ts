@@ -1,6 +1,7 @@
 import { verdictMessages } from '../../base/verdict.js';
-import { isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/client/pool-overview.js';
+import type { PoolOverview } from '../../pool/client/pool-overview.js';
 import { poolVerdict } from '../../pool/client/pool-verdict.js';
+import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
 import { lastFailureText, problemText, shownProblemsOf, spreadText } from '../text/pool-text.js';
 import { scheduleViewOf } from '../text/schedule-text.js';
 import { elapsed } from '../text/time-text.js';

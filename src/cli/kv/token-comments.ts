@@ -5,7 +5,7 @@ import { access, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errnoOf } from '../../storage/files/file-system.js';
 import { makeDirectory, nodeFileSystem, syncDirectory } from '../../storage/files/node-file-system.js';
-import { readSegments } from '../../storage/segments/segments.js';
+import { readSegments } from '../../storage/segments/read-segments.js';
 
 /**
  * An empty file in the node's directory. `token-literal` records that the node has accepted such a line as a token.

@@ -1,11 +1,7 @@
 import { compareNames } from '../../core/pool/shards.js';
-import {
-  type ElectionOverview,
-  isShardOf,
-  type PoolOverview,
-  type SpreadOverview,
-} from '../../pool/client/pool-overview.js';
+import type { ElectionOverview, PoolOverview } from '../../pool/client/pool-overview.js';
 import { listedTroubles, poolVerdict, workProblemsOf } from '../../pool/client/pool-verdict.js';
+import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
 import { spreadText, workErrorText } from './pool-text.js';
 
 /** More changes than this in one shard group and one poll are summarised. */

@@ -2,7 +2,7 @@ import { shortLine } from '../../base/printable.js';
 import { verdictMessages } from '../../base/verdict.js';
 import { MAX_METADATA_LENGTH } from '../../core/pool/profile.js';
 import type { ElectionProblem } from '../../pool/client/election-problems.js';
-import { isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/client/pool-overview.js';
+import type { PoolOverview } from '../../pool/client/pool-overview.js';
 import {
   backendVerdict,
   electionVerdict,
@@ -10,6 +10,7 @@ import {
   poolVerdict,
   workProblemsOf,
 } from '../../pool/client/pool-verdict.js';
+import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
 import { fitLines, fitTable } from '../output/fit.js';
 import type { Terminal } from '../output/terminal.js';
 import { scheduleLines } from './schedule-text.js';

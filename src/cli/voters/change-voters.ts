@@ -3,7 +3,7 @@ import { type NodeId, parseNodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import { changeVoters } from '../../pool/client/change-voters.js';
 import { VoterClient } from '../../pool/client/pool-client.js';
-import { foreignVotersOf, votersOf } from '../../pool/client/pool-overview.js';
+import { foreignVotersOf, votersOf } from '../../pool/client/voter-health.js';
 import type { VoterList } from '../../pool/index.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Report } from '../../wire/pool/codec.js';

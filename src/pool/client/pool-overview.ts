@@ -1,15 +1,11 @@
-import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
-import { type ElectionName, isElectionName, type Session } from '../../core/pool/ids.js';
+import type { ElectionName } from '../../core/pool/ids.js';
 import { describeBucket, isSameBucket } from '../../core/pool/jetstream/bucket-identity.js';
-import { MAX_CLAIMS } from '../../core/pool/messages.js';
-import type { ReportedMember } from '../../core/pool/profile.js';
-import { compareNames, splitShard } from '../../core/pool/shards.js';
-import type { ShardHolder, ShardSpread } from '../../core/pool/status.js';
+import { compareNames } from '../../core/pool/shards.js';
 import type { BucketServer, BucketServers } from '../../transport/nats/jetstream/stream-settings.js';
 import type { MemberReport } from '../../wire/pool/bucket-json.js';
-import type { ElectionReport, PoolReport, Report } from '../../wire/pool/codec.js';
+import type { ElectionReport, Report } from '../../wire/pool/codec.js';
 import {
   type ElectionProblem,
   type MemberOverview,
@@ -18,6 +14,8 @@ import {
   problemsOf,
 } from './election-problems.js';
 import { omittedSchedulesOf, relayedSchedulesOf, schedulesOf } from './schedule-overview.js';
+import { isShardOf, type SpreadOverview, shardsOf, spreadsOf, spreadsOfMembers } from './spread-overview.js';
+import { missingOf, notInStepOf, poolTroublesOf, type VoterLag, votersOf } from './voter-health.js';
 
 /** The state of a pool, merged from the reports of all voters or, on JetStream, of all members. */
 export interface PoolOverview {
@@ -159,54 +157,8 @@ function leaderlessOf(elections: readonly ElectionOverview[]): readonly Election
   return elections.filter(({ leader }) => leader === undefined).map(({ election }) => election);
 }
 
-/** The shards that any member can take. */
-function shardsOf(reports: readonly Pick<MemberReport, 'groups'>[]): ReadonlySet<ElectionName> {
-  const all = reports.flatMap(({ groups }) => groups);
-  const names = all.flatMap(({ group, shards, names }) =>
-    (names ?? [...Array(Math.min(shards, MAX_CLAIMS)).keys()]).map((shard) => `${group}.${shard}`),
-  );
-  return new Set([...new Set(names)].filter(isElectionName));
-}
-
 export function isAllLed({ elections, spreads }: PoolOverview): boolean {
   return elections.every(({ leader }) => leader !== undefined) && spreads.every(({ leaderless }) => leaderless === 0);
-}
-
-/** The names on the latest list that any voter has reported. */
-export function votersOf(reports: readonly Report[]): readonly string[] {
-  let newest = reports[0];
-  for (const report of reports) if (report.listNumber > (newest?.listNumber ?? 0)) newest = report;
-  return newest?.voters ?? [];
-}
-
-export function missingOf(reports: readonly Report[]): readonly string[] {
-  return votersOf(reports).filter((voter) => !reports.some((report) => report.voter === voter));
-}
-
-/** The problems that need an operator. */
-export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
-  const voters = votersOf(reports);
-  const voting = reports.filter(({ voter, votes }) => votes && voters.includes(voter)).length;
-  const quorum = quorumSize(voters.length);
-  const meeting = reports.filter(({ membership }) => membership === 'meeting');
-  const waiting = new Set(meeting.flatMap(({ waitsFor }) => waitsFor));
-  if (waiting.size > 0 && meeting.length === reports.length) {
-    return [`the first start waits for ${[...waiting].join(', ')}: nobody is elected until then`];
-  }
-  const problems = [...reports.flatMap(voterProblemsOf), ...conflictsOf(reports)];
-  if (voting < quorum)
-    return [`${voting} of ${voters.length} voters vote: nobody can be elected, in any pool`, ...problems];
-  if (voting === quorum && voters.length > 1) {
-    return [`${voting} of ${voters.length} voters vote: one more loss, and no service has a leader`, ...problems];
-  }
-  return problems;
-}
-
-function voterProblemsOf({ voter, votes, membership, waitsFor }: Report): readonly string[] {
-  if (membership === 'replaced') return [`${voter} runs with a directory that was replaced or removed: stop it`];
-  if (membership !== 'joining') return votes ? [] : [`${voter} does not vote yet`];
-  const silent = waitsFor.length > 0 ? `, and waits for ${waitsFor.join(', ')}` : '';
-  return [`${voter} is joining with a new directory${silent}`];
 }
 
 function electionOf(election: ElectionName, listed: readonly ElectionReport[], quorum: number): ElectionOverview {
@@ -226,26 +178,6 @@ function electionOf(election: ElectionName, listed: readonly ElectionReport[], q
   };
 }
 
-/** Returns the voters of other sets that any of these reports names (rule P13, voter sets). */
-export function foreignVotersOf(reports: readonly Report[]): readonly NodeId[] {
-  return [...new Set(reports.flatMap(({ foreignVoters = [] }) => foreignVoters))].sort();
-}
-
-/** Describes foreign voters and clones, with the remedy. */
-function conflictsOf(reports: readonly Report[]): readonly string[] {
-  const foreign = foreignVotersOf(reports);
-  const clones = reports
-    .filter(({ isDuplicate }) => isDuplicate)
-    .map(
-      ({ voter }) => `DUPLICATE_ID: two processes run with the directory of ${voter}, and neither votes: stop the copy`,
-    );
-  if (foreign.length === 0) return clones;
-  return [
-    `FOREIGN_VOTER: another voter set uses this NATS account (${foreign.join(', ')}): stop the one that does not belong here`,
-    ...clones,
-  ];
-}
-
 /** At most one problem, since the members usually all report the same. */
 function bucketTroubleOf(reports: readonly MemberReport[]): readonly string[] {
   const [reported] = reports.flatMap(({ trouble }) => trouble ?? []).sort();
@@ -259,130 +191,4 @@ function bucketTroubleOf(reports: readonly MemberReport[]): readonly string[] {
     `${one.member} uses ${describeBucket(one.bucket)}, but ${other.member} uses ${describeBucket(other.bucket)}: give ` +
       'all members the same bucket and JetStream domain (jetstreamDomain, --js-domain)',
   ];
-}
-
-/** A voter that responds and votes, but knows less than the others. */
-export interface VoterLag {
-  readonly voter: string;
-  readonly reason: string;
-}
-
-/** Each leader that a lagging voter does not know can tolerate one failure fewer. */
-function notInStepOf(
-  reports: readonly Report[],
-  spreads: readonly SpreadOverview[],
-  quorum: number,
-): readonly VoterLag[] {
-  const ledOf = ({ pools }: Report) => pools.reduce((sum, { ledCount }) => sum + ledCount, 0);
-  const led = reports.map(ledOf).sort((one, other) => other - one)[quorum - 1] ?? 0;
-  const newest = Math.max(...reports.map(({ listNumber }) => listNumber));
-  // Voters respond at slightly different times, so they may differ by the shards that are moving.
-  const moving = spreads.reduce((sum, { leaderless, toMove }) => sum + leaderless + toMove, 0);
-  return reports.flatMap((report) => {
-    const { voter, votes, listNumber } = report;
-    if (!votes) return [];
-    if (ledOf(report) + moving < led) {
-      return [
-        {
-          voter,
-          reason: `grants leases to ${ledOf(report).toLocaleString('en')} of ${led.toLocaleString('en')} leaders`,
-        },
-      ];
-    }
-    return listNumber < newest ? [{ voter, reason: 'has an older list of voters' }] : [];
-  });
-}
-
-/** The distribution of a shard group over its members, merged from all reports. */
-export interface SpreadOverview extends ShardSpread {
-  /** Sorted by name. `share` is the number of shards that each leads once the group is balanced. */
-  readonly holders: readonly (ShardHolder & { readonly share: number; readonly isDraining?: true })[];
-  readonly leaderless: number;
-  /** How many shards must still move until the group is balanced. */
-  readonly toMove: number;
-}
-
-export function spreadsOf(reports: readonly PoolReport[], quorum: number): readonly SpreadOverview[] {
-  const all = reports.flatMap(({ spreads }) => spreads);
-  const groups = [...new Set(all.map(({ group }) => group))].sort();
-  const draining = drainingOf(reports.flatMap(({ members = [] }) => members));
-  return groups.map((group) => {
-    const listed = all.filter((each) => each.group === group);
-    const shards = Math.max(...listed.map((each) => each.shards));
-    const isNamed = listed.some((each) => each.isNamed === true);
-    return spreadOf({ group, shards, isNamed, holders: holdersOf(listed, quorum) }, draining);
-  });
-}
-
-/** The equivalent of {@link spreadsOf} on JetStream. */
-function spreadsOfMembers(
-  reports: readonly MemberReport[],
-  elections: readonly { readonly election: ElectionName; readonly session: Session | undefined }[],
-): readonly SpreadOverview[] {
-  const all = reports.flatMap(({ groups }) => groups);
-  return [...new Set(all.map(({ group }) => group))].sort().map((group) => {
-    const offers = all.filter((each) => each.group === group);
-    const isNamed = offers.some(({ names }) => names !== undefined);
-    const known = shardsOf([{ groups: offers }]);
-    const shards = known.size;
-    const ofGroup = elections.filter(({ election }) => known.has(election));
-    const holders = reports.flatMap(({ member, session, groups }) => {
-      const led = ofGroup.filter((each) => each.session === session).length;
-      // A member that has left the group leads its shards until their work has drained.
-      return led > 0 || groups.some((each) => each.group === group) ? [{ member, session, led }] : [];
-    });
-    return spreadOf({ group, shards, isNamed, holders }, drainingOf(reports));
-  });
-}
-
-function drainingOf(members: readonly Pick<ReportedMember, 'session' | 'profile'>[]): ReadonlySet<Session> {
-  return new Set(members.filter(({ profile }) => profile?.isDraining === true).map(({ session }) => session));
-}
-
-export function isShardOf(spreads: readonly Omit<ShardSpread, 'holders'>[], election: ElectionName): boolean {
-  const place = splitShard(election);
-  return spreads.some(({ group, shards, isNamed, hasEscapedNames }) => {
-    if (hasEscapedNames === true) return election.startsWith(`${group}.`);
-    return place?.group === group && (isNamed === true || (typeof place.key === 'number' && place.key < shards));
-  });
-}
-
-/** A member leads as many shards as a quorum reports. A single voter may have just restarted. */
-function holdersOf(listed: readonly ShardSpread[], quorum: number): readonly ShardHolder[] {
-  const counts = new Map<number, { readonly member: ShardHolder['member']; readonly led: number[] }>();
-  for (const { member, session, led } of listed.flatMap(({ holders }) => holders)) {
-    const known = counts.get(session) ?? { member, led: [] };
-    known.led.push(led);
-    counts.set(session, known);
-  }
-  return [...counts].map(([session, { member, led }]) => {
-    return { member, session, led: led.sort((one, other) => other - one)[quorum - 1] ?? 0 };
-  });
-}
-
-function spreadOf(
-  { group, shards, isNamed, holders: unsorted }: ShardSpread,
-  draining: ReadonlySet<Session>,
-): SpreadOverview {
-  const sorted = unsorted.toSorted(
-    (one, other) => one.member.localeCompare(other.member, 'en', { numeric: true }) || one.session - other.session,
-  );
-  const active = sorted.filter(({ session }) => !draining.has(session));
-  const base = Math.floor(shards / active.length);
-  // The remainder goes to the members that already lead the most.
-  const withExtra = new Set(active.toSorted((one, other) => other.led - one.led).slice(0, shards % active.length));
-  const holders = sorted.map((holder) => {
-    if (draining.has(holder.session)) return { ...holder, share: 0, isDraining: true as const };
-    return { ...holder, share: withExtra.has(holder) ? base + 1 : base };
-  });
-  const allLed = holders.reduce((sum, { led }) => sum + led, 0);
-  const toMove = holders.reduce((sum, { led, share }) => sum + Math.max(0, led - share), 0);
-  return {
-    group,
-    shards,
-    ...(isNamed === true && { isNamed }),
-    holders,
-    leaderless: Math.max(0, shards - allLed),
-    toMove,
-  };
 }

@@ -9,7 +9,8 @@ import {
   verdictFrom,
 } from '../../base/verdict.js';
 import type { ElectionProblem } from './election-problems.js';
-import { isShardOf, type PoolOverview, type SpreadOverview } from './pool-overview.js';
+import type { PoolOverview } from './pool-overview.js';
+import { isShardOf, type SpreadOverview } from './spread-overview.js';
 
 /** The worst finding decides the headline. */
 const HEADLINES = {

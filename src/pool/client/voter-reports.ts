@@ -1,7 +1,7 @@
 import { quorumSize } from '../../base/quorum.js';
 import { isSameSet } from '../../core/pool/reconfiguration/voter-sets.js';
 import type { Report } from '../../wire/pool/codec.js';
-import { foreignVotersOf, votersOf } from './pool-overview.js';
+import { foreignVotersOf, votersOf } from './voter-health.js';
 
 /** The most answers to one question that are kept. */
 const MAX_REPORTS = 1_000;

@@ -14,10 +14,11 @@ import { makeDirectory } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
 import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../wal/batch-file.js';
 import { type EntryRange, entriesIn } from './entry-places.js';
+import type { Segment } from './log-directory.js';
 import type { LogOwner, LogPorts, LogStorage, SnapshotPlace, StoredLog } from './log-storage.js';
+import { otherKindError, outlineOf, readSegments } from './read-segments.js';
 import { decodeWrite } from './records.js';
 import { SegmentedLog, type SegmentedLogOptions } from './segmented-log.js';
-import { otherKindError, outlineOf, readSegments, type Segment } from './segments.js';
 import { readSnapshotPlaces } from './snapshot-files.js';
 
 /** The nominal file that a directory's lock is named after. */

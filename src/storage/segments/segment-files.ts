@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { type LogFileHandle, unlessMissing } from '../files/file-system.js';
 import { ReusedMemory } from '../files/reused-memory.js';
 import { BATCH_BLOCK_BYTES, BatchFile, blocksOf, encodeFirstBatch } from '../wal/batch-file.js';
-import type { LogDirectory } from './segments.js';
+import type { LogDirectory } from './log-directory.js';
 
 const SPARE_NAME = /^\d{16}\.spare$/;
 /** Bounds the spares, so that a log that was once very long does not hold its disk space forever. */

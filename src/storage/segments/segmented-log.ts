@@ -10,19 +10,12 @@ import { DurableMarker } from '../shared/durable-marker.js';
 import { BATCH_BLOCK_BYTES, BatchFile, blocksOf, readBatch } from '../wal/batch-file.js';
 import { GroupCommit } from '../wal/group-commit.js';
 import { EntryPlaces, type EntryRange, entriesIn, indexAfter, type WritePlace } from './entry-places.js';
+import { type Segment, segmentPath } from './log-directory.js';
 import type { LogPorts, LogVolume, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.js';
+import { isCorruption, outlineOf, readSegments } from './read-segments.js';
 import { decodeWrite, encodeWrite } from './records.js';
 import { type SegmentDirectory, SegmentFiles, SHORT_SHARE } from './segment-files.js';
-import {
-  announce,
-  corruptSegment,
-  isCorruption,
-  outlineOf,
-  readSegments,
-  type Segment,
-  type StoredSegments,
-  segmentPath,
-} from './segments.js';
+import { announce, corruptSegment, type StoredSegments } from './segment-replay.js';
 import { type SnapshotDirectory, SnapshotFiles } from './snapshot-files.js';
 import { readWholeSnapshot, writeSnapshot } from './snapshot-streams.js';
 import { WrittenCheck } from './written-check.js';

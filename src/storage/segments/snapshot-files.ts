@@ -7,8 +7,9 @@ import { ByteQueue, ChunkSplitter } from '../../wire/replica/state-chunks.js';
 import { createFile, discardFile, publishFile } from '../files/durable-writes.js';
 import { type BasicFileHandle, type LogFileHandle, logFailure, unlessMissing } from '../files/file-system.js';
 import { BATCH_BLOCK_BYTES } from '../wal/batch-file.js';
+import { type LogDirectory, SNAPSHOT_NAME as NAME, numberInName } from './log-directory.js';
 import type { SnapshotPlace, SnapshotReader, SnapshotStreams, SnapshotWriter } from './log-storage.js';
-import { isCorruption, type LogDirectory, SNAPSHOT_NAME as NAME, numberInName } from './segments.js';
+import { isCorruption } from './read-segments.js';
 import { frameState, type SnapshotDefect, SnapshotFile, StateDigest, type StateFrame } from './snapshot-format.js';
 
 const TEMPORARY_NAME = /^snapshot(\.\d+)?\.tmp$/;

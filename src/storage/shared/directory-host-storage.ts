@@ -13,7 +13,7 @@ import {
   parseDirectory,
 } from '../segments/directory-log-storage.js';
 import type { LogOwner } from '../segments/log-storage.js';
-import { readSegments } from '../segments/segments.js';
+import { readSegments } from '../segments/read-segments.js';
 import type { CleaningLimits } from './cleaner.js';
 import type { HostStorage, HostStoragePorts, SharedLog } from './host-storage.js';
 import { SegmentedSharedLog } from './shared-log.js';

@@ -1,7 +1,9 @@
 import type { GroupNumber } from '../../base/names.js';
 import type { SegmentFileSystem } from '../files/file-system.js';
+import type { Segment } from '../segments/log-directory.js';
 import type { LogOwner } from '../segments/log-storage.js';
-import { announce, readSegments, type Segment } from '../segments/segments.js';
+import { readSegments } from '../segments/read-segments.js';
+import { announce } from '../segments/segment-replay.js';
 import { readSnapshotPlaces } from '../segments/snapshot-files.js';
 import { parseCopyFile, prefixOf } from './copy-snapshots.js';
 import { SharedIndex } from './shared-index.js';

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import type { LogEntry } from '../../core/replication/log.js';
 import { logFailure, type SegmentFileSystem } from '../files/file-system.js';
 import { entriesIn } from '../segments/entry-places.js';
-import { corruptSegment } from '../segments/segments.js';
+import { corruptSegment } from '../segments/segment-replay.js';
 import type { PlacedEntries } from './copy.js';
 import { decodeChange } from './records.js';
 import type { AddressedSegment, SharedIndex } from './shared-index.js';

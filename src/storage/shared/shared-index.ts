@@ -3,7 +3,7 @@ import { causeText, GraftError } from '../../base/errors.js';
 import type { GroupNumber } from '../../base/names.js';
 import { diagnose } from '../../base/remedies.js';
 import type { LogEntry, LogIndex } from '../../core/replication/log.js';
-import type { EntryObserver } from '../segments/segments.js';
+import type { EntryObserver } from '../segments/log-directory.js';
 import { Copy } from './copy.js';
 import { type CopyFile, parseCopyFile } from './copy-snapshots.js';
 import { markedIndex } from './durable-marker.js';

@@ -6,7 +6,7 @@ import { Output } from '../../../src/cli/output/output.js';
 import { Terminal } from '../../../src/cli/output/terminal.js';
 import { spreadLines } from '../../../src/cli/text/pool-text.js';
 import { parseElectionName, parsePoolName } from '../../../src/core/pool/ids.js';
-import { spreadsOf } from '../../../src/pool/client/pool-overview.js';
+import { spreadsOf } from '../../../src/pool/client/spread-overview.js';
 import type { PoolReport } from '../../../src/wire/pool/codec.js';
 
 /** Makes the report of a voter that sees members `m1`, `m2` and so on lead so many shards. */

@@ -2,9 +2,9 @@
 import { crc32 } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { ReusedMemory } from '../../../src/storage/files/reused-memory.js';
+import { segmentPath } from '../../../src/storage/segments/log-directory.js';
 import { SegmentFiles } from '../../../src/storage/segments/segment-files.js';
 import { SegmentedLog } from '../../../src/storage/segments/segmented-log.js';
-import { segmentPath } from '../../../src/storage/segments/segments.js';
 import { BatchFile, encodeFirstBatch, readBatches } from '../../../src/storage/wal/batch-file.js';
 import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
 import { entry, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.js';

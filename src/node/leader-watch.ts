@@ -1,0 +1,111 @@
+import type { GraftError } from '../base/errors.js';
+import { type Message, senderOf } from '../base/messages.js';
+import type { NodeId } from '../base/names.js';
+import { diagnose, type Remedy } from '../base/remedies.js';
+import type { Elector } from '../core/election/elector.js';
+import type { Settings } from '../core/election/options.js';
+import type { Clock, Timers } from '../runtime/clock.js';
+import type { Eligibility } from './eligibility.js';
+
+export interface LeaderWatchOptions {
+  readonly settings: Settings;
+  /** The voters of a replica change. */
+  readonly elector: Pick<Elector, 'electorate'>;
+  readonly eligibility: Eligibility;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly report: (error: GraftError) => void;
+  readonly remedy: (() => Remedy | undefined) | undefined;
+}
+
+/** A missing leader is reported after this time, or after three election timeouts if that is longer. */
+const NO_LEADER_TIMEOUT_MS = 30_000;
+const ELECTIONS_PER_TIMEOUT = 3;
+
+/**
+ * Reports a long period without a leader, once per period. Otherwise a cluster in which every instance is configured as
+ * an observer would fail silently.
+ */
+export class LeaderWatch {
+  readonly #options: LeaderWatchOptions;
+  readonly #timeoutMs: number;
+  /** The voters from which a message has arrived since the leader was lost. */
+  readonly #reachable = new Set<NodeId>();
+  /** Undefined while a leader is known, and after the report. */
+  #missingSinceMs: number | undefined;
+  /**
+   * There is at most one alarm. It is not cancelled when a leader appears, since gaps may be frequent and most are
+   * short.
+   */
+  #isAlarmSet = false;
+
+  constructor(options: LeaderWatchOptions) {
+    this.#options = options;
+    this.#timeoutMs = Math.max(
+      NO_LEADER_TIMEOUT_MS,
+      ELECTIONS_PER_TIMEOUT * options.settings.timings.electionTimeoutMaxMs,
+    );
+  }
+
+  /** Must also be called at the start. */
+  noteLeader(leader: NodeId | undefined): void {
+    this.#missingSinceMs = leader === undefined ? this.#options.clock.nowMs() : undefined;
+    this.#reachable.clear();
+    if (leader === undefined) this.#setAlarm(this.#timeoutMs);
+  }
+
+  #setAlarm(delayMs: number): void {
+    if (this.#isAlarmSet) return;
+    this.#isAlarmSet = true;
+    this.#options.timers.setTimer(delayMs, () => this.#check());
+  }
+
+  #check(): void {
+    this.#isAlarmSet = false;
+    if (this.#missingSinceMs === undefined) return;
+    const leftMs = this.#missingSinceMs + this.#timeoutMs - this.#options.clock.nowMs();
+    if (leftMs > 0) {
+      this.#setAlarm(leftMs);
+      return;
+    }
+    this.#missingSinceMs = undefined;
+    this.#report();
+  }
+
+  /** Called for every message, so it returns at once while a leader is known. */
+  noteMessage(message: Message): void {
+    if (this.#missingSinceMs === undefined) return;
+    const sender = senderOf(message);
+    // Only configured voters are recorded, since unknown senders could grow the set without bound.
+    if (sender !== undefined && this.#otherVoters.includes(sender)) this.#reachable.add(sender);
+  }
+
+  #report(): void {
+    const text =
+      `no leader was known for ${Math.round(this.#timeoutMs / 1000)} s${this.#silentVoters()}: a majority of the voters ` +
+      `must run, reach each other, and have one among them that may lead${this.#ownReason()}`;
+    this.#options.report(diagnose('NO_LEADER', { text, remedy: this.#options.remedy?.() }));
+  }
+
+  /** Empty if the cluster has a size and no list of voters. */
+  get #otherVoters(): readonly NodeId[] {
+    const { elector, settings } = this.#options;
+    return elector.electorate.voters?.filter((voter) => voter !== settings.id) ?? [];
+  }
+
+  #silentVoters(): string {
+    const silent = this.#otherVoters.filter((voter) => !this.#reachable.has(voter));
+    return silent.length === 0 ? '' : `, and no message arrived from ${silent.join(', ')}`;
+  }
+
+  #ownReason(): string {
+    const { observer, priority } = this.#options.settings;
+    if (observer) return '; this node is an observer, and observers never vote or lead';
+    if (priority === 0) return '; this node has priority 0, and so never leads';
+    const { canLead, work } = this.#options.eligibility;
+    if (canLead || (work !== 'failed' && work !== 'stopping')) return '';
+    return `; this node does not campaign, since its work under lead() ${
+      work === 'failed' ? 'has failed' : 'was aborted and has not returned'
+    }`;
+  }
+}
