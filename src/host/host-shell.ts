@@ -6,7 +6,8 @@ import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/envir
 import type { ReplicaControl } from '../replica/replica-control.js';
 import { drawStorageId } from '../replica/replica-log.js';
 import type { Clock } from '../runtime/clock.js';
-import { drawIncarnation, Host } from '../runtime/host.js';
+import { drawIncarnation } from '../runtime/process-identity.js';
+import { Runtime } from '../runtime/runtime.js';
 import { within } from '../runtime/timeouts.js';
 import type { SharedLog } from '../storage/shared/host-storage.js';
 import type { LaneName } from './bundles.js';
@@ -100,7 +101,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     const machine = new CatalogueMachine();
     const parsed = parseHostOptions(options, machine);
     // Thousands of groups need one timer of the event loop, whatever the driver.
-    const shared = options.clock || options.rpc.shared ? parsed.catalogue.host : new Host();
+    const shared = options.clock || options.rpc.shared ? parsed.catalogue.runtime : new Runtime();
     const { clock } = shared;
     const { rng, signal } = parsed.catalogue;
     signal?.throwIfAborted();
@@ -113,7 +114,10 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     });
     const { id } = parsed.catalogue.settings;
     const disk = new HostDisk({ id, clock, log, isReachable: (peer) => host?.facts.isReachable(peer) ?? true });
-    const settings = { ...parsed, catalogue: { ...parsed.catalogue, host: shared, clock, storage: log.storageOf(0) } };
+    const settings = {
+      ...parsed,
+      catalogue: { ...parsed.catalogue, runtime: shared, clock, storage: log.storageOf(0) },
+    };
     const environment: ReplicaEnvironment = {
       ...standaloneEnvironment(clock),
       createSpace: (deps) => disk.createSpace(0, deps),

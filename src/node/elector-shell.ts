@@ -5,7 +5,7 @@ import type { Effect } from '../core/election/effects.js';
 import { Elector } from '../core/election/elector.js';
 import type { Input, InputContext } from '../core/election/inputs.js';
 import { settle } from '../core/election/options.js';
-import { drawIncarnation, ownLocation } from '../runtime/host.js';
+import { drawIncarnation, ownLocation } from '../runtime/process-identity.js';
 import type { StepResult } from '../runtime/step-loop.js';
 import { warn } from '../runtime/warnings.js';
 import type { DurableState } from '../storage/vote-file/term-log.js';

@@ -23,8 +23,8 @@ import {
 } from '../core/election/options.js';
 import type { Clock } from '../runtime/clock.js';
 import { calendarMs } from '../runtime/clock.js';
-import { CLOCK, Host, RNG } from '../runtime/host.js';
 import { type LoggerLike, lineWriter, type WriteLine } from '../runtime/logger.js';
+import { CLOCK, RNG, Runtime } from '../runtime/runtime.js';
 import { ABORT_SIGNAL } from '../runtime/timeouts.js';
 import { FileLog } from '../storage/vote-file/file-log.js';
 import type { DurableState, TermLog } from '../storage/vote-file/term-log.js';
@@ -81,7 +81,7 @@ export interface CommonSettings {
 /** What a `Shell` needs, whatever its core. */
 export interface ShellSettings extends Omit<CommonSettings, 'id' | 'election'> {
   readonly rpc: RpcDriver;
-  readonly host: Host;
+  readonly runtime: Runtime;
   readonly clock: Clock;
   readonly rng: Rng;
 }
@@ -124,10 +124,10 @@ export function parseNodeOptions(options: NodeOptions): NodeSettings {
 export function parseShellOptions(options: NodeOptions): CommonSettings & ShellSettings {
   const common = parseCommonOptions(options, NODE_OPTIONS);
   const rpc = checkValue('rpc', options.rpc, DRIVER);
-  const host = Host.of(options.clock, rpc.shared);
+  const runtime = Runtime.of(options.clock, rpc.shared);
   const rng = options.rng ?? { next: Math.random };
   // The spread comes last. Otherwise V8 gives the settings of each node a hidden class of their own.
-  return { rpc, host, clock: host.clock, rng, ...common };
+  return { rpc, runtime, clock: runtime.clock, rng, ...common };
 }
 
 /**

@@ -10,7 +10,7 @@ import type { Elector } from '../core/election/elector.js';
 import type { Input, InputContext } from '../core/election/inputs.js';
 import type { Settings } from '../core/election/options.js';
 import { instantOf } from '../runtime/clock.js';
-import { ownLocation } from '../runtime/host.js';
+import { ownLocation } from '../runtime/process-identity.js';
 import { StepLoop, type StepResult } from '../runtime/step-loop.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
 import type { WarmUpSchedule } from '../runtime/warm-up.js';
@@ -66,7 +66,8 @@ export const CLOSE_TIMEOUT_MS = 2000;
  * ```
  *
  * `LeadershipTransfer` drains work before stepping down, `Eligibility` decides whether this node campaigns, and
- * `StatusView` answers by the clock. `Tracer` and the classes of health.ts only observe.
+ * `StatusView` answers by the clock. `Tracer`, `Measurements`, `EventLoopDelay`, `TimingsWatch` and `LeaderWatch` only
+ * observe, and never influence the election.
  */
 export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend {
   /** The election half of the core. The shell only reads it; inputs go through {@link loop}. */
@@ -105,14 +106,14 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     remedies: ShellRemedies,
     publisher?: StatusPublisher,
   ) {
-    const { host, clock, rng, drainTimeoutMs } = options;
+    const { runtime, clock, rng, drainTimeoutMs } = options;
     const { settings } = elector;
     const { timings, leaseMs } = settings;
     this.elector = elector;
     this.settings = settings;
     this.#options = options;
     this.#publisher = publisher;
-    host.keepPaceWith(timings.heartbeatIntervalMs);
+    runtime.keepPaceWith(timings.heartbeatIntervalMs);
     this.#location = ownLocation(clock);
     this.#view = new StatusView(elector, clock.nowMs());
     this.tracer = new Tracer(elector);
@@ -160,7 +161,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     });
     // Observers never campaign, and interop mode runs other code than the warm-up does.
     if (settings.observer || settings.interop) return;
-    this.#warmUps = host.warmUps('election', {
+    this.#warmUps = runtime.warmUps('election', {
       rng,
       timers,
       run: (pause) => new WarmUp(elector.nextTerm, (message) => this.#warmUpDriver(message)).run(pause),

@@ -3,7 +3,7 @@ import { describe } from '../base/names.js';
 import { isPoolName, type PoolName, type Session } from '../core/pool/ids.js';
 import type { PoolMessage } from '../core/pool/messages.js';
 import type { Clock } from '../runtime/clock.js';
-import { Host, SharedParts } from '../runtime/host.js';
+import { Runtime, SharedParts } from '../runtime/runtime.js';
 import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 import { MAX_FRAGMENTED_BYTES, withFragments } from '../transport/fragments.js';
 import { TypedChannel } from '../transport/typed-channel.js';
@@ -74,7 +74,7 @@ export function parseDriver(rpc: ChannelDriver | undefined): ChannelDriver {
   );
 }
 
-/** Members and voters whose drivers share a `NatsLink` share its host, as nodes do. */
-export function hostOf(clock: Clock | undefined, driver: object): Host {
-  return Host.of(clock, 'shared' in driver && driver.shared instanceof SharedParts ? driver.shared : undefined);
+/** Members and voters whose drivers share a `NatsLink` share its runtime, as nodes do. */
+export function runtimeOf(clock: Clock | undefined, driver: object): Runtime {
+  return Runtime.of(clock, 'shared' in driver && driver.shared instanceof SharedParts ? driver.shared : undefined);
 }

@@ -9,7 +9,7 @@ import { VoterDurableState } from '../core/pool/voter/journal.js';
 import type { VoterEffect, VoterInput } from '../core/pool/voter/voter-io.js';
 import { VoterRules } from '../core/pool/voter/voter-rules.js';
 import type { Timers } from '../runtime/clock.js';
-import type { Host } from '../runtime/host.js';
+import type { Runtime } from '../runtime/runtime.js';
 import { StepLoop } from '../runtime/step-loop.js';
 import { SteppedClock, type WarmUpSchedule } from '../runtime/warm-up.js';
 import type { ControlMessage } from '../wire/pool/codec.js';
@@ -38,17 +38,17 @@ interface Phase {
 }
 
 interface WarmUpDeps {
-  readonly host: Host;
+  readonly runtime: Runtime;
   readonly rng: Rng;
   readonly signal: AbortSignal | undefined;
 }
 
 /** Warms up once, then periodically until the schedule is stopped. Rejects with the reason of `signal` if that aborts. */
 export async function startWarmUps(
-  { host, rng, signal }: WarmUpDeps,
+  { runtime, rng, signal }: WarmUpDeps,
   timers: Timers,
 ): Promise<WarmUpSchedule | undefined> {
-  const warmUps = host.warmUps('pool', { rng, timers, run: (pause) => new PoolWarmUp().run(pause) });
+  const warmUps = runtime.warmUps('pool', { rng, timers, run: (pause) => new PoolWarmUp().run(pause) });
   await warmUps?.start(signal);
   warmUps?.repeat();
   return warmUps;

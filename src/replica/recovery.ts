@@ -2,7 +2,7 @@ import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '..
 import { checkOptions, type OptionTable, ofType, required } from '../base/options.js';
 import type { Rng } from '../base/random.js';
 import type { Clock } from '../runtime/clock.js';
-import { CLOCK, RNG } from '../runtime/host.js';
+import { CLOCK, RNG } from '../runtime/runtime.js';
 import { openFailure } from '../storage/files/denied-access.js';
 import { unlessMissing } from '../storage/files/file-system.js';
 import { giveAwayDirectory } from '../storage/files/ownership.js';

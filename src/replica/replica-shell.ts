@@ -13,7 +13,7 @@ import type { Comparison, ReplicaMessage } from '../core/replication/messages.js
 import { watchForStall } from '../node/log-writer.js';
 import { CLOSE_TIMEOUT_MS, closeSafely, Shell } from '../node/shell.js';
 import type { NodeStatus } from '../node/status.js';
-import { drawIncarnation, ownLocation } from '../runtime/host.js';
+import { drawIncarnation, ownLocation } from '../runtime/process-identity.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
 import { logIdOf } from '../wire/replica/persistent-formats.js';
 import { administer, administeredReplica } from './admin.js';

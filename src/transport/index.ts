@@ -23,7 +23,7 @@ export {
   parseClusterName,
   parseNodeId,
 } from '../base/names.js';
-export { SharedParts } from '../runtime/host.js';
+export { SharedParts } from '../runtime/runtime.js';
 export { decodeFrame, decodeMessage, encodeFrame, encodeMessage, MAX_PAYLOAD_BYTES } from '../wire/election/codec.js';
 export type { Channel, ChannelContext, ChannelDriver } from './channel-driver.js';
 export { type ControlPermissions, ControlServer } from './control/control-server.js';

@@ -2,7 +2,7 @@ import type { GraftError } from '../base/errors.js';
 import type { Message } from '../base/messages.js';
 import type { ClusterName, NodeId } from '../base/names.js';
 import type { ScheduleStatus } from '../base/schedule.js';
-import type { SharedParts } from '../runtime/host.js';
+import type { SharedParts } from '../runtime/runtime.js';
 
 /** What operators may query and command over the driver's transport. */
 export interface NodeControls {

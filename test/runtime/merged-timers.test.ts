@@ -1,6 +1,6 @@
 /** One timer of the event loop, and one turn, for all nodes of a process. */
 import { describe, expect, test } from 'vitest';
-import { MergedTimers, type NativeTimers } from '../../src/runtime/host.js';
+import { MergedTimers, type NativeTimers } from '../../src/runtime/merged-timers.js';
 import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
 
 /** Merged timers on simulated time, and the number of native timers that they have set. */

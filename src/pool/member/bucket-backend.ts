@@ -59,7 +59,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     const { promiseMs } = bucketSettings;
     this.rules = new BucketMemberRules({ settings: { ...settings.member, promiseMs }, rng: settings.rng });
     this.promiseMs = promiseMs;
-    this.scheduleStore = new BucketScheduleStore(settings.pool, settings.host.clock, this.#nextRequest);
+    this.scheduleStore = new BucketScheduleStore(settings.pool, settings.runtime.clock, this.#nextRequest);
     this.#settings = settings;
     this.#bucketSettings = bucketSettings;
     this.#profile = profile;
@@ -132,11 +132,11 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   }
 
   createLeaderSource(timers: Timers): BucketLeaders {
-    const { pool, host } = this.#settings;
+    const { pool, runtime } = this.#settings;
     const read = (request: number, key: string) => this.#bucket?.read(request, `${pool}.${key}`);
     this.#leaders = new BucketLeaders({
       timers,
-      clock: host.clock,
+      clock: runtime.clock,
       promiseMs: this.promiseMs,
       nextRequest: this.#nextRequest,
       read,
@@ -213,7 +213,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
 
   /** Reports a silent bucket once. Members would otherwise wait forever without anyone noticing. */
   #checkSilence(): void {
-    const nowMs = this.#settings.host.clock.nowMs();
+    const nowMs = this.#settings.runtime.clock.nowMs();
     // The driver sends nothing to an unsafe bucket, and has reported why.
     if (this.#bucket?.misfit !== undefined) this.#requestedMs = undefined;
     this.#requestedMs ??= nowMs;

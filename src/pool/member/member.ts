@@ -106,7 +106,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
   #onClosed: () => void = () => undefined;
 
   constructor(settings: PoolSettings, backend: PoolBackend<Event, Message>, listener: MemberListener) {
-    const { clock } = settings.host;
+    const { clock } = settings.runtime;
     this.listener = listener;
     this.#settings = settings;
     this.#backend = backend;
@@ -255,7 +255,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
   }
 
   #now(): Instant {
-    const { clock } = this.#settings.host;
+    const { clock } = this.#settings.runtime;
     return { nowMs: clock.nowMs(), wallMs: clock.wallMs() };
   }
 }

@@ -9,8 +9,8 @@ import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
 import type { MemberSettings } from '../../core/pool/options.js';
 import { encodeMetadata, type MemberMetadata } from '../../core/pool/profile.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { Host } from '../../runtime/host.js';
 import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logger.js';
+import type { Runtime } from '../../runtime/runtime.js';
 import { warnIgnored } from '../../runtime/warnings.js';
 import type { BucketDriver } from '../../transport/bucket-driver.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
@@ -19,7 +19,7 @@ import { isNatsConnection } from '../../transport/nats/connection-like.js';
 import { parseApiPrefix } from '../../transport/nats/jetstream/jetstream-api.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import { checkSource } from '../../transport/nats/options.js';
-import { hostOf, parseDriver } from '../channel.js';
+import { parseDriver, runtimeOf } from '../channel.js';
 
 /** The options of `Pool.join` that choose the backend: voters, or a JetStream bucket. */
 export interface KeeperOptions {
@@ -97,7 +97,7 @@ export interface PoolSettings {
   readonly drainTimeoutMs: number;
   readonly writeLine: WriteLine | undefined;
   readonly signal: AbortSignal | undefined;
-  readonly host: Host;
+  readonly runtime: Runtime;
   readonly rng: Rng;
 }
 
@@ -134,7 +134,7 @@ export function parsePoolOptions(options: PoolOptions): PoolSettings {
     drainTimeoutMs,
     writeLine: logger === undefined ? undefined : lineWriter(logger),
     signal: options.signal,
-    host: hostOf(options.clock, backend.driver),
+    runtime: runtimeOf(options.clock, backend.driver),
     rng: options.rng ?? { next: Math.random },
   };
 }

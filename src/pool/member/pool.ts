@@ -126,8 +126,8 @@ export class Pool implements AsyncDisposable {
   }
 
   private constructor(settings: PoolSettings) {
-    const { pool, member, host, writeLine, drainTimeoutMs } = settings;
-    const { clock } = host;
+    const { pool, member, runtime, writeLine, drainTimeoutMs } = settings;
+    const { clock } = runtime;
     this.name = pool;
     this.member = member.name;
     this.#reporter = new Reporter<PoolEvents>({

@@ -9,7 +9,7 @@ import { type Frame, MAX_CLAIMS } from '../../core/pool/messages.js';
 import { MissingNames } from '../../core/pool/missing-names.js';
 import { DEFAULT_VOTER_OPTIONS } from '../../core/pool/options.js';
 import type { Timers } from '../../runtime/clock.js';
-import { drawIncarnation } from '../../runtime/host.js';
+import { drawIncarnation } from '../../runtime/process-identity.js';
 import type { WarmUpSchedule } from '../../runtime/warm-up.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import {
@@ -97,7 +97,7 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
     const link = links.find((each) => each.voter === voter);
     if (link === undefined) return;
     if (needed !== undefined && !this.#missingNames.has(link)) this.#missingNames.set(link, new MissingNames());
-    this.#missingNames.get(link)?.observe(needed, this.#settings.host.clock.nowMs());
+    this.#missingNames.get(link)?.observe(needed, this.#settings.runtime.clock.nowMs());
     const failure = links.map((each) => this.#missingNames.get(each)?.failure).find((each) => each !== undefined);
     if (this.#profile.setMissingNames(failure) && failure !== undefined) {
       this.#listener?.report(new GraftError('DRIVER_FAILED', `shards ${failure.election}: ${failure.error}`));
@@ -105,21 +105,21 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
   }
 
   send({ frame }: Broadcast): void {
-    const { pool, host } = this.#settings;
+    const { pool, runtime } = this.#settings;
     const { links } = this.rules;
     // A large heartbeat may not reach a voter of release 0.3, so the profile waits for a small one if it can.
     const isLarge = frame.claims.length > MAX_CLAIMS / 2 || frame.namedGroups?.some(({ names }) => names !== undefined);
     const profile =
-      isLarge && !this.#profile.running.hasOverdue ? undefined : this.#profiles.take(host.clock, frame.epochs);
+      isLarge && !this.#profile.running.hasOverdue ? undefined : this.#profiles.take(runtime.clock, frame.epochs);
     this.#channel?.send(toVoters(pool), this.#withSchedules(profile === undefined ? frame : { ...frame, profile }));
-    for (const { pace } of links) if (pace !== undefined) host.keepPaceWith(pace.heartbeatMs);
-    const error = this.#silence.check(host.clock.nowMs(), frame.number, links);
+    for (const { pace } of links) if (pace !== undefined) runtime.keepPaceWith(pace.heartbeatMs);
+    const error = this.#silence.check(runtime.clock.nowMs(), frame.number, links);
     if (error !== undefined) this.#listener?.report(error);
   }
 
   #withSchedules(frame: Frame): Frame {
     const schedules = this.#schedulePages.take(
-      this.#settings.host.clock.nowMs(),
+      this.#settings.runtime.clock.nowMs(),
       () => this.#listener?.schedules(),
       () => payloadRoom(frame, this.#channel?.longestPayload),
     );

@@ -2,12 +2,12 @@ import { checkOptions, invalidOption, type OptionTable } from '../../base/option
 import type { Rng } from '../../base/random.js';
 import { parseVoterSettings, VOTER_OPTIONS, type VoterOptions, type VoterSettings } from '../../core/pool/options.js';
 import { type Clock, systemClock } from '../../runtime/clock.js';
-import type { Host } from '../../runtime/host.js';
 import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logger.js';
+import type { Runtime } from '../../runtime/runtime.js';
 import { DirectoryJournal } from '../../storage/journal/directory-journal.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
-import { hostOf, parseDriver } from '../channel.js';
+import { parseDriver, runtimeOf } from '../channel.js';
 
 /** The options of `Voter.start`. */
 export interface VoterStartOptions extends VoterOptions {
@@ -34,8 +34,8 @@ export interface VoterStartSettings {
   readonly rpc: ChannelDriver;
   readonly writeLine: WriteLine | undefined;
   readonly signal: AbortSignal | undefined;
-  readonly host: Host;
-  /** Dates a new journal. Unlike the host's clock, it follows corrections of the system time. */
+  readonly runtime: Runtime;
+  /** Dates a new journal. Unlike the runtime's clock, it follows corrections of the system time. */
   readonly wallClock: Pick<Clock, 'wallMs'>;
   readonly rng: Rng;
 }
@@ -56,8 +56,8 @@ export function parseVoterOptions(options: VoterStartOptions): VoterStartSetting
   const settings = parseVoterSettings(rules);
   const writeLine = logger === undefined ? undefined : lineWriter(logger);
   const journal = parseJournal(directory);
-  const host = hostOf(clock, parseDriver(rpc));
-  return { settings, journal, rpc, writeLine, signal, host, wallClock: clock ?? systemClock, rng };
+  const runtime = runtimeOf(clock, parseDriver(rpc));
+  return { settings, journal, rpc, writeLine, signal, runtime, wallClock: clock ?? systemClock, rng };
 }
 
 function parseJournal(directory: string | VoterJournal): VoterJournal {

@@ -12,7 +12,7 @@ import type { VoterEffect, VoterInput } from '../../core/pool/voter/voter-io.js'
 import { VoterRules } from '../../core/pool/voter/voter-rules.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { Listener } from '../../runtime/events.js';
-import { drawIncarnation } from '../../runtime/host.js';
+import { drawIncarnation } from '../../runtime/process-identity.js';
 import { Reporter } from '../../runtime/reporter.js';
 import { StepLoop } from '../../runtime/step-loop.js';
 import type { WarmUpSchedule } from '../../runtime/warm-up.js';
@@ -80,9 +80,9 @@ export class Voter implements AsyncDisposable {
     return voter;
   }
 
-  private constructor({ settings, journal, host, rng, writeLine }: VoterStartSettings, durable: VoterDurableState) {
-    const { clock } = host;
-    host.keepPaceWith(intervalsOf(settings.promiseMs).heartbeatMs);
+  private constructor({ settings, journal, runtime, rng, writeLine }: VoterStartSettings, durable: VoterDurableState) {
+    const { clock } = runtime;
+    runtime.keepPaceWith(intervalsOf(settings.promiseMs).heartbeatMs);
     this.id = settings.id;
     this.#clock = clock;
     this.#journal = journal;

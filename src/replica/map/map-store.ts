@@ -2,7 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import { SHORTAGE } from '../../core/replication/disk-budget.js';
 import { type Clock, calendarMs } from '../../runtime/clock.js';
 import { deferred } from '../../runtime/deferred.js';
-import { Host } from '../../runtime/host.js';
+import { Runtime } from '../../runtime/runtime.js';
 import { nextTurn, timePassed, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { disksFull } from '../disk-space.js';
 import { jsonCodec, stringifyData } from '../json-codec.js';
@@ -80,7 +80,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   static async start<Value>(options: MapOptions): Promise<MapStore<Value>> {
     const { replication, maxBytes, historyBytes } = parseMapOptions(options);
     // The replica checks `clock` and `rpc` before anything here uses them.
-    const getClock = (): Clock => Host.of(replication.clock, replication.rpc.shared).clock;
+    const getClock = (): Clock => Runtime.of(replication.clock, replication.rpc.shared).clock;
     const machine = new MapMachine<Value>({ historyBytes, pause: () => nextTurn(getClock()) });
     const codec = jsonCodec<MapCommand<Value>>({ stringify: stringifyData });
     const replica: MapReplica<Value> = await Replica.start({ codec, ...replication, machine });

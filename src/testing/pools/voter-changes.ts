@@ -1,7 +1,7 @@
 import { parseNodeId } from '../../base/names.js';
 import { ListChange } from '../../core/pool/reconfiguration/list-change.js';
 import { AMONG_VOTERS } from '../../pool/channel.js';
-import { drawIncarnation } from '../../runtime/host.js';
+import { drawIncarnation } from '../../runtime/process-identity.js';
 import type { Channel } from '../../transport/channel-driver.js';
 import { decodePoolMessage, encodePoolMessage } from '../../wire/pool/codec.js';
 import type { CommonFault } from '../engine/plan.js';

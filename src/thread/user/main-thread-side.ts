@@ -14,7 +14,7 @@ import { NodeReporter } from '../../node/node-reporter.js';
 import { type NodeStatus, StatusView } from '../../node/status.js';
 import { DeadlineTimer } from '../../runtime/deadline-timer.js';
 import { deferred } from '../../runtime/deferred.js';
-import { ownLocation } from '../../runtime/host.js';
+import { ownLocation } from '../../runtime/process-identity.js';
 import { toTriggerOutcome } from '../../runtime/schedule/remote-trigger.js';
 import { within } from '../../runtime/timeouts.js';
 import { LeaderTasks } from '../../runtime/work/leader-tasks.js';

@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { SharedParts } from '../../runtime/host.js';
+import { SharedParts } from '../../runtime/runtime.js';
 import type { Attempt } from '../../runtime/timeouts.js';
 import { isNatsConnection, type NatsConnectionLike, type NatsSource } from './connection-like.js';
 import { ConnectionMonitor } from './connection-monitor.js';

@@ -2,7 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import type { Message } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
 import { checkOptions, milliseconds, type OptionGroup, type OptionTable, oneOf } from '../../base/options.js';
-import type { SharedParts } from '../../runtime/host.js';
+import type { SharedParts } from '../../runtime/runtime.js';
 import { warn } from '../../runtime/warnings.js';
 import { decodeMessage, encodeMessage } from '../../wire/election/codec.js';
 import type { Channel, ChannelContext, ChannelDriver } from '../channel-driver.js';

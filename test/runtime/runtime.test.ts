@@ -2,20 +2,21 @@
 import { access } from 'node:fs/promises';
 import { expect, test, vi } from 'vitest';
 import { MemoryLog, Node } from '../../src/index.js';
-import { Host, MergedTimers, SharedParts } from '../../src/runtime/host.js';
+import { MergedTimers } from '../../src/runtime/merged-timers.js';
+import { Runtime, SharedParts } from '../../src/runtime/runtime.js';
 import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.js';
 
-test('the users of the same shared parts get one host, unless they bring their own clock', () => {
+test('the users of the same shared parts get one runtime, unless they bring their own clock', () => {
   const [link, other] = [new SharedParts(), new SharedParts()];
-  expect(Host.of(undefined, link)).toBe(Host.of(undefined, link));
-  expect(Host.of(undefined, link)).not.toBe(Host.of(undefined, other));
-  expect(Host.of(undefined, undefined)).not.toBe(Host.of(undefined, undefined));
+  expect(Runtime.of(undefined, link)).toBe(Runtime.of(undefined, link));
+  expect(Runtime.of(undefined, link)).not.toBe(Runtime.of(undefined, other));
+  expect(Runtime.of(undefined, undefined)).not.toBe(Runtime.of(undefined, undefined));
   const clock = new SimulatedClock();
-  expect(Host.of(clock, link).clock).toBe(clock);
+  expect(Runtime.of(clock, link).clock).toBe(clock);
 });
 
-test('a schedule skips its warm-up if another of its kind on the same host has run meanwhile', async () => {
-  const host = new Host();
+test('a schedule skips its warm-up if another of its kind on the same runtime has run meanwhile', async () => {
+  const runtime = new Runtime();
   const alarms: (() => void)[] = [];
   const timers = {
     setTimer: (_delayMs: number, fire: () => void) => {
@@ -23,7 +24,7 @@ test('a schedule skips its warm-up if another of its kind on the same host has r
       return { cancel: () => undefined };
     },
   };
-  const schedule = (kind: string) => host.warmUps(kind, { rng: { next: () => 0 }, timers, run: async () => true });
+  const schedule = (kind: string) => runtime.warmUps(kind, { rng: { next: () => 0 }, timers, run: async () => true });
   schedule('election')?.repeat();
   await schedule('election')?.warmUp();
   alarms[0]?.();
@@ -36,7 +37,7 @@ test('a schedule skips its warm-up if another of its kind on the same host has r
 });
 
 test('the timers of a shared clock fire, and a cancelled one does not', async () => {
-  const { clock } = new SharedParts().get(Host);
+  const { clock } = new SharedParts().get(Runtime);
   const rung: string[] = [];
   // Only after input does the event loop always run immediates before timers.
   await access('.');
