@@ -1,4 +1,5 @@
 import { GraftError } from '../../base/errors.js';
+import { fieldsOf, tryParseJson } from '../../base/json.js';
 import type { Term } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
 import { shortLine } from '../../base/printable.js';
@@ -90,13 +91,9 @@ export function encodeMetadata(metadata: MemberMetadata | undefined): string {
 
 /** Reads another member's metadata, and ignores whatever is invalid. */
 export function decodeMetadata(json: string | undefined): MemberMetadata {
-  try {
-    const value: unknown = json && json.length <= MAX_METADATA_LENGTH ? JSON.parse(json) : undefined;
-    const entries = typeof value === 'object' && value !== null && !Array.isArray(value) ? Object.entries(value) : [];
-    return Object.freeze(Object.fromEntries(entries.filter(([, each]) => typeof each === 'string')));
-  } catch {
-    return Object.freeze({});
-  }
+  const fields = json && json.length <= MAX_METADATA_LENGTH ? fieldsOf(tryParseJson(json)) : {};
+  const strings = Object.entries(fields).filter((entry): entry is [string, string] => typeof entry[1] === 'string');
+  return Object.freeze(Object.fromEntries(strings));
 }
 
 /** Applies the limits to a received profile. */
