@@ -50,7 +50,7 @@ export interface WarmUpScheduleOptions {
  * V8 compiles code when it first runs, and flushes it after a while without use. Elections are rare, so without a
  * warm-up a failover would wait for the compiler (docs/internals/election.md, section 2). If the code was flushed since
  * the last warm-up, the next one comes soon; otherwise the interval grows. A node that starts beside a warm one begins
- * with the longest interval, and of a thousand nodes on one host, one warms up for all.
+ * with the longest interval, and of a thousand nodes on one runtime, one warms up for all.
  */
 export class WarmUpSchedule {
   readonly #clock: Clock;
@@ -92,7 +92,7 @@ export class WarmUpSchedule {
     }
   }
 
-  /** Repeats the warm-up until the timers stop. Skips it if another node of the host has run one in the meantime. */
+  /** Repeats the warm-up until the timers stop. Skips it if another node of the runtime has run one in the meantime. */
   repeat(): void {
     // Jitter keeps nodes that started together from all warming up at once.
     const intervalMs = this.#intervalMs * (1 - this.#rng.next() / 2);
