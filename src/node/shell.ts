@@ -10,7 +10,7 @@ import type { Elector } from '../core/election/elector.js';
 import type { Input, InputContext } from '../core/election/inputs.js';
 import type { Settings } from '../core/election/options.js';
 import { instantOf } from '../runtime/clock.js';
-import { ownLocation } from '../runtime/host.js';
+import { ownLocation } from '../runtime/process-identity.js';
 import { StepLoop, type StepResult } from '../runtime/step-loop.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
 import type { WarmUpSchedule } from '../runtime/warm-up.js';
@@ -18,11 +18,14 @@ import { LeaderTasks } from '../runtime/work/leader-tasks.js';
 import { type NodeControls, warmUpDriver } from '../transport/rpc-driver.js';
 import { NodeApi, type NodeBackend, type ServedSchedules, triggerServed } from './election-node.js';
 import { Eligibility } from './eligibility.js';
-import { EventLoopDelay, LeaderWatch, Measurements, TimingsWatch } from './health.js';
+import { EventLoopDelay } from './event-loop-delay.js';
+import { LeaderWatch } from './leader-watch.js';
 import { LeadershipTransfer } from './leadership-transfer.js';
+import { Measurements } from './measurements.js';
 import { NodeReporter } from './node-reporter.js';
 import type { ShellSettings } from './options.js';
 import { type NodeStatus, StatusView } from './status.js';
+import { TimingsWatch } from './timings-watch.js';
 import { Tracer } from './tracer.js';
 import { WarmUp } from './warm-up.js';
 
@@ -63,7 +66,8 @@ export const CLOSE_TIMEOUT_MS = 2000;
  * ```
  *
  * `LeadershipTransfer` drains work before stepping down, `Eligibility` decides whether this node campaigns, and
- * `StatusView` answers by the clock. `Tracer` and the classes of health.ts only observe.
+ * `StatusView` answers by the clock. `Tracer`, `Measurements`, `EventLoopDelay`, `TimingsWatch` and `LeaderWatch` only
+ * observe, and never influence the election.
  */
 export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend {
   /** The election half of the core. The shell only reads it; inputs go through {@link loop}. */
@@ -102,14 +106,14 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     remedies: ShellRemedies,
     publisher?: StatusPublisher,
   ) {
-    const { host, clock, rng, drainTimeoutMs } = options;
+    const { runtime, clock, rng, drainTimeoutMs } = options;
     const { settings } = elector;
     const { timings, leaseMs } = settings;
     this.elector = elector;
     this.settings = settings;
     this.#options = options;
     this.#publisher = publisher;
-    host.keepPaceWith(timings.heartbeatIntervalMs);
+    runtime.keepPaceWith(timings.heartbeatIntervalMs);
     this.#location = ownLocation(clock);
     this.#view = new StatusView(elector, clock.nowMs());
     this.tracer = new Tracer(elector);
@@ -157,7 +161,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     });
     // Observers never campaign, and interop mode runs other code than the warm-up does.
     if (settings.observer || settings.interop) return;
-    this.#warmUps = host.warmUps('election', {
+    this.#warmUps = runtime.warmUps('election', {
       rng,
       timers,
       run: (pause) => new WarmUp(elector.nextTerm, (message) => this.#warmUpDriver(message)).run(pause),

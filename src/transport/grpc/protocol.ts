@@ -1,8 +1,10 @@
 // What both ends of the gRPC driver agree on: the methods of proto/peer.proto, status codes and packets.
-import { describe, printable } from '../../base/names.js';
+
+import { parseJsonObject } from '../../base/json.js';
+import { describe } from '../../base/names.js';
+import { printable } from '../../base/printable.js';
 import { writePacket } from '../../wire/peer/peer.pb.js';
 import { WireWriter } from '../../wire/protobuf.js';
-import { parseJsonObject } from '../json.js';
 
 export const SERVICE = 'graft.peer.Peer';
 export type GrpcMethod = 'Listen' | 'Send' | 'Status' | 'StepDown' | 'Admin';
