@@ -27,9 +27,7 @@ async function blocksOf(ms, { library, count, onDone }) {
   const cluster = await Cluster.start({ size: 3, library });
   const rows = [];
   try {
-    const first = cluster.next('a first leader', ({ kind }) => kind === 'gained');
-    await cluster.startAll();
-    await first;
+    await cluster.elect();
     for (const who of ['follower', 'leader']) {
       let elections = 0;
       for (let done = 0; done < count; done++) {

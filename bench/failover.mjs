@@ -27,9 +27,7 @@ function failover(name, { size, timings, aims }) {
       const cluster = await Cluster.start({ size, timings, library });
       const crashes = [];
       try {
-        const first = cluster.next('a first leader', ({ kind }) => kind === 'gained');
-        await cluster.startAll();
-        await first;
+        await cluster.elect();
         while (crashes.length < count) {
           progress(`${crashes.length + 1} of ${count}`);
           // By now the leader has named an heir. The kill comes at a random instant between two heartbeats.

@@ -1,8 +1,6 @@
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { NatsServer } from '../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
+import { NatsServer } from '../scripts/harness/nats-server.mjs';
+import { Subprocess } from '../scripts/harness/subprocess.mjs';
 
 const host = fileURLToPath(new URL('cluster/host.mjs', import.meta.url));
 const PROCESSES = ['a', 'b', 'c'];
@@ -12,12 +10,11 @@ export const idle = {
   name: 'idle',
   about: 'idle clusters: 3 processes, 1 to 1,000 groups, one connection a process: messages, CPU, memory, timers',
   async run({ library, tiny, progress }) {
-    const { path } = await ensureNatsServer();
     const rows = [];
     let fewer;
     for (const groups of tiny ? [1] : [1, 10, 100, 1_000]) {
       progress(`${groups} groups`);
-      const measured = await measureHosts({ path, library, groups, ms: tiny ? 200 : 20_000 });
+      const measured = await measureHosts({ library, groups, ms: tiny ? 200 : 20_000 });
       rows.push(...rowsOf(groups, measured, fewer));
       fewer = { groups, measured };
     }
@@ -30,16 +27,15 @@ export const idle = {
 
 /** Returns the messages a second of all processes, and the processor time of the busiest, in seconds a minute. */
 export async function measureIdle({ library, groups, ms }) {
-  const measured = await measureHosts({ path: (await ensureNatsServer()).path, library, groups, ms });
+  const measured = await measureHosts({ library, groups, ms });
   return {
     messages: measured.reduce((sum, { messagesPerSecond }) => sum + messagesPerSecond, 0),
     cpu: Math.max(...measured.map(({ cpuSecondsPerMinute }) => cpuSecondsPerMinute)),
   };
 }
 
-async function measureHosts({ path, library, groups, ms }) {
-  const server = new NatsServer(path);
-  await server.start();
+async function measureHosts({ library, groups, ms }) {
+  const server = await NatsServer.start();
   const children = PROCESSES.map((id) => {
     const options = {
       id,
@@ -48,30 +44,19 @@ async function measureHosts({ path, library, groups, ms }) {
       servers: server.url,
       library: { main: library.main, nats: library.nats },
     };
-    return fork(host, [JSON.stringify(options)], { execArgv: ['--expose-gc'] });
+    return Subprocess.fork(['--expose-gc', host, JSON.stringify(options)]);
   });
   try {
-    await Promise.all(children.map((child) => untilSaid(child, 'elected')));
-    return await Promise.all(children.map((child) => measure(child, ms)));
+    await Promise.all(children.map(untilElected));
+    return await Promise.all(children.map((child) => child.ask({ order: 'measure', ms })));
   } finally {
-    const ends = children.map((child) => (child.exitCode === null ? once(child, 'exit') : undefined));
-    for (const child of children) child.kill('SIGKILL');
-    await Promise.all(ends);
+    await Promise.all(children.map((child) => child.stop()));
     await server.kill();
   }
 }
 
-async function measure(child, ms) {
-  const said = untilSaid(child, 'measured');
-  child.send({ order: 'measure', ms });
-  return await said;
-}
-
-function untilSaid(child, kind) {
-  return new Promise((resolve, reject) => {
-    child.on('message', (fact) => fact.kind === kind && resolve(fact));
-    child.once('exit', () => reject(new Error('a host ended')));
-  });
+async function untilElected(child) {
+  if ((await child.nextMessage())?.kind !== 'elected') throw new Error('a host ended');
 }
 
 /** @param fewer the measurements with fewer groups. One group among many must not cost more than one among few. */

@@ -3,8 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'nats';
-import { NatsServer } from '../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
+import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { Contenders } from './jetstream/contenders.mjs';
 import { percentile } from './statistics.mjs';
 
@@ -21,8 +20,7 @@ export const jetstream = {
   about: 'pools on JetStream beside a key with a time to live: kill -9, stepDown(), writes of 1,000 elections',
   async run({ library, tiny, progress }) {
     const directory = mkdtempSync(join(tmpdir(), 'graft-bench-'));
-    const server = new NatsServer((await ensureNatsServer()).path, ['--jetstream', '--store_dir', directory]);
-    await server.start();
+    const server = await NatsServer.start({ args: ['--jetstream', '--store_dir', directory] });
     const shared = { library: library.folder, natsUrl: server.url, elections: ['nightly'] };
     try {
       const rows = [

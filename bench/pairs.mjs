@@ -1,8 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { NatsServer } from '../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
+import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { Cluster } from './cluster/cluster.mjs';
 import { crash } from './failover.mjs';
 import { measureIdle } from './idle.mjs';
@@ -40,7 +39,7 @@ async function elections(libraries, tiny) {
     for (const library of libraries) {
       const cluster = await Cluster.start({ size: 3, library });
       clusters.push(cluster);
-      await Promise.all([cluster.next('a first leader', ({ kind }) => kind === 'gained'), cluster.startAll()]);
+      await cluster.elect();
     }
     const handovers = await inTurns(clusters, tiny ? 1 : 40, async (cluster) => {
       await sleep(tiny ? 700 : 350);
@@ -69,8 +68,7 @@ async function idleCost(libraries, tiny) {
 }
 
 async function commits(libraries, tiny) {
-  const { path } = await ensureNatsServer();
-  const servers = libraries.map(() => new NatsServer(path));
+  const servers = [];
   const during = (index, use) => {
     const config = { system: 'ours', library: libraries[index].folder, natsUrl: servers[index].url, payloadBytes: 256 };
     return Trio.during([process.execPath, REPLICA], config, use);
@@ -87,7 +85,7 @@ async function commits(libraries, tiny) {
     return rows;
   };
   try {
-    for (const server of servers) await server.start();
+    while (servers.length < libraries.length) servers.push(await NatsServer.start());
     return await during(0, (ours) => during(1, (theirs) => measure([ours, theirs])));
   } finally {
     for (const server of servers) await server.kill();

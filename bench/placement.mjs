@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { NatsServer } from '../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
+import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { range, sum } from './groups/cluster.mjs';
 import { Load } from './membership/load.mjs';
 import { gapOf, PlacedCluster } from './placement/cluster.mjs';
@@ -26,8 +25,7 @@ export const placement = {
   async run({ library, tiny, groups, progress }) {
     const plan = { ...(tiny ? TINY : FULL), ...(groups && { groups }) };
     const { checkHistory } = await import(pathToFileURL(join(library.folder, 'testing/index.js')).href);
-    const server = new NatsServer((await ensureNatsServer()).path);
-    await server.start();
+    const server = await NatsServer.start();
     const config = { library: library.folder, natsUrl: server.url, groups: plan.groups, options: plan.options };
     const [cluster, successor] = ['first', 'second'].map((name) => new PlacedCluster({ ...config, name }));
     const run = new PlacementRun(plan, cluster);
@@ -46,7 +44,7 @@ export const placement = {
       throw new Error(`the run broke off after these figures:\n${table(run.rows)}`, { cause });
     } finally {
       await Promise.all([run.load.stop(), cluster.close(), successor.close()]);
-      server.destroy();
+      await server.kill();
     }
   },
 };

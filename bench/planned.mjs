@@ -14,9 +14,7 @@ export const handover = {
     const cluster = await Cluster.start({ size: 3, library });
     const times = { stepDown: [], SIGTERM: [] };
     try {
-      const first = cluster.next('a first leader', ({ kind }) => kind === 'gained');
-      await cluster.startAll();
-      await first;
+      await cluster.elect();
       for (let done = 0; done < count; done++) {
         for (const way of Object.keys(times)) {
           progress(`${done + 1} of ${count}, ${way}`);
@@ -44,17 +42,9 @@ export const handover = {
   },
 };
 
-export async function handOver(cluster, way) {
-  const { id: old } = await cluster.untilLeader();
-  const lost = cluster.next(`${old} loses`, ({ kind, id }) => kind === 'lost' && id === old);
-  const gained = cluster.next('a new leader', ({ kind }) => kind === 'gained');
-  if (way === 'stepDown') cluster.order(old, { order: 'stepDown' });
-  else await restartBy('SIGTERM', cluster, old);
-  const [start, end] = await Promise.all([lost, gained]);
-  if (end.id !== old) return end.atMs - start.atMs;
-  // Without an heir, the same member may be elected again.
-  await sleep(SETTLE_MS);
-  return await handOver(cluster, way);
+export function handOver(cluster, way) {
+  const by = way === 'stepDown' ? undefined : (id) => restartBy('SIGTERM', cluster, id);
+  return cluster.handOver({ since: 'lost', by, settleMs: SETTLE_MS });
 }
 
 async function restartBy(signal, cluster, id) {
@@ -73,9 +63,7 @@ export const rollingRestart = {
     const cluster = await Cluster.start({ size: 3, library });
     const totals = [];
     try {
-      const first = cluster.next('a first leader', ({ kind }) => kind === 'gained');
-      await cluster.startAll();
-      await first;
+      await cluster.elect();
       for (let done = 0; done < count; done++) {
         progress(`roll ${done + 1} of ${count}`);
         await sleep(SETTLE_MS);

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'nats';
-import { NatsServer } from '../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
+import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { countMessages } from './pool/count-messages.mjs';
 import { PoolCluster } from './pool/pool-cluster.mjs';
 import { median } from './statistics.mjs';
@@ -14,8 +13,7 @@ export const poolCrowd = {
   about: '500 members of one election and 3 voters: messages a second at rest, and when the leader dies',
   async run({ library, tiny, progress }) {
     const [size, restMs, deaths] = tiny ? [10, 300, 1] : [500, 20_000, 5];
-    const server = new NatsServer((await ensureNatsServer()).path);
-    await server.start();
+    const server = await NatsServer.start();
     const observer = await connect({ servers: server.url });
     const counts = countMessages(observer);
     const cluster = await PoolCluster.start({ members: [], library: library.folder, natsUrl: server.url });

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NatsServer } from '../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
-import { TransportCluster } from './cluster/transport-cluster.mjs';
+import { NatsServer } from '../scripts/harness/nats-server.mjs';
+import { electOver } from './cluster/transport-setup.mjs';
 import { PoolCluster } from './pool/pool-cluster.mjs';
 import { percentile } from './statistics.mjs';
 
@@ -17,13 +16,12 @@ export const pool = {
   about: 'a pool of 3 voters and 3 members beside a cluster of 3 nodes, in turns: kill -9 and stepDown() of the leader',
   async run({ library, tiny, progress }) {
     const count = tiny ? 1 : 25;
-    const server = new NatsServer((await ensureNatsServer()).path);
-    await server.start();
+    const server = await NatsServer.start();
     const shared = { library: library.folder, natsUrl: server.url };
     const times = { crash: { pool: [], nodes: [] }, handOver: { pool: [], nodes: [] } };
     const clusters = {};
     try {
-      clusters.nodes = await TransportCluster.start({ ...shared, transport: 'nats', voters: THREE });
+      clusters.nodes = await electOver({ ...shared, transport: 'nats', voters: THREE });
       clusters.pool = await PoolCluster.start({ ...shared, members: THREE });
       for (let done = 0; done < count; done++) {
         for (const what of Object.keys(times)) {

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { NatsServer } from '../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
+import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { buildGoProgram } from './go/build.mjs';
 import { Trio } from './replica/trio.mjs';
 import { median } from './statistics.mjs';
@@ -103,14 +102,13 @@ export const replicaRestart = {
 
 /** Calls `measure` with the systems that can run here, and with a function that runs three processes of one. */
 async function withSystems({ library, tiny }, measure) {
-  const server = new NatsServer((await ensureNatsServer()).path);
   const { program, why } = tiny ? { why: 'too little is measured to compare' } : buildGoProgram('replicas');
+  const server = await NatsServer.start();
   const during = (config, use) => {
     const script = fileURLToPath(new URL(`replica/${config.system}.mjs`, import.meta.url));
     const command = IN_NODE.includes(config.system) ? [process.execPath, script] : [program.binary];
     return Trio.during(command, { library: library.folder, natsUrl: server.url, payloadBytes: 256, ...config }, use);
   };
-  await server.start();
   try {
     const rows = await measure(program === undefined ? IN_NODE : ['ours', ...Object.keys(NAMES)], during);
     return { rows, notes: program === undefined ? [`etcd, JetStream and hashicorp/raft are left out: ${why}`] : [] };

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'nats';
-import { NatsServer } from '../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
+import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { measureIdle } from './idle.mjs';
 import { countMessages } from './pool/count-messages.mjs';
 import { ShardCluster } from './pool/shard-cluster.mjs';
@@ -38,8 +37,7 @@ export const shards = {
 };
 
 async function measureShards({ library, size, restMs, deaths, progress }) {
-  const server = new NatsServer((await ensureNatsServer()).path);
-  await server.start();
+  const server = await NatsServer.start();
   const observer = await connect({ servers: server.url });
   const cluster = await ShardCluster.start({ library: library.folder, natsUrl: server.url, shards: size });
   try {

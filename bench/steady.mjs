@@ -14,9 +14,7 @@ export const steady = {
     const seconds = tiny ? 1 : MINUTES * 60;
     const cluster = await Cluster.start({ size: 3, timings: TIMINGS, library });
     try {
-      const first = cluster.next('a first leader', ({ kind }) => kind === 'gained');
-      await cluster.startAll();
-      await first;
+      await cluster.elect();
       const from = cluster.facts.length;
       for (let second = 0; second < seconds; second++) {
         progress(`${second} of ${seconds} s`);

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NatsServer } from '../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
-import { ThreadCluster } from './cluster/thread-cluster.mjs';
+import { NatsServer } from '../scripts/harness/nats-server.mjs';
+import { Cluster } from './cluster/cluster.mjs';
 import { median } from './statistics.mjs';
 
 /**
@@ -20,8 +19,7 @@ export const thread = {
     '3 processes over nats-server, their nodes on the main threads and then in worker threads: start, memory, changes',
   async run({ library, tiny, progress }) {
     const [handovers, crashes] = tiny ? [1, 1] : [30, 10];
-    const server = new NatsServer((await ensureNatsServer()).path);
-    await server.start();
+    const server = await NatsServer.start();
     const measured = {};
     try {
       for (const name of [PLAIN, THREADED]) {
@@ -40,10 +38,17 @@ export const thread = {
 };
 
 async function measure(config, { handovers, crashes, restMs }) {
-  const cluster = await ThreadCluster.start(config);
+  const voters = ['a', 'b', 'c'];
+  const cluster = new Cluster({
+    program: 'thread-member.mjs',
+    voters,
+    configOf: () => config,
+    execArgv: ['--expose-gc'],
+  });
   try {
+    await cluster.elect();
     await sleep(restMs);
-    const memory = await cluster.memoryMib();
+    const memory = await Promise.all(voters.map(async (id) => (await cluster.ask(id, 'memory')).bytes / 2 ** 20));
     const [handover, crash] = [[], []];
     for (let count = 0; count < handovers; count += 1) {
       await sleep(SETTLE_MS);
@@ -53,7 +58,9 @@ async function measure(config, { handovers, crashes, restMs }) {
       await sleep(RECOVER_MS);
       crash.push(await cluster.crash());
     }
-    return { start: cluster.restartsMs, memory, handover, crash };
+    // The first starts are not measured: three at once share the cores.
+    const restarts = cluster.facts.filter(({ kind }) => kind === 'ready').slice(voters.length);
+    return { start: restarts.map(({ startMs }) => startMs), memory, handover, crash };
   } finally {
     await cluster.stop();
   }

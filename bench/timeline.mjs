@@ -41,9 +41,7 @@ export const handoverTimeline = {
 async function withCluster(library, use) {
   const cluster = await Cluster.start({ size: 3, library, traces: true });
   try {
-    const first = cluster.next('a first leader', ({ kind }) => kind === 'gained');
-    await cluster.startAll();
-    await first;
+    await cluster.elect();
     return await use(cluster);
   } finally {
     await cluster.stop();

@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NatsServer } from '../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
+import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { PeerReplicas } from './cluster/peer-replicas.mjs';
-import { TransportCluster } from './cluster/transport-cluster.mjs';
+import { electOver } from './cluster/transport-setup.mjs';
 import { median, percentile } from './statistics.mjs';
 
 /** The number of turns of each transport. They take turns, so that other programs on the machine disturb all alike. */
@@ -34,8 +33,7 @@ export const transports = {
     ];
     const both = (cluster) => cluster.crash({ withHeir: true });
     const paired = [{ what: 'crash of leader and heir', count: pairs, restMs: RECOVER_MS, measure: both }];
-    const server = new NatsServer((await ensureNatsServer()).path);
-    await server.start();
+    const server = await NatsServer.start();
     const natsUrl = server.url;
     const samples = new Map();
     try {
@@ -63,7 +61,7 @@ export const transports = {
 };
 
 async function play(config, todo, take) {
-  const cluster = await TransportCluster.start(config);
+  const cluster = await electOver(config);
   try {
     for (const { what, count, restMs, measure } of todo) {
       for (let done = 0; done < count; done += 1) {
@@ -145,7 +143,7 @@ class Turns {
 }
 
 async function measureElections(turns, { handovers, crashes, library }) {
-  const start = (transport) => TransportCluster.start({ transport, voters: THREE, library });
+  const start = (transport) => electOver({ transport, voters: THREE, library });
   const clusters = await Promise.all(PEER_TRANSPORTS.map(start));
   const afterRest = (ms, measure) => async (index) => {
     await sleep(ms + 100 * Math.random());
@@ -186,8 +184,7 @@ export const snapshot = {
   about: `a snapshot of 100 MB over NATS, HTTP and gRPC, with a round trip of ${ROUND_TRIP_MS} ms and without delay`,
   async run({ library, tiny, progress }) {
     const [rounds, snapshotBytes] = tiny ? [1, 1e6] : [3, 100e6];
-    const server = new NatsServer((await ensureNatsServer()).path);
-    await server.start();
+    const server = await NatsServer.start();
     const send = (name, roundTripMs) => {
       const cluster = new PeerReplicas(name.toLowerCase(), library.folder);
       return cluster.sendSnapshot({ snapshotBytes, roundTripMs, natsUrl: server.url }).finally(() => cluster.stop());

@@ -1,56 +1,61 @@
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { NatsServer } from '../../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../../scripts/ensure-nats-server.mjs';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
+import { Members } from './members.mjs';
 
-const member = fileURLToPath(new URL('member.mjs', import.meta.url));
 const LIMIT_MS = 30_000;
+/** The time that a new leader needs to name an heir. */
+const SETTLE_MS = 400;
 
 export function now() {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
 /**
- * Processes that elect over a nats-server of their own, with their logs on disk. Collects everything that they report.
+ * Processes with one node each, and their logs on disk. Collects everything that they report, as `{ kind, id, ... }`.
+ *
+ * The program of the members decides what is measured. member.mjs reports every step of an election over NATS.
+ * transport-member.mjs and thread-member.mjs report only what an application sees. All report `ready`, `gained` and `follows`.
  */
 export class Cluster {
   /** The reports of all members, in the order of their arrival. */
   facts = [];
-  #voters;
-  #timings;
-  #traces;
-  #library;
+  voters;
+  scratch = mkdtempSync(join(tmpdir(), 'graft-bench-'));
+  #program;
+  #configOf;
+  #execArgv;
   #server;
-  #scratch = mkdtempSync(join(tmpdir(), 'graft-bench-'));
   #logs = 0;
-  #children = new Map();
-  #listeners = new Set();
+  #members = new Members();
+  #running = new Set();
 
-  static async start({ size, timings, library, traces = false }) {
-    const { path } = await ensureNatsServer();
-    const cluster = new Cluster({ size, timings, library, traces, server: new NatsServer(path) });
-    await cluster.#server.start();
-    return cluster;
+  /** Prepares a cluster of member.mjs, and starts a nats-server of its own. */
+  static async start({ size, timings, library: { main, nats }, traces = false }) {
+    const server = await NatsServer.start();
+    const voters = Array.from({ length: size }, (_, index) => String.fromCharCode(97 + index));
+    const configOf = () => ({ servers: server.url, library: { main, nats }, timings, traces });
+    return new Cluster({ program: 'member.mjs', voters, configOf, server });
   }
 
-  constructor({ size, timings, library, traces, server }) {
-    this.#voters = Array.from({ length: size }, (_, index) => String.fromCharCode(97 + index));
-    this.#timings = timings;
-    this.#traces = traces;
-    this.#library = { main: library.main, nats: library.nats };
+  /**
+   * @param program a file in this folder. It gets `id`, `voters`, `log` and the result of `configOf(id)`.
+   * @param server is stopped with the cluster.
+   */
+  constructor({ program, voters, configOf, execArgv, server }) {
+    this.voters = voters;
+    this.#program = fileURLToPath(new URL(program, import.meta.url));
+    this.#configOf = configOf;
+    this.#execArgv = execArgv;
     this.#server = server;
-  }
-
-  get voters() {
-    return this.#voters;
+    void this.#members.until((fact) => void this.facts.push(fact));
   }
 
   get running() {
-    return [...this.#children.keys()];
+    return [...this.#running];
   }
 
   /**
@@ -70,9 +75,12 @@ export class Cluster {
 
   /** Starts all members at once. They find the logs of the last run, or new ones after {@link forget}. */
   async startAll() {
-    const ready = Promise.all(this.#voters.map((id) => this.#ready(id)));
-    for (const id of this.#voters) this.spawn(id);
-    await ready;
+    await Promise.all(this.voters.map((id) => this.restart(id)));
+  }
+
+  /** Starts all members, and resolves when one of them leads. */
+  async elect() {
+    await Promise.all([this.next('a first leader', ({ kind }) => kind === 'gained'), this.startAll()]);
   }
 
   /** Gives every member a new log from now on. */
@@ -80,28 +88,12 @@ export class Cluster {
     this.#logs += 1;
   }
 
-  spawn(id) {
-    const options = {
-      id,
-      voters: this.#voters,
-      servers: this.#server.url,
-      log: join(this.#scratch, `${id}-${this.#logs}.log`),
-      library: this.#library,
-      timings: this.#timings,
-      traces: this.#traces,
-    };
-    const child = fork(member, [JSON.stringify(options)]);
-    this.#children.set(id, child);
-    child.on('message', (fact) => {
-      this.facts.push(fact);
-      for (const look of this.#listeners) look(fact);
-    });
-  }
-
+  /** Starts a member that does not run, and resolves when it is ready. */
   async restart(id) {
-    const ready = this.#ready(id);
-    this.spawn(id);
-    await ready;
+    const log = join(this.scratch, `${id}-${this.#logs}.log`);
+    this.#members.spawn(this.#program, { ...this.#configOf(id), id, voters: this.voters, log }, this.#execArgv);
+    this.#running.add(id);
+    await this.nextFrom(id, 'ready');
   }
 
   /**
@@ -109,16 +101,61 @@ export class Cluster {
    * @returns the time of the signal, and a promise that resolves when the process has ended.
    */
   end(id, signal) {
-    const child = this.#children.get(id);
-    this.#children.delete(id);
-    const ended = once(child, 'exit');
-    const atMs = now();
-    child.kill(signal);
-    return { atMs, ended };
+    this.#running.delete(id);
+    return { atMs: now(), ended: this.#members.kill(id, signal) };
   }
 
   order(id, order) {
-    this.#children.get(id).send(order);
+    this.#members.tell(id, order);
+  }
+
+  /** Gives an order, and resolves with the report of the same name. */
+  ask(id, order) {
+    this.order(id, { order });
+    return this.nextFrom(id, order);
+  }
+
+  /**
+   * Has the leader give up, and again after `settleMs` if it is elected once more, as may happen without an heir.
+   * @param since the kind of the leader's report at which the measurement starts.
+   * @param by is called with the leader's id. By default, the leader calls stepDown().
+   * @returns the milliseconds until the successor leads.
+   */
+  async handOver({
+    since = 'steppingDown',
+    by = (id) => this.order(id, { order: 'stepDown' }),
+    settleMs = SETTLE_MS,
+  } = {}) {
+    for (; ; await sleep(settleMs)) {
+      const { id: old } = await this.untilLeader();
+      const gained = this.next('a new leader', ({ kind }) => kind === 'gained');
+      const [start, end] = await Promise.all([this.nextFrom(old, since), gained, by(old)]);
+      if (end.id !== old) return end.atMs - start.atMs;
+    }
+  }
+
+  /**
+   * Kills the leader, and its heir too with `withHeir`, and starts them again.
+   * @returns the milliseconds from the SIGKILL until the successor leads.
+   */
+  async crash({ withHeir = false } = {}) {
+    const dead = withHeir ? await this.#leaderAndHeir() : [(await this.untilLeader()).id];
+    const gained = this.next('a new leader', ({ kind, id }) => kind === 'gained' && !dead.includes(id));
+    const [killed] = dead.map((id) => this.end(id, 'SIGKILL'));
+    const { atMs, term } = await gained;
+    const follows = (id) =>
+      this.next(`${id} follows`, (fact) => fact.kind === 'follows' && fact.id === id && fact.term >= term);
+    await Promise.all(dead.flatMap((id) => [follows(id), this.restart(id)]));
+    return atMs - killed.atMs;
+  }
+
+  /** Asks until the leader has an heir. It has none just after an election, or when it has lost its lease. */
+  async #leaderAndHeir() {
+    for (; ; await sleep(100)) {
+      const { id } = await this.untilLeader();
+      const { heir } = await this.ask(id, 'heir');
+      if (heir !== undefined && id === (await this.untilLeader()).id) return [id, heir];
+    }
   }
 
   /** Resolves with the first report that matches, which may have arrived already. */
@@ -128,28 +165,20 @@ export class Cluster {
 
   /** Waits for the next report that matches. */
   next(what, matches) {
+    let timer;
     return new Promise((resolve, reject) => {
-      const give = (settle, value) => {
-        clearTimeout(limit);
-        this.#listeners.delete(look);
-        settle(value);
-      };
-      const look = (fact) => {
-        if (matches(fact)) give(resolve, fact);
-      };
-      const limit = setTimeout(() => give(reject, new Error(`not within ${LIMIT_MS} ms: ${what}`)), LIMIT_MS);
-      this.#listeners.add(look);
-    });
+      timer = setTimeout(() => reject(new Error(`not within ${LIMIT_MS} ms: ${what}`)), LIMIT_MS);
+      this.#members.until(matches).then(resolve);
+    }).finally(() => clearTimeout(timer));
   }
 
-  #ready(id) {
-    return this.next(`${id} is ready`, (fact) => fact.kind === 'ready' && fact.id === id);
+  nextFrom(id, kind) {
+    return this.next(`${id} reports ${kind}`, (fact) => fact.kind === kind && fact.id === id);
   }
 
   async stop() {
-    const ends = [...this.#children.keys()].map((id) => this.end(id, 'SIGKILL').ended);
-    await Promise.all(ends);
-    await this.#server.kill();
-    rmSync(this.#scratch, { recursive: true, force: true });
+    await this.#members.killAll();
+    await this.#server?.stop();
+    rmSync(this.scratch, { recursive: true, force: true });
   }
 }

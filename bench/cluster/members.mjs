@@ -1,6 +1,5 @@
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 
 /** The time that a new leader needs to name an heir. */
 const SETTLE_MS = 400;
@@ -14,16 +13,15 @@ export class Members {
 
   /** @param config the options of the program, passed as JSON. `id` also names the process. */
   spawn(program, config, execArgv = []) {
-    const child = fork(program, [JSON.stringify(config)], { execArgv });
-    child.on('message', (message) => {
+    const onMessage = (message) => {
       // The reports of two processes may arrive in any order.
       if (message.elected && message.atMs >= this.#electedAtMs) {
         this.leader = message.elected;
         this.#electedAtMs = message.atMs;
       }
       for (const look of this.#waiting) look(message, config.id);
-    });
-    this.#children.set(config.id, child);
+    };
+    this.#children.set(config.id, Subprocess.fork([...execArgv, program, JSON.stringify(config)], { onMessage }));
   }
 
   /** @param matches is called with each message, and with the id of the process that has sent it. */
@@ -44,11 +42,15 @@ export class Members {
   }
 
   tell(id, order) {
-    this.#children.get(id).send(order);
+    const child = this.#children.get(id);
+    // The caller would wait for ever.
+    if (child.hasEnded) throw new Error(`${id} has ended with ${child.status}`);
+    child.send(order);
   }
 
-  kill(id) {
-    this.#children.get(id).kill('SIGKILL');
+  /** Resolves when the process has ended. */
+  kill(id, signal = 'SIGKILL') {
+    return this.#children.get(id).end(signal);
   }
 
   /**
@@ -67,10 +69,6 @@ export class Members {
   }
 
   async killAll() {
-    for (const child of this.#children.values()) {
-      if (child.exitCode !== null || child.signalCode !== null) continue;
-      child.kill('SIGKILL');
-      await once(child, 'exit');
-    }
+    await Promise.all([...this.#children.values()].map((child) => child.stop()));
   }
 }

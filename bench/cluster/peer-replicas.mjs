@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePort } from '../../scripts/free-port.mjs';
+import { freePort } from '../../scripts/harness/ports.mjs';
 import { Members } from './members.mjs';
 
 const program = fileURLToPath(new URL('peer-replica.mjs', import.meta.url));

@@ -3,11 +3,11 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-const { threaded, library, id, cluster, log, natsUrl } = JSON.parse(process.argv[2]);
+const { threaded, library, id, voters, log, natsUrl } = JSON.parse(process.argv[2]);
 const load = (file) => import(pathToFileURL(join(library, file)).href);
 const { Node } = await load('index.js');
 const now = () => Number(process.hrtime.bigint()) / 1e6;
-const options = { cluster, id, log };
+const options = { cluster: { name: 'bench-thread', voters }, id, log };
 
 const { start } = threaded ? await prepareThread() : await preparePlain();
 globalThis.gc?.();
@@ -26,18 +26,18 @@ async function prepareThread() {
   return { start: () => ThreadedNode.start({ ...options, rpc: { nats: { servers: natsUrl } } }) };
 }
 
-node.on('elected', ({ term }) => process.send({ elected: id, term, atMs: now() }));
-node.on('leaderChange', ({ leader, term }) => leader && process.send({ heard: id, leader, term }));
-if (node.leader) process.send({ heard: id, leader: node.leader, term: node.term });
-if (node.isLeader()) process.send({ elected: id, term: node.term, atMs: now() });
-process.send({ started: id, startMs });
-process.on('message', async (message) => {
-  if (message === 'memory') {
+node.on('elected', ({ term }) => process.send({ kind: 'gained', id, term, atMs: now() }));
+node.on('leaderChange', ({ leader, term }) => leader && process.send({ kind: 'follows', id, leader, term }));
+if (node.leader) process.send({ kind: 'follows', id, leader: node.leader, term: node.term });
+if (node.isLeader()) process.send({ kind: 'gained', id, term: node.term, atMs: now() });
+process.send({ kind: 'ready', id, startMs });
+process.on('message', async ({ order }) => {
+  if (order === 'memory') {
     globalThis.gc?.();
-    process.send({ memory: id, bytes: process.memoryUsage.rss() - rssBefore });
+    process.send({ kind: 'memory', id, bytes: process.memoryUsage.rss() - rssBefore });
   }
-  if (message !== 'stepDown') return;
-  process.send({ begun: id, atMs: now() });
+  if (order !== 'stepDown') return;
+  process.send({ kind: 'steppingDown', id, atMs: now() });
   await node.stepDown();
 });
 process.on('disconnect', () => process.exit());

@@ -1,4 +1,4 @@
-// One node of a `TransportCluster`, in a process of its own. Reports its events to its parent. Times are by the
+// One node of transport-setup.mjs, in a process of its own. Reports its events to its parent. Times are by the
 // machine's monotonic clock, which all processes share.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -36,13 +36,14 @@ const node = await Node.start({
   handler: { asyncError: () => undefined },
   log: new FileLog(log),
 });
-node.on('elected', ({ term }) => process.send({ elected: id, term, atMs: now() }));
-node.on('leaderChange', ({ leader, term }) => leader && process.send({ heard: id, leader, term }));
-if (node.leader) process.send({ heard: id, leader: node.leader, term: node.term });
-process.on('message', async (message) => {
-  if (message === 'heir') process.send({ heir: node.status().heir ?? null });
-  if (message !== 'stepDown') return;
-  process.send({ begun: id, atMs: now() });
+node.on('elected', ({ term }) => process.send({ kind: 'gained', id, term, atMs: now() }));
+node.on('leaderChange', ({ leader, term }) => leader && process.send({ kind: 'follows', id, leader, term }));
+if (node.leader) process.send({ kind: 'follows', id, leader: node.leader, term: node.term });
+process.send({ kind: 'ready', id });
+process.on('message', async ({ order }) => {
+  if (order === 'heir') process.send({ kind: 'heir', id, heir: node.status().heir });
+  if (order !== 'stepDown') return;
+  process.send({ kind: 'steppingDown', id, atMs: now() });
   await node.stepDown();
 });
 process.on('disconnect', () => process.exit());

@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NatsServer } from '../../scripts/demo/nats-server.mjs';
-import { freePort } from '../../scripts/free-port.mjs';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
+import { freePort } from '../../scripts/harness/ports.mjs';
 import { Trio } from '../replica/trio.mjs';
 
 const POLL_MS = 50;
@@ -46,15 +46,15 @@ export class GroupCluster {
     try {
       if (system.natsPath !== undefined) {
         cluster.#monitorPort = await freePort();
-        cluster.#server = new NatsServer(system.natsPath, ['--http_port', String(cluster.#monitorPort)]);
-        await cluster.#server.start();
+        const args = ['--http_port', String(cluster.#monitorPort)];
+        cluster.#server = await NatsServer.start({ program: system.natsPath, args });
       }
       return await Trio.during(system.command, { ...system.config, natsUrl: cluster.#server?.url }, (trio) => {
         cluster.#trio = trio;
         return measure(cluster);
       });
     } finally {
-      cluster.#server?.destroy();
+      await cluster.#server?.kill();
     }
   }
 
@@ -141,7 +141,7 @@ export class GroupCluster {
 
   kill(member) {
     member.isKilled = true;
-    member.child.kill('SIGKILL');
+    member.child.signal('SIGKILL');
   }
 
   /** The CPU time of the live processes and the nats-server so far, and what the server has received. */
@@ -155,7 +155,7 @@ export class GroupCluster {
   /** Keeps a system whose idle groups need much CPU from slowing another one's turn. */
   async paused(measure) {
     const signal = (name) => {
-      if (this.#system.pauses) for (const { child } of this.members) child.kill(name);
+      if (this.#system.pauses) for (const { child } of this.members) child.signal(name);
     };
     signal('SIGSTOP');
     try {

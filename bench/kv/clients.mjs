@@ -1,7 +1,6 @@
 // The clients of the benchmark `kv`. `load(order)` takes and returns what ../go/etcd/client/main.go describes.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
+
+import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 import { buildGoProgram } from '../go/build.mjs';
 import { KvStore } from '../membership/load.mjs';
 import { percentile } from '../statistics.mjs';
@@ -18,26 +17,20 @@ export function startClient(tiny) {
 /** net/http for `graft kv`, and etcd's own gRPC client. */
 class GoClient {
   #child;
-  #lines;
-  #exit;
 
   constructor(program) {
-    this.#child = spawn(program.binary, { stdio: ['pipe', 'pipe', 'inherit'] });
-    this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
-    this.#exit = once(this.#child, 'exit');
+    this.#child = new Subprocess(program.binary, [], { messages: 'json-lines', stderr: 'inherit' });
   }
 
   async load(order) {
-    this.#child.stdin.write(`${JSON.stringify(order)}\n`);
-    const { done, value } = await this.#lines.next();
-    const result = done ? { error: 'it has ended' } : JSON.parse(value);
+    const result = await this.#child.ask(order);
     if (result.error !== undefined) throw new Error(`the client failed: ${result.error}`);
     return result;
   }
 
   async close() {
-    this.#child.stdin.end();
-    await this.#exit;
+    this.#child.closeInput();
+    await this.#child.ended;
   }
 }
 

@@ -1,8 +1,7 @@
 // The systems of the benchmark `kv`: three servers each, with their defaults.
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { NatsServer } from '../../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../../scripts/ensure-nats-server.mjs';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { builtEtcd } from '../go/build.mjs';
 import { Cluster, EtcdStore, eventually, urlOf } from '../membership/clusters.mjs';
 import { KvStore } from '../membership/load.mjs';
@@ -34,8 +33,7 @@ class Servers extends Cluster {
     for (const member of this.members.values()) {
       const [program, args] = this.commandOf(member);
       if (this.#preload === undefined) this.spawn(member, program, args);
-      else
-        this.spawn(member, program, ['--import', this.#preload.href, ...args], ['ignore', 'ignore', 'ignore', 'ipc']);
+      else this.spawn(member, program, ['--import', this.#preload.href, ...args], { messages: 'ipc' });
     }
   }
 
@@ -86,8 +84,7 @@ export class KvOverNats extends KvOverHttp {
   #nats;
 
   async launch() {
-    this.#nats = new NatsServer((await ensureNatsServer()).path);
-    await this.#nats.start();
+    this.#nats = await NatsServer.start();
     await super.launch();
   }
 

@@ -33,16 +33,5 @@ export function stagesOf(library, tiny) {
 
 /** Resolves with `{ userUs, kernelUs, bytes }` for each server of a stage, since the previous call. */
 export function takeUsage(stage) {
-  return Promise.all([...stage.members.values()].map(askProbe));
-}
-
-function askProbe({ id, child }) {
-  return new Promise((resolve, reject) => {
-    const onExit = () => reject(new Error(`server ${id} has ended`));
-    child.once('exit', onExit).once('message', (usage) => {
-      child.off('exit', onExit);
-      resolve(usage);
-    });
-    child.send('usage', (error) => error && onExit());
-  });
+  return Promise.all([...stage.members.values()].map(({ child }) => child.ask('usage')));
 }

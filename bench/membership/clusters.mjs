@@ -1,13 +1,13 @@
 // Clusters of `graft kv` and of etcd on this machine, operated as their manuals say, behind the same methods.
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { freePort } from '../../scripts/free-port.mjs';
+import { freePort } from '../../scripts/harness/ports.mjs';
+import { NO_OUTPUT, Subprocess } from '../../scripts/harness/subprocess.mjs';
 import { builtEtcd } from '../go/build.mjs';
 import { HttpClient, KvStore } from './load.mjs';
 
@@ -64,8 +64,8 @@ export class Cluster {
     return { id, port: await freePort(), peerPort: await freePort(), directory: join(this.#folder, id) };
   }
 
-  spawn(member, program, args, stdio = 'ignore') {
-    member.child = spawn(program, args, { stdio });
+  spawn(member, program, args, options = {}) {
+    member.child = new Subprocess(program, args, { ...NO_OUTPUT, ...options });
     member.startedMs = performance.now();
     this.#children.push(member.child);
   }
@@ -119,18 +119,14 @@ export class Cluster {
   }
 
   async kill(id) {
-    await end(this.members.get(id).child);
+    await this.members.get(id).child.stop();
   }
 
   async close() {
-    await Promise.all(this.#children.map(end));
+    await Promise.all(this.#children.map((child) => child.stop()));
     this.store.close();
     rmSync(this.#folder, { recursive: true, force: true });
   }
-}
-
-async function end(child) {
-  if (child.exitCode === null && child.signalCode === null && child.kill('SIGKILL')) await once(child, 'exit');
 }
 
 export class GraftCluster extends Cluster {

@@ -39,7 +39,7 @@ export class PlacedCluster extends Cluster {
     const own = { ...options, id, zone, directory, cluster: { name, voters }, join: voters === undefined };
     const args = ['--expose-gc', PROGRAM, JSON.stringify({ ...config, port, options: own })];
     this.members.set(id, member);
-    this.spawn(member, process.execPath, args, ['ignore', 'ignore', 'inherit']);
+    this.spawn(member, process.execPath, args, { stderr: 'inherit' });
     await eventually(() => this.ask(port, 'status'));
   }
 

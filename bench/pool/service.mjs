@@ -3,8 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { NatsServer } from '../../scripts/demo/nats-server.mjs';
-import { ensureNatsServer } from '../../scripts/ensure-nats-server.mjs';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { Members } from '../cluster/members.mjs';
 
 const program = (name) => fileURLToPath(new URL(`${name}.mjs`, import.meta.url));
@@ -35,8 +34,7 @@ export class ServiceCluster {
   }
 
   async open() {
-    this.#server = new NatsServer((await ensureNatsServer()).path, ['--jetstream', '--store_dir', this.#scratch]);
-    await this.#server.start();
+    this.#server = await NatsServer.start({ args: ['--jetstream', '--store_dir', this.#scratch] });
     if (this.#config.backend !== 'voters') return;
     await Promise.all(
       VOTERS.map((id) => this.#spawn('voter', { id, voters: VOTERS, directory: join(this.#scratch, id) })),
@@ -80,7 +78,7 @@ export class ServiceCluster {
   async restartNats(downMs) {
     await this.#server.kill();
     await sleep(downMs);
-    await this.#server.start();
+    await this.#server.restart();
   }
 
   loadOf(id) {

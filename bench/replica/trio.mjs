@@ -1,11 +1,9 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort } from '../../scripts/free-port.mjs';
+import { freePorts } from '../../scripts/harness/ports.mjs';
+import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 
 const PLACES = [0, 1, 2];
 const PATIENCE_MS = 60_000;
@@ -25,7 +23,7 @@ export class Trio {
 
   /** Calls `measure` with three new processes of `command`, and ends them afterwards. */
   static async during(command, config, measure) {
-    const ports = await Promise.all([...PLACES, ...PLACES].map(() => freePort()));
+    const ports = await freePorts(2 * PLACES.length);
     const trio = new Trio(command, config, ports);
     try {
       trio.#start();
@@ -57,7 +55,7 @@ export class Trio {
   /** Kills the leader. Returns the milliseconds until the next commit. */
   async crash() {
     const leader = await this.#leader();
-    leader.child.kill('SIGKILL');
+    leader.child.signal('SIGKILL');
     return await untilCommit(this.#processes.filter((other) => other !== leader));
   }
 
@@ -75,23 +73,14 @@ export class Trio {
   #start() {
     const [program, ...args] = this.#command;
     this.#processes = this.#configs.map((config) => {
-      const child = spawn(program, [...args, JSON.stringify(config)], { stdio: ['pipe', 'pipe', 'inherit'] });
-      const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-      // An order to a process that has ended fails where its answer is read.
-      child.stdin.on('error', () => undefined);
-      const ask = async (order) => {
-        child.stdin.write(`${JSON.stringify(order)}\n`);
-        const { done, value } = await lines.next();
-        if (done) throw new Error(`a process of ${config.system} has ended`);
-        return JSON.parse(value);
-      };
-      return { child, ask, exit: once(child, 'exit') };
+      const options = { messages: 'json-lines', stderr: 'inherit' };
+      const child = new Subprocess(program, [...args, JSON.stringify(config)], options);
+      return { child, ask: (order) => child.ask(order) };
     });
   }
 
   async #kill() {
-    for (const { child } of this.#processes) child.kill('SIGKILL');
-    await Promise.all(this.#processes.map(({ exit }) => exit));
+    await Promise.all(this.#processes.map(({ child }) => child.stop()));
   }
 
   async #leader() {

@@ -23,7 +23,7 @@ export class ProbedCluster extends GraftCluster {
     member.args = args;
     const listen = member.listenPort === undefined ? [] : ['--listen', `127.0.0.1:${member.listenPort}`];
     const all = [...this.nodeOptions, '--import', PROBE, ...args, ...listen, ...this.flags];
-    super.spawn(member, program, all, ['ignore', 'ignore', 'ignore', 'ipc']);
+    super.spawn(member, program, all, { messages: 'ipc' });
   }
 
   /** Kills the members, starts them on their directories, and resolves when each answers a linearizable read. */
@@ -35,17 +35,13 @@ export class ProbedCluster extends GraftCluster {
   }
 
   /** Calls a function of the probe. A member takes one call at a time. */
-  call(id, name, ...args) {
+  async call(id, name, ...args) {
     const { child } = this.members.get(id);
-    return new Promise((resolve, reject) => {
-      const died = () => reject(new Error(`${id} has died during ${name}`));
-      child.once('exit', died).once('message', ({ result, error }) => {
-        child.off('exit', died);
-        if (error === undefined) resolve(result);
-        else reject(new Error(`${name} on ${id}: ${error}`));
-      });
-      child.send({ name, args }, (error) => error && died());
+    const { result, error } = await child.ask({ name, args }).catch((cause) => {
+      throw new Error(`${id} has died during ${name}`, { cause });
     });
+    if (error !== undefined) throw new Error(`${name} on ${id}: ${error}`);
+    return result;
   }
 
   /** Writes `count` keys, and compacts the log, so that a new member needs the snapshot. */
@@ -67,7 +63,6 @@ export class ProbedCluster extends GraftCluster {
   }
 
   get deadCount() {
-    return [...this.members.values()].filter(({ child }) => child.exitCode !== null || child.signalCode !== null)
-      .length;
+    return [...this.members.values()].filter(({ child }) => child.hasEnded).length;
   }
 }
