@@ -7,13 +7,13 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { NatsServer } from './harness/nats-server.mjs';
 import { checkAlone, prepareAlone } from './package/alone.mjs';
 import { countFailures } from './package/check.mjs';
 import { checkClients, checkNewestClients, prepareClients, prepareNewestClients } from './package/clients.mjs';
 import { checkContents } from './package/contents.mjs';
 import { checkGrpc, prepareGrpc } from './package/grpc.mjs';
 import { checkInstalls, prepareInstalls } from './package/install.mjs';
-import { startNatsServer } from './package/nats-server.mjs';
 import { checkAsNewcomer, prepareNewcomer } from './package/newcomer.mjs';
 import { checkRecipes, prepareRecipes } from './package/recipes.mjs';
 import { checkSuccessors, prepareSuccessors } from './package/successors.mjs';
@@ -47,7 +47,7 @@ try {
   const shell = process.platform === 'win32';
   const [tarball] = JSON.parse(execFileSync('npm', pack, { cwd: project, encoding: 'utf8', shell }));
   await checkContents(tarball);
-  server = await startNatsServer(join(scratch, 'jetstream'));
+  server = await NatsServer.start({ args: ['--jetstream', '--store_dir', join(scratch, 'jetstream')] });
   // All parts install at once, which is mostly waiting. They are then checked one by one.
   const users = await Promise.all(
     chosen.map((name) => PARTS[name][0](join(scratch, name), join(scratch, tarball.filename))),

@@ -42,11 +42,8 @@ async function main() {
   const screen = new Screen(process.stdout);
   const [view, poolView] = [new ClusterView(), new ClusterView()];
   const directory = mkdtempSync(join(tmpdir(), 'graft-demo-'));
-  const cleanups = [() => rmSync(directory, { recursive: true, force: true })];
-  const cleanUp = () => {
-    for (const clean of cleanups.splice(0).reverse()) clean();
-  };
-  // An uncaught error also ends the process, and must leave nothing running.
+  const cleanUp = () => rmSync(directory, { recursive: true, force: true });
+  // An uncaught error must leave nothing behind either. The harness has killed the processes by then.
   process.once('exit', cleanUp);
   let interruptedBy;
   for (const signal of Object.keys(SIGNAL_EXIT_CODES)) {
@@ -59,7 +56,6 @@ async function main() {
   const running = [];
   const run = (cluster) => {
     running.push(cluster);
-    cleanups.push(() => cluster.destroy());
     return cluster;
   };
   try {

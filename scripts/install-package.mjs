@@ -1,9 +1,9 @@
 // Installs a program with the package manager of this machine. It also runs in an empty clone, so it may import only
-// modules of Node itself.
-import { spawn } from 'node:child_process';
+// modules of Node itself, and the harness.
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Subprocess } from './harness/subprocess.mjs';
 
 /** Where a tool is installed for this checkout only. */
 export function toolFolder(name) {
@@ -111,16 +111,10 @@ export function lastLine(output) {
 }
 
 /** Runs a command to its end. A command that does not exist counts as one that failed. */
-export function run(command, args, env = {}) {
-  return new Promise((resolve) => {
-    const child = spawn(command, args, { env: { ...process.env, ...env }, stdio: ['ignore', 'pipe', 'pipe'] });
-    let output = '';
-    const collect = (chunk) => {
-      output += chunk;
-    };
-    child.stdout.on('data', collect);
-    child.stderr.on('data', collect);
-    child.on('error', (error) => resolve({ ok: false, output: error.message }));
-    child.on('close', (code) => resolve({ ok: code === 0, output }));
-  });
+export async function run(command, args, env = {}) {
+  const child = new Subprocess(command, args, { env: { ...process.env, ...env }, stopSignal: 'SIGTERM' });
+  return await child.ended.then(
+    (status) => ({ ok: status === 0, output: child.output }),
+    (error) => ({ ok: false, output: error.message }),
+  );
 }

@@ -2,14 +2,11 @@
 // newest nats-server, and the gRPC service with clients in Go
 // (test/verification/interop, docs/operations/migrating-from-go.md). Arguments after `--` go to vitest. Exits with code 3 if there is
 // no Go toolchain. `--ci` avoids the long Go builds: it uses an installed nats-server, and leaves out two files.
-import { spawn } from 'node:child_process';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { buildCheckers, buildInterop, NO_GO_EXIT_CODE, NoGoToolchain } from './build-interop.mjs';
 import { ensureDependencies } from './ensure-dependencies.mjs';
 import { ensureNatsServer } from './ensure-nats-server.mjs';
+import { runVitest } from './run-vitest.mjs';
 
-const project = dirname(dirname(fileURLToPath(import.meta.url)));
 /** These need grpcurl, a gRPC client and a patched nats-server. */
 const WITH_LONG_BUILDS = '**/{grpc,server-clocks}.test.ts';
 const given = process.argv.slice(2);
@@ -19,41 +16,21 @@ try {
   const { natsServer, clockServer, frames, histories, grpcClient, grpcurl, version } = await preparePrograms();
   ensureDependencies();
   console.error(`nats-server ${version}: ${natsServer}`);
-  const vitest = spawn(
-    process.execPath,
-    [join(project, 'node_modules/vitest/vitest.mjs'), ...['run', '--config', 'vitest.interop.config.ts', ...args]],
-    {
-      cwd: project,
-      env: {
-        ...process.env,
-        GRAFT_NATS_SERVER: natsServer,
-        GRAFT_NATS_SERVER_CLOCK: clockServer,
-        GRAFT_GO_FRAMES: frames,
-        GRAFT_GO_HISTORIES: histories,
-        GRAFT_GO_GRPC_CLIENT: grpcClient,
-        GRAFT_GRPCURL: grpcurl,
-      },
-      stdio: 'inherit',
-    },
-  );
-  // Ctrl-C reaches vitest as well. It must end first, since it stops the programs that its tests have started.
-  process.on('SIGINT', () => {});
-  process.on('SIGTERM', () => vitest.kill('SIGTERM'));
-  vitest.on('error', fail);
-  vitest.on('exit', (code) => {
-    process.exitCode = code ?? 1;
+  process.exitCode = await runVitest(['--config', 'vitest.interop.config.ts', ...args], {
+    GRAFT_NATS_SERVER: natsServer,
+    GRAFT_NATS_SERVER_CLOCK: clockServer,
+    GRAFT_GO_FRAMES: frames,
+    GRAFT_GO_HISTORIES: histories,
+    GRAFT_GO_GRPC_CLIENT: grpcClient,
+    GRAFT_GRPCURL: grpcurl,
   });
 } catch (error) {
-  fail(error);
+  console.error(error.message);
+  process.exitCode = error instanceof NoGoToolchain ? NO_GO_EXIT_CODE : 1;
 }
 
 async function preparePrograms() {
   if (!given.includes('--ci')) return buildInterop();
   const { path, version } = await ensureNatsServer();
   return { ...buildCheckers(), natsServer: path, version };
-}
-
-function fail(error) {
-  console.error(error.message);
-  process.exitCode = error instanceof NoGoToolchain ? NO_GO_EXIT_CODE : 1;
 }

@@ -7,6 +7,7 @@ import { compiledOnce } from '../compiled-once.mjs';
 export function compiledChaosDir() {
   return compiledOnce('graft-election-chaos', [
     'src',
+    'scripts/harness',
     'test/verification/chaos',
     'test/verification/histories',
     'test/verification/processes',

@@ -128,9 +128,6 @@ export class MemoryCluster {
     await Promise.all([...this.#nodes.keys()].map((id) => this.#close(id)));
   }
 
-  /** There is nothing to end here that could outlive the process. */
-  destroy() {}
-
   async #start(id) {
     const { MockRpcDriver, NodeClock, systemClock } = this.#testing;
     const clock = new NodeClock(systemClock);

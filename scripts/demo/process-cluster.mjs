@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { NatsServer } from './nats-server.mjs';
+import { NatsServer } from '../harness/nats-server.mjs';
 import { ReportingProcesses } from './reporting-processes.mjs';
 import { nowMs } from './reports.mjs';
 
@@ -20,6 +20,7 @@ export class ProcessCluster {
     repairNetwork: 'the nats-server is started again',
   };
 
+  #serverPath;
   #server;
   #version;
   #library;
@@ -28,7 +29,7 @@ export class ProcessCluster {
   #networkIsUp = false;
 
   constructor({ library, directory, report, server }) {
-    this.#server = new NatsServer(server.path);
+    this.#serverPath = server.path;
     this.#version = server.version;
     this.#library = library;
     this.#directory = directory;
@@ -48,7 +49,7 @@ export class ProcessCluster {
   }
 
   async open() {
-    await this.#server.start();
+    this.#server = await NatsServer.start({ program: this.#serverPath });
     this.#networkIsUp = true;
   }
 
@@ -95,7 +96,7 @@ export class ProcessCluster {
 
   async repairNetwork() {
     const atMs = nowMs();
-    await this.#server.start();
+    await this.#server.restart();
     this.#networkIsUp = true;
     return atMs;
   }
@@ -103,12 +104,6 @@ export class ProcessCluster {
   /** Ends all processes. Resolves when they have ended. */
   async close() {
     await this.#processes.close();
-    this.#server.destroy();
-  }
-
-  /** Ends all processes without waiting. */
-  destroy() {
-    this.#processes.destroy();
-    this.#server.destroy();
+    await this.#server?.stop();
   }
 }

@@ -1,6 +1,4 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
+import { Subprocess } from '../harness/subprocess.mjs';
 import { nowMs } from './reports.mjs';
 
 /**
@@ -16,28 +14,28 @@ export class ReportingProcesses {
   }
 
   start(id, program, options) {
-    const child = spawn(process.execPath, [program, JSON.stringify(options)], { stdio: ['pipe', 'pipe', 'pipe'] });
+    const stderr = (message) => this.#report({ kind: 'stderr', id, atMs: nowMs(), message });
+    const child = new Subprocess(process.execPath, [program, JSON.stringify(options)], {
+      messages: 'json-lines',
+      onMessage: this.#report,
+      stderr,
+    });
     const started = { child, endIsWanted: false };
     this.#running.set(id, started);
     this.#report({ kind: 'starting', id, atMs: nowMs() });
-    // The process may end before it has read its last command.
-    child.stdin.on('error', () => undefined);
-    createInterface({ input: child.stdout }).on('line', (line) => this.#report(JSON.parse(line)));
-    createInterface({ input: child.stderr }).on('line', (line) => {
-      this.#report({ kind: 'stderr', id, atMs: nowMs(), message: line });
-    });
-    child.on('error', ({ message }) => this.#report({ kind: 'stderr', id, atMs: nowMs(), message }));
-    // `close` comes after the last output has been read, and `exit` may come before.
-    child.on('close', (code, signal) => {
+    const reportEnd = (how) => {
       this.#running.delete(id);
-      const how = signal ?? `exit code ${code}`;
       this.#report({ kind: 'ended', id, atMs: nowMs(), how, wanted: started.endIsWanted });
-    });
+    };
+    child.ended.then(
+      (status) => reportEnd(typeof status === 'number' ? `exit code ${status}` : status),
+      ({ message }) => reportEnd(message),
+    );
   }
 
   /** Writes one line to the stdin of a process. */
   send(id, line) {
-    this.#running.get(id)?.child.stdin.write(`${line}\n`);
+    this.#running.get(id)?.child.writeLine(line);
   }
 
   /**
@@ -46,7 +44,7 @@ export class ReportingProcesses {
    */
   signal(id, signal, kind) {
     const atMs = nowMs();
-    this.#running.get(id)?.child.kill(signal);
+    this.#running.get(id)?.child.signal(signal);
     this.#report({ kind, id, atMs });
     return atMs;
   }
@@ -63,14 +61,7 @@ export class ReportingProcesses {
 
   /** Ends all processes. Resolves when they have ended. */
   async close() {
-    const ends = [...this.#running.values()].map(({ child }) => once(child, 'close'));
     for (const running of this.#running.values()) running.endIsWanted = true;
-    this.destroy();
-    await Promise.all(ends);
-  }
-
-  /** Ends all processes without waiting. */
-  destroy() {
-    for (const { child } of this.#running.values()) child.kill('SIGKILL');
+    await Promise.all([...this.#running.values()].map(({ child }) => child.end('SIGKILL')));
   }
 }

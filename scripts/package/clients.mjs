@@ -1,5 +1,5 @@
 import { mkdtempSync } from 'node:fs';
-import { freePort } from '../free-port.mjs';
+import { freePorts } from '../harness/ports.mjs';
 import { check, expectEqual } from './check.mjs';
 import { checkCommand } from './command.mjs';
 import { COMPILERS, compile, NEWEST, TYPESCRIPTS, versionOf } from './typescript.mjs';
@@ -68,7 +68,7 @@ async function checkElections(user, out, server, node) {
   await check(
     `three nodes elect over HTTP with undici ${user.versionOf('undici')} on Node ${version.trim()}`,
     async () => {
-      const ports = await Promise.all([freePort(), freePort(), freePort()]);
+      const ports = await freePorts(3);
       const output = await run('elect-over-http.js', logsOf(user), ...ports.map(String));
       expectEqual(output, 'elected, and all agree: true\n');
     },

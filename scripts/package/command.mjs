@@ -1,5 +1,4 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { Subprocess } from '../harness/subprocess.mjs';
 import { check, expectEqual } from './check.mjs';
 
 /** Tests the command as npm links it, against a real server. */
@@ -12,10 +11,9 @@ export async function checkCommand(user, server) {
 async function checkDashboard(user, { url }) {
   await check('graft dashboard serves its page and every file that it names, and ends when it is told to', async () => {
     const args = ['dashboard', '--cluster', 'packed', '--server', url, '--listen', '0', '--timeout', '100ms'];
-    const child = spawn(user.path('node_modules/.bin/graft'), args, { cwd: user.folder });
-    const exit = once(child, 'exit');
+    const child = new Subprocess(user.path('node_modules/.bin/graft'), args, { cwd: user.folder });
     try {
-      const [line] = await once(child.stdout.setEncoding('utf8'), 'data');
+      const [line] = await child.until('its address', () => /^.*\n/.exec(child.stdout));
       const page = line.trim();
       const files = new Set(['/']);
       for (const file of files) {
@@ -34,9 +32,9 @@ async function checkDashboard(user, { url }) {
         [],
       );
     } finally {
-      child.kill('SIGTERM');
+      child.signal('SIGTERM');
     }
-    expectEqual(await exit, [0, null]);
+    expectEqual(await child.ended, 0);
   });
 }
 
@@ -59,31 +57,26 @@ async function checkRun(user, { url }) {
     const env = { ...process.env, NATS_URL: url };
     const cluster = ['--cluster', 'packed', '--voters', 'a,b,c'];
     const program = ['--', 'sh', '-c', 'echo works; sleep 600'];
-    let output = '';
     const nodes = ['a', 'b', 'c'].map((id) => {
       const args = ['run', ...cluster, '--id', id, '--log', `./packed-${id}.json`, ...program];
-      const child = spawn(user.path('node_modules/.bin/graft'), args, { cwd: user.folder, env });
-      child.stdout.on('data', (chunk) => {
-        output += chunk;
-      });
+      const child = new Subprocess(user.path('node_modules/.bin/graft'), args, { cwd: user.folder, env });
       return { id, child };
     });
+    const output = () => nodes.map(({ child }) => child.stdout).join('');
     const untilWorks = async (times) => {
       const limitMs = Date.now() + 60_000;
-      while (output.split('works').length <= times) {
-        if (Date.now() > limitMs) throw new Error(`it did not work ${times} times: ${output}`);
+      while (output().split('works').length <= times) {
+        if (Date.now() > limitMs) throw new Error(`it did not work ${times} times: ${output()}`);
         await new Promise((resolve) => setTimeout(resolve, 50));
       }
     };
     try {
       await untilWorks(1);
       const { leader } = await healthyStatus(user, cluster, url);
-      nodes.find(({ id }) => id === leader).child.kill('SIGKILL');
+      nodes.find(({ id }) => id === leader).child.signal('SIGKILL');
       await untilWorks(2);
     } finally {
-      const ends = nodes.map(({ child }) => (child.exitCode ?? child.signalCode) || once(child, 'exit'));
-      for (const { child } of nodes) child.kill('SIGTERM');
-      await Promise.all(ends);
+      await Promise.all(nodes.map(({ child }) => child.stop('SIGTERM')));
     }
   });
 }

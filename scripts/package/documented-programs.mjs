@@ -1,7 +1,6 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Subprocess } from '../harness/subprocess.mjs';
 import { expectEqual } from './check.mjs';
 import { project } from './user-project.mjs';
 
@@ -29,27 +28,19 @@ export async function demoElects(user, graft) {
 
 /** Starts `program` once for each id, in `folder`. Resolves when one of them says that it leads. */
 export async function oneLeads(program, ids, folder) {
-  let output = '';
-  const children = ids.map((id) => spawn(process.execPath, [program, id], { cwd: folder }));
-  const ends = children.map((child) => once(child, 'close'));
-  const led = new Promise((resolve) => {
-    for (const stream of children.flatMap(({ stdout, stderr }) => [stdout, stderr])) {
-      stream.on('data', (chunk) => {
-        output += chunk;
-        if (/^\S+ leads (?:term|with token) \d+$/m.test(output)) resolve();
-      });
-    }
-  });
-  const gaveUp = Promise.all(ends).then(() => Promise.reject(new Error(`all ended:\n${output}`)));
+  const children = ids.map(
+    (id) => new Subprocess(process.execPath, [program, id], { cwd: folder, timeoutMs: 120_000 }),
+  );
   try {
-    await Promise.race([led, gaveUp]);
+    await Promise.any(children.map((child) => child.prints(/^\S+ leads (?:term|with token) \d+$/m)));
+  } catch ({ errors }) {
+    throw new Error(`nobody leads:\n${errors.join('\n')}`);
   } finally {
-    gaveUp.catch(() => undefined);
-    for (const child of children) child.kill('SIGTERM');
+    for (const child of children) child.signal('SIGTERM');
   }
   expectEqual(
-    await Promise.all(ends),
-    ids.map(() => [0, null]),
+    await Promise.all(children.map(({ ended }) => ended)),
+    ids.map(() => 0),
   );
 }
 

@@ -1,7 +1,7 @@
 import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '../free-port.mjs';
+import { freePort, freePorts } from '../harness/ports.mjs';
 import { check, expectEqual } from './check.mjs';
 import { only } from './documented-programs.mjs';
 import { compile, NEWEST } from './typescript.mjs';
@@ -87,7 +87,7 @@ async function elects(user, program, { isBundle = false } = {}) {
   try {
     const file = isBundle ? join(folder, 'bundle.mjs') : program;
     if (isBundle) cpSync(program, file);
-    const ports = await Promise.all([freePort(), freePort(), freePort()]);
+    const ports = await freePorts(3);
     const { stdout } = await user.run(process.execPath, [file, folder, ...ports.map(String)]);
     expectEqual(stdout, 'elected, and answered by a, b, c\n');
   } finally {

@@ -1,8 +1,7 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { NO_OUTPUT, Subprocess } from '../harness/subprocess.mjs';
 import { check } from './check.mjs';
 import { ADDRESS, firstProgram, oneLeads, only } from './documented-programs.mjs';
 import { project, UserProject } from './user-project.mjs';
@@ -65,18 +64,17 @@ async function copyLeads(user, { url }) {
   const file = only(/Save this as\s`([\w.]+)` and start it several/, POOLS);
   user.write(file, only(/^<!-- runs: any number of copies -->\n```js\n(.*?)^```$/ms, POOLS).replace(ADDRESS, url));
   const env = { ...process.env, NATS_URL: url, PATH: `${user.path('node_modules/.bin')}:${process.env.PATH}` };
-  const voters = ['v1', 'v2', 'v3'].map((id) =>
-    spawn('sh', ['-c', `exec ${line.replace('--id v1', `--id ${id}`).replace('./v1', `./${id}`)}`], {
-      cwd: user.folder,
-      env,
-      stdio: 'ignore',
-    }),
+  const voters = ['v1', 'v2', 'v3'].map(
+    (id) =>
+      new Subprocess('sh', ['-c', `exec ${line.replace('--id v1', `--id ${id}`).replace('./v1', `./${id}`)}`], {
+        cwd: user.folder,
+        env,
+        ...NO_OUTPUT,
+      }),
   );
-  const ends = voters.map((voter) => once(voter, 'close'));
   try {
     await oneLeads(user.path(file), ['', ''], user.folder);
   } finally {
-    for (const voter of voters) voter.kill('SIGINT');
-    await Promise.all(ends);
+    await Promise.all(voters.map((voter) => voter.end('SIGINT')));
   }
 }

@@ -1,8 +1,7 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort } from '../free-port.mjs';
+import { freePort, freePorts } from '../harness/ports.mjs';
+import { Subprocess } from '../harness/subprocess.mjs';
 import { check, expectEqual } from './check.mjs';
 import { compile, NEWEST } from './typescript.mjs';
 import { pinned, project, UserProject } from './user-project.mjs';
@@ -68,7 +67,7 @@ export async function checkRecipes(user, server) {
 
 /** Runs `program` as a, b and c, and asks each who leads. All answer at `health` then. */
 async function checkService(user, program, env, health = '/leader') {
-  const ports = await Promise.all([freePort(), freePort(), freePort()]);
+  const ports = await freePorts(3);
   const services = ['a', 'b', 'c'].map((id, index) =>
     start(user, program, { ...env, PORT: String(ports[index]), NODE_ID: id }),
   );
@@ -96,7 +95,7 @@ async function checkPoolService(user, env) {
   const copies = await Promise.all(
     ids.map(async () => {
       const port = await freePort();
-      return { port, ...start(user, 'out/fastify-pool-service.js', { ...env, PORT: String(port) }) };
+      return { port, child: start(user, 'out/fastify-pool-service.js', { ...env, PORT: String(port) }) };
     }),
   );
   const leads = async ({ port }) => (await (await fetch(`http://127.0.0.1:${port}/`)).json()).leads;
@@ -104,14 +103,14 @@ async function checkPoolService(user, env) {
     const answers = await Promise.all(among.map(leads)).catch(() => []);
     return answers.filter((answer) => answer).length === 1 ? among[answers.indexOf(true)] : undefined;
   };
-  const services = [...voters, ...copies];
+  const services = [...voters, ...copies.map(({ child }) => child)];
   await endingAll(services, async () => {
     let leader;
     await until(services, async () => {
       leader = await oneOf(copies);
       return leader !== undefined;
     });
-    leader.child.kill('SIGTERM');
+    leader.child.signal('SIGTERM');
     await until(services, async () => (await oneOf(copies.filter((each) => each !== leader))) !== undefined);
   });
 }
@@ -133,14 +132,7 @@ async function checkWorkers(user, env) {
 }
 
 function start(user, program, env, args = []) {
-  const child = spawn(process.execPath, [program, ...args], { cwd: user.folder, env: { ...process.env, ...env } });
-  const service = { child, output: '', ended: once(child, 'close') };
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding('utf8').on('data', (text) => {
-      service.output += text;
-    });
-  }
-  return service;
+  return new Subprocess(process.execPath, [program, ...args], { cwd: user.folder, env: { ...process.env, ...env } });
 }
 
 /**
@@ -151,10 +143,10 @@ async function endingAll(services, body) {
   try {
     await body();
   } finally {
-    for (const { child } of services) child.kill('SIGTERM');
+    for (const child of services) child.signal('SIGTERM');
   }
-  const ends = await Promise.all(services.map(async ({ ended }) => (await ended).join(' ')));
-  const others = ends.filter((end) => end !== '0 ' && end !== ' SIGTERM');
+  const ends = await Promise.all(services.map(({ ended }) => ended));
+  const others = ends.filter((end) => end !== 0 && end !== 'SIGTERM');
   if (others.length > 0) throw new Error(`ended with ${others}: ${services.map(({ output }) => output).join('\n')}`);
 }
 

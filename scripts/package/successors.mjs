@@ -1,12 +1,11 @@
 // Uses the library and the commands with @nats-io/transport-node and @prometheus-io/client, without nats and prom-client.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { copyFileSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort } from '../free-port.mjs';
+import { NatsServer } from '../harness/nats-server.mjs';
+import { freePort } from '../harness/ports.mjs';
+import { NO_OUTPUT, Subprocess } from '../harness/subprocess.mjs';
 import { check, expectEqual } from './check.mjs';
 import { logsOf, nodeBinary } from './clients.mjs';
-import { startNatsServer } from './nats-server.mjs';
 import { compile, NEWEST } from './typescript.mjs';
 import { manifest, pinned, UserProject } from './user-project.mjs';
 
@@ -23,7 +22,7 @@ export async function prepareSuccessors(folder, tarball) {
 
 export async function checkSuccessors(user) {
   // The voters of other parts must not meet the voter of this one.
-  const server = await startNatsServer(user.path('jetstream'));
+  const server = await NatsServer.start({ args: ['--jetstream', '--store_dir', user.path('jetstream')] });
   const commands = new Commands(user, server);
   try {
     await checkLibrary(user, server);
@@ -129,20 +128,19 @@ class Commands {
   /** Starts a command with a free port in place of PORT, and waits until the status and body at `path` match. */
   async serve(line, path, pattern) {
     const port = await freePort();
-    const options = { cwd: this.#user.folder, env: { ...process.env, ...this.#env }, stdio: 'ignore' };
-    const child = spawn(nodeOf(this.#user), [GRAFT, ...line.replace('PORT', port).split(' ')], options);
-    this.#running.push({ child, exit: once(child, 'exit') });
+    const options = { cwd: this.#user.folder, env: { ...process.env, ...this.#env }, ...NO_OUTPUT };
+    const child = new Subprocess(nodeOf(this.#user), [GRAFT, ...line.replace('PORT', port).split(' ')], options);
+    this.#running.push(child);
     await eventually(async () => {
       const response = await fetch(`http://127.0.0.1:${port}${path}`).catch(() => {
-        throw new Error(`graft ${line} does not respond; its exit code is ${child.exitCode}`);
+        throw new Error(`graft ${line} does not respond; its exit status is ${child.status}`);
       });
       expectMatch(`${response.status} ${await response.text()}`, pattern);
     });
   }
 
   async stop() {
-    for (const { child } of this.#running) child.kill('SIGTERM');
-    await Promise.all(this.#running.map(({ exit }) => exit));
+    await Promise.all(this.#running.map((child) => child.end('SIGTERM')));
   }
 }
 

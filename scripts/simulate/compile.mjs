@@ -14,6 +14,7 @@ const MUTANTS = [
 ];
 const PARTS = [
   'src',
+  'scripts/harness',
   'test/verification/histories',
   'test/verification/simulation/command',
   'test/verification/simulation/bugs',

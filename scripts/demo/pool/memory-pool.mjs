@@ -65,9 +65,6 @@ export class MemoryPool {
     await Promise.all([...this.#parts.keys()].map((id) => this.#end(id)));
   }
 
-  /** There is nothing to end here that could outlive the process. */
-  destroy() {}
-
   async #end(id) {
     const part = await this.#parts.get(id);
     this.#parts.delete(id);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { NatsServer } from '../nats-server.mjs';
+import { NatsServer } from '../../harness/nats-server.mjs';
 import { ReportingProcesses } from '../reporting-processes.mjs';
 
 const VOTERS = ['v1', 'v2', 'v3'];
@@ -14,13 +14,14 @@ export class ProcessPool {
     retire: (id) => `SIGTERM to ${id}`,
   };
 
+  #serverPath;
   #server;
   #library;
   #directory;
   #processes;
 
   constructor({ library, directory, report, server }) {
-    this.#server = new NatsServer(server.path);
+    this.#serverPath = server.path;
     this.#library = library;
     this.#directory = directory;
     this.#processes = new ReportingProcesses(report);
@@ -31,7 +32,7 @@ export class ProcessPool {
   }
 
   async open() {
-    await this.#server.start();
+    this.#server = await NatsServer.start({ program: this.#serverPath });
   }
 
   start(id) {
@@ -54,11 +55,6 @@ export class ProcessPool {
 
   async close() {
     await this.#processes.close();
-    this.#server.destroy();
-  }
-
-  destroy() {
-    this.#processes.destroy();
-    this.#server.destroy();
+    await this.#server?.stop();
   }
 }

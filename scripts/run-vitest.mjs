@@ -1,0 +1,27 @@
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { Subprocess } from './harness/subprocess.mjs';
+
+const project = dirname(dirname(fileURLToPath(import.meta.url)));
+
+/**
+ * Runs vitest on this terminal.
+ * @param {readonly string[]} args
+ * @param {NodeJS.ProcessEnv} env is added to our own environment.
+ * @returns {Promise<number>} its exit code.
+ */
+export async function runVitest(args, env) {
+  const vitest = new Subprocess(process.execPath, [join(project, 'node_modules/vitest/vitest.mjs'), 'run', ...args], {
+    cwd: project,
+    env: { ...process.env, ...env },
+    stdin: 'inherit',
+    stdout: 'inherit',
+    stderr: 'inherit',
+    stopSignal: 'SIGTERM',
+  });
+  // Ctrl-C reaches vitest as well. It must end first, since it stops the servers and nodes that its tests have started.
+  process.on('SIGINT', () => {});
+  process.on('SIGTERM', () => vitest.signal('SIGTERM'));
+  const status = await vitest.ended;
+  return typeof status === 'number' ? status : 1;
+}
