@@ -1,7 +1,6 @@
 // The probe behind the benchmark `layers`. every-benchmark.long.test.ts runs the benchmark itself.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 
 const PROBE = new URL('../../bench/layers/usage-probe.mjs', import.meta.url).href;
 /** 25,000 arrays of 1,000 elements of 8 bytes, of which only the last survives. */
@@ -9,14 +8,9 @@ const ALLOCATE = 'for (let i = 0; i < 25_000; i++) globalThis.kept = new Array(1
 
 test('the usage probe counts allocations that were collected, and counts them once', async () => {
   const args = ['--import', PROBE, '--input-type=module', '--eval', ALLOCATE];
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
-  onTestFinished(() => void child.kill());
-  const takeMegabytes = async (): Promise<number> => {
-    child.send('usage');
-    const [{ bytes }] = await once(child, 'message');
-    return bytes / 1e6;
-  };
-  await once(child, 'message');
+  await using child = Subprocess.fork(args);
+  const takeMegabytes = async (): Promise<number> => (await child.ask('usage')).bytes / 1e6;
+  await child.nextMessage();
   expect((await takeMegabytes()) / 200).toBeCloseTo(1, 1);
   expect(await takeMegabytes()).toBeLessThan(2);
 });

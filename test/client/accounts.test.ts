@@ -1,6 +1,6 @@
 // Questions that come from another NATS account, by a service import: the server writes a reply subject of its own.
 import { describe, expect, test, vi } from 'vitest';
-import { NatsServer } from '../support/nats-server.js';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { AskedCluster, PATIENT, VOTERS } from './inquirers.js';
 
 const config = (latency = '') => `

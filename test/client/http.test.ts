@@ -2,12 +2,11 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { describe, expect, test, vi } from 'vitest';
-import { freePort } from '../../scripts/free-port.mjs';
+import { freePort, ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { ClusterClient } from '../../src/client/index.js';
 import { MemoryLog, Node } from '../../src/index.js';
 import { HttpInquirer, HttpRpcDriver, type HttpTlsOptions } from '../../src/transport/http/index.js';
 import { Authority } from '../transport/http/certificates.js';
-import { ReservedPorts } from '../transport/http/reserved-ports.js';
 
 const secret = 'known to the nodes of this cluster'.replaceAll(' ', '-');
 

@@ -3,13 +3,13 @@ import { hostname } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import { connect } from 'nats';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { freePort } from '../../scripts/free-port.mjs';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
+import { freePort } from '../../scripts/harness/ports.mjs';
 import { type ClusterStatus, changesBetween } from '../../src/client/index.js';
 import { type GraftError, MemoryLog, Node } from '../../src/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { VERSION } from '../../src/version.js';
 import { withoutMachineDelays } from '../support/machine-delays.js';
-import { NatsServer } from '../support/nats-server.js';
 import { AskedCluster, PATIENT, VOTERS } from './inquirers.js';
 
 let server: NatsServer;

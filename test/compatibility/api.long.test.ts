@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { builtPackage } from '../../scripts/built-package.mjs';
 import { builtRelease, RELEASES } from '../../scripts/built-release.mjs';
-import { NatsServer } from '../support/nats-server.js';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { typeReport, writeEntryPoints, writeReportedTypes } from './api/declarations.mjs';
 import { missingFromTypes } from './api/missing-types.mjs';
 import { readSurface } from './api/read-surface.js';

@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { builtPackage } from '../../scripts/built-package.mjs';
-import { NatsServer } from '../support/nats-server.js';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { isOfVariant } from './api/commands.js';
 import { readSurface } from './api/read-surface.js';
 import { formatSurface, missingFromSurface, parseSurface } from './api/surface.js';

@@ -1,7 +1,7 @@
-import { type ChildProcess, spawn } from 'node:child_process';
 import { chmod, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
+import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 
 /** The packages that a user installs beside ours. Each build gets the versions of its own lock file. */
 const PEERS = ['nats', '@nats-io/transport-node', 'prom-client', 'undici', 'croner', '@grpc/grpc-js', '@types/node'];
@@ -41,7 +41,7 @@ export class ConsumerProject implements AsyncDisposable {
   readonly directory: string;
   readonly packageDirectory: string;
   readonly #manifest: Manifest;
-  readonly #running = new Map<ChildProcess, Promise<Outcome>>();
+  readonly #running = new Set<Subprocess>();
 
   private constructor(directory: string, packageDirectory: string, manifest: Manifest) {
     this.directory = directory;
@@ -80,36 +80,18 @@ export class ConsumerProject implements AsyncDisposable {
     const path = [join(this.directory, 'node_modules/.bin'), dirname(process.execPath), process.env['PATH']];
     // Nothing else is inherited: a developer's NATS_URL or NATS context must not reach the product.
     const env = { PATH: path.join(delimiter), HOME: this.directory, NO_COLOR: '1', ...options.env };
-    const child = spawn(command, args, { cwd, env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
-    const printed = { stdout: '', stderr: '' };
-    for (const stream of ['stdout', 'stderr'] as const) {
-      child[stream].setEncoding('utf8').on('data', (text: string) => {
-        printed[stream] += text;
-      });
-    }
-
-    const kill = () => killGroup(child);
-    const limit = setTimeout(kill, limitMs);
-    process.once('exit', kill);
-    child.once('exit', kill);
-    const ended = new Promise<Outcome>((resolve, reject) => {
-      child.once('error', reject).once('close', (code, signal) => {
-        clearTimeout(limit);
-        process.off('exit', kill);
-        this.#running.delete(child);
-        resolve({ exit: code ?? String(signal), ...printed });
-      });
+    const child = new Subprocess(command, args, { cwd, env, group: true });
+    this.#running.add(child);
+    const limit = setTimeout(() => child.signal('SIGKILL'), limitMs);
+    const ended = child.ended.finally(() => {
+      clearTimeout(limit);
+      this.#running.delete(child);
     });
-    this.#running.set(child, ended);
-    const hasEnded = () => !this.#running.has(child);
     return {
-      output: () => printed.stdout + printed.stderr,
-      ended,
-      hasEnded,
-      kill: async () => {
-        if (!hasEnded()) kill();
-        await ended;
-      },
+      output: () => child.output,
+      ended: ended.then((exit) => ({ exit, stdout: child.stdout, stderr: child.stderr })),
+      hasEnded: () => child.hasEnded,
+      kill: async () => void (await child.end('SIGKILL')),
     };
   }
 
@@ -122,16 +104,7 @@ export class ConsumerProject implements AsyncDisposable {
 
   /** Kills the processes that still run, and removes the project. */
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const child of this.#running.keys()) killGroup(child);
-    await Promise.allSettled(this.#running.values());
+    await Promise.allSettled([...this.#running].map((child) => child.end('SIGKILL')));
     await rm(this.directory, { recursive: true, force: true });
-  }
-}
-
-function killGroup({ pid }: ChildProcess): void {
-  try {
-    if (pid !== undefined) process.kill(-pid, 'SIGKILL');
-  } catch {
-    // Every process of the group has ended already.
   }
 }

@@ -4,7 +4,8 @@ import { createRequire } from 'node:module';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { builtRelease } from '../../scripts/built-release.mjs';
-import { freePort } from '../../scripts/free-port.mjs';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
+import { freePort } from '../../scripts/harness/ports.mjs';
 import * as client from '../../src/client/index.js';
 import * as replica from '../../src/host/index.js';
 import * as grpc from '../../src/transport/grpc/index.js';
@@ -12,7 +13,6 @@ import * as http from '../../src/transport/http/index.js';
 import * as nats from '../../src/transport/nats/index.js';
 import { QUICK } from '../cli/backup/stage.js';
 import { scratchDirectory } from '../storage/scratch.js';
-import { NatsServer } from '../support/nats-server.js';
 import { recordWarnings } from '../support/warnings.js';
 
 const CURRENT = { ...client, ...replica, ...grpc, ...http, ...nats };

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { builtRelease } from '../../scripts/built-release.mjs';
-import { freePort } from '../../scripts/free-port.mjs';
+import { freePort } from '../../scripts/harness/ports.mjs';
 import { Replica } from '../../src/host/index.js';
 import { HttpRpcDriver } from '../../src/transport/http/index.js';
 import { decodeReplicaMessage } from '../../src/wire/replica/codec.js';

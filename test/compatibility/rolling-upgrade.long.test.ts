@@ -8,9 +8,9 @@
 // that a real upgrade does not have: a member that has just stepped down waits before it campaigns again.
 import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { freePort } from '../../scripts/free-port.mjs';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
+import { freePort } from '../../scripts/harness/ports.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
-import { NatsServer } from '../support/nats-server.js';
 import { Deployment } from './rolling-upgrade/deployment.js';
 import { type Installation, installCurrentCode, installRelease } from './rolling-upgrade/installation.js';
 import { SHARDS, Upgrade } from './rolling-upgrade/upgrade.js';

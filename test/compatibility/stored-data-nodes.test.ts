@@ -1,8 +1,8 @@
 // Vote files of earlier releases open in this one (rule 1: term and vote survive a restart).
 import { describe, expect, test, vi } from 'vitest';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { Node } from '../../src/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
-import { NatsServer } from '../support/nats-server.js';
 import {
   EVENTUALLY,
   type NodeSample,

@@ -3,10 +3,10 @@
 // The samples record a promise of three seconds, which has to run out before anybody leads. So the tests run
 // concurrently.
 import { describe, expect, test, vi } from 'vitest';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { type Leadership, Pool, type PoolOptions, Voter } from '../../src/pool/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
-import { NatsServer } from '../support/nats-server.js';
 import {
   EVENTUALLY,
   type PoolSample,

@@ -4,11 +4,11 @@
 // So each replica is first checked while it has no peer: it must be a voter, in the stored term, with its whole log.
 // The leader then has no stored write to send, and the values that a replica serves come from its own directory.
 import { describe, expect, test, vi } from 'vitest';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { ClusterClient, type NodeReport } from '../../src/client/index.js';
 import { ReplicatedMap } from '../../src/host/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { GraftProcess } from '../cli/graft-process.js';
-import { NatsServer } from '../support/nats-server.js';
 import { runsAll } from '../support/rounds.js';
 import {
   EVENTUALLY,

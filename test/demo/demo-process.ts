@@ -1,8 +1,7 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, vi } from 'vitest';
+import { isGone, Subprocess } from '../../scripts/harness/subprocess.mjs';
 
 const script = fileURLToPath(new URL('../../scripts/demo.mjs', import.meta.url));
 
@@ -10,47 +9,25 @@ const script = fileURLToPath(new URL('../../scripts/demo.mjs', import.meta.url))
 const LIMIT_MS = 40_000;
 
 /** `npm run demo`, running; killed at the end of the block that holds it, at the latest. */
-export class DemoProcess implements AsyncDisposable {
-  readonly #child: ChildProcess;
-  readonly #ended: Promise<unknown>;
-  #stdout = '';
-  #stderr = '';
-
+export class DemoProcess extends Subprocess {
   constructor(args: readonly string[] = [], env: Readonly<Record<string, string>> = {}) {
-    this.#child = spawn(process.execPath, [script, ...args], { env: { ...process.env, ...env } });
-    this.#ended = once(this.#child, 'close');
-    this.#child.stdout?.setEncoding('utf8').on('data', (text: string) => {
-      this.#stdout += text;
-    });
-    this.#child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      this.#stderr += text;
+    super(process.execPath, [script, ...args], {
+      env: { ...process.env, ...env },
+      stdin: 'pipe',
+      stopSignal: 'SIGTERM',
+      timeoutMs: LIMIT_MS,
     });
   }
 
-  get stdout(): string {
-    return this.#stdout;
-  }
-
-  get stderr(): string {
-    return this.#stderr;
-  }
-
-  /** The first match of `pattern` in what was printed from `from` on, as soon as there is one. */
-  async prints(pattern: RegExp, from = 0): Promise<RegExpExecArray> {
-    return await vi.waitFor(
-      () => {
-        const found = pattern.exec(this.#stdout.slice(from));
-        if (found === null) throw new Error(`no ${pattern} in:\n${this.#stdout.slice(from)}\n${this.#stderr}`);
-        return found;
-      },
-      { timeout: LIMIT_MS, interval: 20 },
-    );
+  /** Waits for a match in stdout, from the offset `from` on. */
+  override prints(pattern: RegExp, from = 0): Promise<RegExpExecArray> {
+    return this.until(String(pattern), () => pattern.exec(this.stdout.slice(from)));
   }
 
   /** Types a line, and waits for what it brings about. */
   async type(line: string, pattern: RegExp): Promise<RegExpExecArray> {
-    const from = this.#stdout.length;
-    this.#child.stdin?.write(`${line}\n`);
+    const from = this.stdout.length;
+    this.writeLine(line);
     return await this.prints(pattern, from);
   }
 
@@ -68,25 +45,10 @@ export class DemoProcess implements AsyncDisposable {
     );
   }
 
-  /** Ends its stdin. */
-  closeInput(): void {
-    this.#child.stdin?.end();
-  }
-
-  signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
-  }
-
-  /** Resolves with the exit code. */
-  async end(): Promise<number | null> {
-    await this.#ended;
-    return this.#child.exitCode;
-  }
-
   /** What it printed that it started: the pids of servers and members, and the folder of the logs. */
   get traces(): { readonly pids: readonly number[]; readonly folder: string } {
-    const pids = [...this.#stdout.matchAll(/\bpid (\d+)/g)].map(([, pid]) => Number(pid));
-    const folder = /^logs +(\S+)\/\{/m.exec(this.#stdout)?.[1] ?? '';
+    const pids = [...this.stdout.matchAll(/\bpid (\d+)/g)].map(([, pid]) => Number(pid));
+    const folder = /^logs +(\S+)\/\{/m.exec(this.stdout)?.[1] ?? '';
     return { pids, folder };
   }
 
@@ -96,22 +58,6 @@ export class DemoProcess implements AsyncDisposable {
     expect(folder).toMatch(/graft-demo-/);
     expect(existsSync(folder)).toBe(false);
     expect(pids).not.toHaveLength(0);
-    expect(pids.filter(isRunning)).toEqual([]);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
-    // Its own way out, which ends what it started.
-    this.#child.kill('SIGTERM');
-    await this.#ended;
-  }
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch {
-    return false;
+    expect(pids.filter((pid) => !isGone(pid))).toEqual([]);
   }
 }

@@ -1,7 +1,7 @@
 // docs/reference/client.md: its first example is run against a cluster.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { AskedCluster, VOTERS } from '../client/inquirers.js';
-import { NatsServer } from '../support/nats-server.js';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 import { RunningService } from './running-service.js';

@@ -1,10 +1,10 @@
 // docs/operations/monitoring.md: what it shows is typed, and what it quotes is printed.
 import { tmpdir } from 'node:os';
 import { expect, test, vi } from 'vitest';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { MAX_LISTENERS } from '../../src/cli/dashboard/open-pages.js';
 import { graft } from '../cli/graft-process.js';
 import { AskedCluster, VOTERS } from '../client/inquirers.js';
-import { NatsServer } from '../support/nats-server.js';
 import { codeBlocks } from './code-blocks.js';
 import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';

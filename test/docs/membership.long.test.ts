@@ -3,11 +3,11 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { KvStore, Load } from '../../bench/membership/load.mjs';
+import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { checkHistory } from '../../src/testing/linearizability.js';
 import { graftHere } from '../cli/graft-here.js';
 import { GraftProcess } from '../cli/graft-process.js';
 import { scratchDirectory } from '../storage/scratch.js';
-import { ReservedPorts } from '../transport/http/reserved-ports.js';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 

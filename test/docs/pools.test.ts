@@ -1,7 +1,7 @@
 // What the README and the pages about pools have a newcomer type does what the text around it says.
 import { expect, test, vi } from 'vitest';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
-import { NatsServer } from '../support/nats-server.js';
 import { codeBlocks } from './code-blocks.js';
 import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';

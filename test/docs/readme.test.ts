@@ -2,7 +2,7 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { NatsServer } from '../support/nats-server.js';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 import { PATIENT_TIMINGS } from './patient-timings.js';

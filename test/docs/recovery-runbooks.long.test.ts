@@ -4,11 +4,11 @@ import { execSync } from 'node:child_process';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
+import { freePorts } from '../../scripts/harness/ports.mjs';
 import { graftHere } from '../cli/graft-here.js';
 import { GraftProcess } from '../cli/graft-process.js';
 import { scratchDirectory } from '../storage/scratch.js';
-import { NatsServer } from '../support/nats-server.js';
-import { freePorts } from '../verification/chaos/free-ports.js';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 

@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NatsServer } from '../support/nats-server.js';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 import { RunningService } from './running-service.js';

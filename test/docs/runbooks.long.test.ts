@@ -4,10 +4,10 @@ import { mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
+import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { graftHere } from '../cli/graft-here.js';
 import { GraftProcess } from '../cli/graft-process.js';
-import { NatsServer } from '../support/nats-server.js';
-import { ReservedPorts } from '../transport/http/reserved-ports.js';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 

@@ -2,14 +2,14 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
+import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { ReplicaHost } from '../../src/host/index.js';
 import { GrpcRpcDriver } from '../../src/transport/grpc/index.js';
 import { HttpRpcDriver } from '../../src/transport/http/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { PATIENT_TIMINGS } from '../docs/patient-timings.js';
 import { scratchDirectory } from '../storage/scratch.js';
-import { NatsServer } from '../support/nats-server.js';
-import { ReservedPorts } from '../transport/http/reserved-ports.js';
 
 const IDS = ['a', 'b', 'c', 'd'];
 const WAIT = { timeout: 30_000, interval: 50 };

@@ -1,10 +1,10 @@
 /** The lease on the machine's own clock and event loop (rule 8, lease): real blocks, a real socket, a real process. */
-import { type ChildProcess, execFile, fork } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 import { compiledSourceDir } from '../support/compiled.js';
 
 const execute = promisify(execFile);
@@ -33,12 +33,11 @@ class NodeProcess {
   readonly told: Told[] = [];
   /** When this process was last heard by the others, and the longest silence before that. */
   readonly heard = { atMs: 0, longestSilenceMs: 0 };
-  readonly process: ChildProcess;
+  readonly process: Subprocess;
 
-  constructor(id: string, process: ChildProcess, peers: Map<string, NodeProcess>) {
+  constructor(id: string, args: readonly string[], peers: Map<string, NodeProcess>) {
     this.id = id;
-    this.process = process;
-    process.on('message', (message: { to?: string; frame?: string } & Told) => {
+    const onMessage = (message: { to?: string; frame?: string } & Told) => {
       if (message.frame === undefined) {
         this.told.push(message);
         return;
@@ -47,10 +46,11 @@ class NodeProcess {
       this.heard.longestSilenceMs = Math.max(this.heard.longestSilenceMs, nowMs - this.heard.atMs);
       this.heard.atMs = nowMs;
       for (const peer of peers.values()) {
-        if (peer === this || !peer.process.connected) continue;
+        if (peer === this) continue;
         if (message.to === undefined || message.to === peer.id) peer.process.send({ frame: message.frame });
       }
-    });
+    };
+    this.process = Subprocess.fork([SCRIPT, ...args], { onMessage });
   }
 
   block(ms: number): void {
@@ -74,12 +74,7 @@ async function startCluster(mode: 'patient' | 'hasty' | 'tickless' = 'patient'):
   onTestFinished(async () => {
     const processes = [...peers.values()].map((peer) => peer.process);
     peers.clear();
-    for (const process of processes) {
-      if (process.exitCode !== null || process.signalCode !== null) continue;
-      const exited = once(process, 'exit');
-      process.kill('SIGKILL');
-      await exited;
-    }
+    await Promise.all(processes.map((process) => process.stop()));
   });
   for (const [id, priority] of [
     ['witness', 0],
@@ -94,8 +89,7 @@ async function startCluster(mode: 'patient' | 'hasty' | 'tickless' = 'patient'):
   return peers;
 
   async function startOne(id: string, priority: number, clock = 'patient'): Promise<NodeProcess> {
-    const child = fork(SCRIPT, [compiled, id, String(priority), clock], { stdio: 'inherit' });
-    return new NodeProcess(id, child, peers);
+    return new NodeProcess(id, [compiled, id, String(priority), clock], peers);
   }
 }
 

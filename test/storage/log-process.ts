@@ -1,10 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { chmod, cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { onTestFinished } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
+import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 import type { GraftErrorCode } from '../../src/base/errors.js';
 import type { DurableState } from '../../src/storage/vote-file/term-log.js';
 import { compiledSourceDir } from '../support/compiled.js';
@@ -37,15 +35,8 @@ export type Command =
   | { readonly do: 'flood'; readonly state: Partial<DurableState> };
 
 /** A real child process with a FileLog of its own, killed when the test ends. */
-export class LogProcess {
-  readonly #child: ChildProcess;
-  readonly #answers: AsyncIterator<string>;
-
-  private constructor(child: ChildProcess) {
-    if (child.stdout === null) throw new Error('the child has no stdout');
-    this.#child = child;
-    this.#answers = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  }
+export class LogProcess extends Subprocess {
+  declare ask: (command: Command) => Promise<Answer>;
 
   static async start(file: string): Promise<LogProcess> {
     return LogProcess.#spawn(process.execPath, [program, await compiledSourceDir(), file], {});
@@ -77,49 +68,19 @@ export class LogProcess {
   }
 
   static #spawn(command: string, args: readonly string[], credentials: { uid?: number; gid?: number }): LogProcess {
-    const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'], cwd: '/', ...credentials });
-    onTestFinished(() => {
-      child.kill('SIGKILL');
+    const child = new LogProcess(command, args, {
+      messages: 'json-lines',
+      stderr: 'inherit',
+      cwd: '/',
+      ...credentials,
     });
-    return new LogProcess(child);
+    onTestFinished(() => child.stop());
+    return child;
   }
 
-  get pid(): number {
-    if (this.#child.pid === undefined) throw new Error('the child did not start');
-    return this.#child.pid;
-  }
-
-  /** Sends a command and resolves to its first answer. */
-  async ask(command: Command): Promise<Answer> {
-    this.#child.stdin?.write(`${JSON.stringify(command)}\n`);
-    const answer = await this.nextAnswer();
-    if (answer === undefined) throw new Error(`the child ended at ${JSON.stringify(command)}`);
-    return answer;
-  }
-
-  /** Undefined once the process has ended and all that it said is read. */
-  async nextAnswer(): Promise<Answer | undefined> {
-    const { value, done } = await this.#answers.next();
-    return done === true ? undefined : JSON.parse(value);
-  }
-
-  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    this.#child.kill(signal);
-  }
-
-  /** kill -9; resolves when the process is gone. */
+  /** Fails if the process has ended in another way. */
   async kill(): Promise<void> {
-    const gone = once(this.#child, 'exit');
-    this.#child.kill('SIGKILL');
-    await gone;
-  }
-
-  /** Nothing more to come on its stdin; resolves to the exit code. */
-  async end(): Promise<number | null> {
-    const gone = once(this.#child, 'exit');
-    this.#child.stdin?.end();
-    await gone;
-    return this.#child.exitCode;
+    expect(await this.end('SIGKILL')).toBe('SIGKILL');
   }
 }
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { connect, type NatsConnection } from 'nats';
 import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from '../../scripts/ensure-nats-server.mjs';
-import { ReservedPorts } from '../transport/http/reserved-ports.js';
-import { NatsServer } from './nats-server.js';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
+import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 
 const READY_LIMIT_MS = 60_000;
 

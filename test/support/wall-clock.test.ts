@@ -1,11 +1,10 @@
 // The wall clock that jumps under a running process, where libfaketime is or can be installed; where not, it says so.
-import { spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 import { ensureFaketime } from '../../scripts/ensure-faketime.mjs';
+import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 import { WallClock } from './wall-clock.js';
 
 /** Tells, for each line that it is sent, its wall clock and its monotonic one, in milliseconds. */
@@ -19,15 +18,14 @@ test('A process whose clock jumps an hour sees it at once, its monotonic clock b
   const clock = new WallClock(join(directory, 'clock'), 'library' in found ? found.library : undefined);
   expect(clock.canStep, JSON.stringify(found)).toBe('library' in found);
 
-  const child = spawn(process.execPath, ['-e', TELLER], { env: { ...process.env, ...clock.env } });
-  onTestFinished(() => {
-    child.kill();
+  const env = { ...process.env, ...clock.env };
+  await using child = new Subprocess(process.execPath, ['-e', TELLER], {
+    env,
+    messages: 'json-lines',
+    stopSignal: 'SIGTERM',
   });
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const offsets = async () => {
-    child.stdin.write('\n');
-    const { value } = await lines.next();
-    const [wallMs = 0, monotonicMs = 0]: readonly number[] = JSON.parse(value ?? '[]');
+    const [wallMs, monotonicMs]: readonly [number, number] = await child.ask('time');
     return {
       wall: (wallMs - Date.now()) / 1000,
       monotonic: monotonicMs / 1000 - Number(process.hrtime.bigint()) / 1e9,

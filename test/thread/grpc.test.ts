@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
+import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { ClusterClient } from '../../src/client/index.js';
 import { GrpcInquirer } from '../../src/transport/grpc/index.js';
-import { ReservedPorts } from '../transport/http/reserved-ports.js';
 import { LIMIT, Threads } from './threads.js';
 
 test('a node in a thread of its own serves gRPC', async () => {

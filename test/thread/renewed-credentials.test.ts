@@ -2,10 +2,10 @@ import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { ClusterClient } from '../../src/client/index.js';
 import { NatsInquirer } from '../../src/transport/nats/index.js';
 import { NatsOperator } from '../support/nats-jwt.js';
-import { NatsServer } from '../support/nats-server.js';
 import { LIMIT, Threads, Told } from './threads.js';
 
 test('a node in a thread of its own signs in with credentials that were renewed before the old ones ran out', async () => {

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { ReservedPorts } from '../transport/http/reserved-ports.js';
+import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { LIMIT, Threads } from './threads.js';
 
 test('a secret that is replaced in its file counts for a node in a thread of its own, too', async () => {

@@ -3,7 +3,7 @@ import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { ReplicatedMap } from '../../../src/host/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';

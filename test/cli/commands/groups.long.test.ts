@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import * as prom from 'prom-client';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
 import { ReplicaHost, ReplicatedMap } from '../../../src/host/index.js';
 import { NodeMetrics } from '../../../src/metrics/index.js';
@@ -10,7 +11,6 @@ import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { STEADY } from '../../client/inquirers.js';
 import { scratchDirectory } from '../../storage/scratch.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { OVER_GRPC, OVER_HTTP, PeerCluster } from '../../transport/peers/peer-cluster.js';
 import { graftHere } from '../graft-here.js';
 

@@ -1,12 +1,12 @@
 // graft members and the client, against replicas in this process, over both transports.
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ReplicatedMap } from '../../../src/host/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { STEADY } from '../../client/inquirers.js';
 import { scratchDirectory } from '../../storage/scratch.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { HttpCluster } from '../../transport/http/http-cluster.js';
 import { graftHere } from '../graft-here.js';
 

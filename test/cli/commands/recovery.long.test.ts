@@ -3,8 +3,8 @@ import { mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { readPage } from '../../docs/pages.js';
-import { freePorts } from '../../verification/chaos/free-ports.js';
 import { GraftProcess, graft } from '../graft-process.js';
 
 const IDS = ['a', 'b', 'c'];

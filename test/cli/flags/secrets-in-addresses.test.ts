@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { graftHere } from '../graft-here.js';
 
 const SECRET = 'Zq8sVb2LmXw4Tn6RkYp0';

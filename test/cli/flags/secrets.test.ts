@@ -1,11 +1,11 @@
 // A marked secret goes through every credential option, also where it does not belong, and appears in no output.
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { HttpInquirer } from '../../../src/transport/http/index.js';
 import { OwnConnection } from '../../../src/transport/nats/own-connection/own-connection.js';
 import { Credentials } from '../../../src/transport/peers/credentials.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { graftHere } from '../graft-here.js';

@@ -3,9 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { InstalledCommand } from '../../docs/installed-command.js';
 import { ShellCommand } from '../../docs/shell-command.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { graftHere } from '../graft-here.js';
 
 const LIMIT = { timeout: 60_000, interval: 100 };

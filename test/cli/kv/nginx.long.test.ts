@@ -1,13 +1,13 @@
 // graft kv behind a real nginx, with the defaults of its proxy module and with compression.
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmod } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { dirname } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { ensureNginx } from '../../../scripts/ensure-nginx.mjs';
+import { freePorts } from '../../../scripts/harness/ports.mjs';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { temporaryFiles } from '../../support/temporary-files.js';
-import { freePorts } from '../../verification/chaos/free-ports.js';
 import { GraftProcess } from '../graft-process.js';
 
 const LIMIT = { timeout: 60_000, interval: 50 };
@@ -42,21 +42,18 @@ async function behindNginx() {
   onTestFinished(() => kv[Symbol.asyncDispose]());
   await kv.logs(/serves http/);
   const upstream = /serves (\S+)\/kv/.exec(kv.stderr)?.[1] ?? '';
-  const gateway = spawn(nginx, ['-p', cwd, '-c', await write('nginx.conf', configOf(port, upstream))]);
-  const ended = once(gateway, 'close');
-  let log = '';
-  gateway.stderr.on('data', (chunk) => (log += chunk));
-  onTestFinished(async () => {
-    gateway.kill('SIGKILL');
-    await ended;
-  });
+  const gateway = new Subprocess(nginx, ['-p', cwd, '-c', await write('nginx.conf', configOf(port, upstream))]);
+  onTestFinished(() => gateway.stop());
   const ask = (method: string, path: string, { body, ...headers }: Record<string, string> = {}) =>
     fetch(`http://127.0.0.1:${port}${path}`, {
       method,
       body,
       headers: { authorization: `bearer ${TOKEN}`, ...headers },
     });
-  await vi.waitFor(async () => expect((await ask('HEAD', '/kv').catch(() => undefined))?.status, log).toBe(200), LIMIT);
+  await vi.waitFor(
+    async () => expect((await ask('HEAD', '/kv').catch(() => undefined))?.status, gateway.stderr).toBe(200),
+    LIMIT,
+  );
   return { kv, ask, upstream };
 }
 

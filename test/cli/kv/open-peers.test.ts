@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
-import { NatsServer } from '../../support/nats-server.js';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { graftHere } from '../graft-here.js';
 

@@ -2,7 +2,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { KvAccess } from '../../../src/cli/kv/kv-server.js';
 import { SAMPLES, SAMPLES_413DDF5, UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
 import { temporaryFiles } from '../../support/temporary-files.js';

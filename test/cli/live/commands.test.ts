@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nkeys } from 'nats';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { DEFAULT_TIMINGS } from '../../../src/base/timings.js';
 import type { NodeOptions } from '../../../src/index.js';
 import { VERSION } from '../../../src/version.js';
 import { AskedCluster, STEADY, VOTERS } from '../../client/inquirers.js';
 import { FAST, ToldVoters, toldReport } from '../../client/told-voters.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { graftHere, stepDownHere } from '../graft-here.js';
 import { GraftProcess, graft } from '../graft-process.js';
 

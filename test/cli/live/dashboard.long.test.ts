@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { MemoryLog, Node } from '../../../src/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { NatsServer } from '../../support/nats-server.js';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 import { GraftProcess, graft } from '../graft-process.js';
 import { REBOUND, TestBrowser, type Visit } from './browser.js';
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { GraftProcess } from '../graft-process.js';
 
 /** Accepts connections and sends nothing, like a server that was stopped or has run out of memory. */

@@ -1,13 +1,13 @@
 // graft run never runs its program twice at any instant, whatever happens to its supervisors (docs/reference/cli.md, what it
 // promises).
-import { spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { compiledSourceDir } from '../../support/compiled.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { rounds } from '../../support/rounds.js';
 import { GraftProcess } from '../graft-process.js';
 import { type Life, overlaps, Stamps } from './lives.js';
@@ -159,17 +159,15 @@ test('twin: without the guard, the program of a stopped supervisor runs beside t
       const log = join(logs, `naive-${id}.json`);
       const settings = { sourceDir: await compiledSourceDir(), id, voters: VOTERS, url: server.url, log, command };
       const naive = fileURLToPath(new URL('naive.mjs', import.meta.url));
-      return { id, child: spawn(process.execPath, [naive, JSON.stringify(settings)], { stdio: 'inherit' }) };
+      const args = [naive, JSON.stringify(settings)];
+      return { id, child: new Subprocess(process.execPath, args, { stdout: 'inherit', stderr: 'inherit' }) };
     }),
   );
   try {
     const leader = await vi.waitUntil(async () => (await stamps.lives()).at(-1), 30_000);
-    children.find(({ id }) => id === leader.id)?.child.kill('SIGSTOP');
+    children.find(({ id }) => id === leader.id)?.child.signal('SIGSTOP');
     await vi.waitUntil(async () => overlaps(await stamps.lives()).some(({ ms }) => ms > 200), 30_000);
   } finally {
-    for (const { child } of children) {
-      child.kill('SIGKILL');
-      child.kill('SIGCONT');
-    }
+    await Promise.all(children.map(({ child }) => child.stop()));
   }
 });

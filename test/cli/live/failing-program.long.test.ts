@@ -4,10 +4,10 @@ import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { ClusterClient } from '../../../src/client/index.js';
 import { NatsInquirer } from '../../../src/transport/nats/index.js';
-import { NatsServer } from '../../support/nats-server.js';
-import { freePorts } from '../../verification/chaos/free-ports.js';
 import { graftHere } from '../graft-here.js';
 import { GraftProcess } from '../graft-process.js';
 

@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { INIT_SCRIPT, staysFirstProcess } from '../../../src/cli/run/first-process.js';
 import { ShellCommand } from '../../docs/shell-command.js';
 import { compiledSourceDir } from '../../support/compiled.js';
-import { freePorts } from '../../verification/chaos/free-ports.js';
 
 let folder: string;
 beforeAll(async () => {

@@ -1,9 +1,9 @@
 // graft kv over gRPC with mutual TLS and a secret, and the commands that administer it.
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { Authority } from '../../transport/http/certificates.js';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 import { graftHere } from '../graft-here.js';
 import { GraftProcess } from '../graft-process.js';
 

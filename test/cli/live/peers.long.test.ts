@@ -5,8 +5,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { Authority, type Identity } from '../../transport/http/certificates.js';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 import { graftHere, stepDownHere } from '../graft-here.js';
 import { GraftProcess } from '../graft-process.js';
 

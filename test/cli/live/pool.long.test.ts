@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { NatsServer } from '../../support/nats-server.js';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { graftHere } from '../graft-here.js';
 import { GraftProcess, graft } from '../graft-process.js';
 

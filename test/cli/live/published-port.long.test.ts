@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { GraftProcess, graft } from '../graft-process.js';
 
 const VOTERS = ['a', 'b'];

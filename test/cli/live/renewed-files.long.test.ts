@@ -3,10 +3,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { ClusterClient } from '../../../src/client/index.js';
 import { HttpInquirer } from '../../../src/transport/http/index.js';
 import { Authority, type Identity } from '../../transport/http/certificates.js';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 import { untilShown } from '../dashboard-events.js';
 import { GraftProcess } from '../graft-process.js';
 

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { ensureFaketime } from '../../../scripts/ensure-faketime.mjs';
-import { NatsServer } from '../../support/nats-server.js';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { freePorts, ReservedPorts } from '../../../scripts/harness/ports.mjs';
+import { isGone } from '../../../scripts/harness/subprocess.mjs';
 import { WallClock } from '../../support/wall-clock.js';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
-import { freePorts } from '../../verification/chaos/free-ports.js';
 import { graftHere, stepDownHere } from '../graft-here.js';
-import { GraftProcess, isGone } from '../graft-process.js';
+import { GraftProcess } from '../graft-process.js';
 import { RunStage, STEADY } from './run-stage.js';
 
 const stage = new RunStage();

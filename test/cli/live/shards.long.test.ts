@@ -3,9 +3,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { isGone } from '../../../scripts/harness/subprocess.mjs';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { NatsServer } from '../../support/nats-server.js';
-import { GraftProcess, isGone } from '../graft-process.js';
+import { GraftProcess } from '../graft-process.js';
 
 vi.setConfig({ testTimeout: 180_000 });
 

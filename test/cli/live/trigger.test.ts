@@ -1,6 +1,7 @@
 // graft trigger, trigger() and the schedules in graft status, over real servers with the documented permissions.
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { ReplicatedMap } from '../../../src/host/index.js';
 import { MemoryLog, Node } from '../../../src/index.js';
 import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
@@ -10,7 +11,6 @@ import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
 import { compiledThreads } from '../../thread/threads.js';
-import { freePorts } from '../../verification/chaos/free-ports.js';
 import { graftHere } from '../graft-here.js';
 import { closedAfterTest, ScheduledJobs } from './scheduled-jobs.js';
 

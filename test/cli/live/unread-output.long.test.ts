@@ -1,15 +1,15 @@
 // Output that nobody reads is lost, and nothing else changes. The readers are closed pipes, pipes that nobody reads,
 // terminals that are stopped with Ctrl-S, and full disks.
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
+import { NO_OUTPUT, Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { compiledSourceDir } from '../../support/compiled.js';
-import { NatsServer } from '../../support/nats-server.js';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 import { GraftProcess } from '../graft-process.js';
 
 const execute = promisify(execFile);
@@ -45,11 +45,11 @@ const diaryOf = (cluster: string) => join(folder, `${cluster}.txt`);
 const diary = async (cluster: string) => (await readFile(diaryOf(cluster), 'utf8').catch(() => '')).trim().split('\n');
 
 /** Starts `graft` in a shell that redirects its output. */
-async function graftInShell(args: readonly string[], redirection: string): Promise<ChildProcess> {
+async function graftInShell(args: readonly string[], redirection: string): Promise<Subprocess> {
   const program = `${await compiledSourceDir()}/cli/main.js`;
   const line = `exec "$0" "$@" ${redirection}`;
-  const child = spawn('sh', ['-c', line, process.execPath, program, ...args], { stdio: 'ignore' });
-  onTestFinished(() => void child.kill('SIGKILL'));
+  const child = new Subprocess('sh', ['-c', line, process.execPath, program, ...args], NO_OUTPUT);
+  onTestFinished(() => child.stop());
   return child;
 }
 
@@ -71,8 +71,8 @@ describe('graft run', () => {
   test('with its log on a full disk leads, and lets its program end on SIGTERM', async () => {
     const node = await graftInShell(tidying('full'), '2>/dev/full');
     await vi.waitFor(async () => expect(await diary('full')).toEqual(['up a']), LIMIT);
-    node.kill('SIGTERM');
-    expect(await once(node, 'exit')).toEqual([0, null]);
+    node.signal('SIGTERM');
+    expect(await node.exited).toBe(0);
     expect(await diary('full')).toEqual(['up a', 'tidied a']);
   });
 
@@ -85,8 +85,9 @@ describe('graft run', () => {
     const pidFile = join(folder, 'stopped.pid');
     const line = `echo $$ > ${pidFile}; exec ${words.map((word) => `'${word}'`).join(' ')}`;
     // Nobody reads the output, so it blocks.
-    const terminal = spawn('script', ['-qec', line, '/dev/null'], { stdio: ['ignore', 'pipe', 'ignore'] });
-    onTestFinished(() => void terminal.kill('SIGKILL'));
+    const terminal = new Subprocess('script', ['-qec', line, '/dev/null'], { stderr: 'ignore' });
+    const resumeReading = terminal.stopReading();
+    onTestFinished(() => terminal.stop());
     await vi.waitFor(async () => expect((await diary('stopped')).length).toBeGreaterThanOrEqual(5), LIMIT);
     expect(new Set(await diary('stopped'))).toEqual(new Set(['term 1']));
     const pid = Number(await readFile(pidFile, 'utf8'));
@@ -96,8 +97,8 @@ describe('graft run', () => {
       async () => expect((await execute('ps', ['-o', 'stat=', '-p', `${pid}`])).stdout).toMatch(/^Z/),
       LIMIT,
     );
-    terminal.stdout.resume();
-    expect(await once(terminal, 'exit')).toEqual([0, null]);
+    resumeReading();
+    expect(await terminal.exited).toBe(0);
   });
 });
 
@@ -107,8 +108,8 @@ test('graft run that was started with setsid survives its terminal, and hands ov
   const quoted = words.map((word) => `'${word}'`).join(' ');
   // The terminal is closed when the program has started. Nobody is told that this node keeps leading.
   const session = `setsid sh -c 'echo $$ > ${pidFile}; exec "$@"' sh ${quoted} & until test -e ${diaryOf('outliving')}; do sleep 0.1; done`;
-  const terminal = spawn('script', ['-qec', session, '/dev/null'], { stdio: 'ignore' });
-  expect(await once(terminal, 'exit')).toEqual([0, null]);
+  const terminal = new Subprocess('script', ['-qec', session, '/dev/null'], NO_OUTPUT);
+  expect(await terminal.exited).toBe(0);
   const pid = Number(await readFile(pidFile, 'utf8'));
   onTestFinished(() => void execute('kill', ['-9', `${pid}`]).catch(() => undefined));
   process.kill(pid, 'SIGTERM');

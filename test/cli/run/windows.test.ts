@@ -1,7 +1,7 @@
 /** On Windows, a command that cannot work says so before it joins anything. The others are not refused. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { EXIT } from '../../../src/cli/exit.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { imitatePlatform } from '../../support/platform.js';

@@ -3,7 +3,7 @@ import { cp, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
-import { NatsServer } from '../../support/nats-server.js';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import type { ConsumerProject } from '../consumer-project.js';
 
 export const PROGRAMS = fileURLToPath(new URL('.', import.meta.url));

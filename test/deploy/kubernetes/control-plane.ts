@@ -1,14 +1,14 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Agent, request } from 'undici';
 import { vi } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
+import { NO_OUTPUT, Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { isInstalled } from '../../support/tools.js';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 
 const execute = promisify(execFile);
 const PROGRAMS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'];
@@ -19,7 +19,7 @@ export async function hasControlPlane(): Promise<boolean> {
 
 /** Kubernetes' own API server, controllers and scheduler on loopback. There is no kubelet: tests set the pods' status. */
 export class ControlPlane implements AsyncDisposable {
-  readonly #processes: ChildProcess[] = [];
+  readonly #processes: Subprocess[] = [];
   readonly #token = randomUUID();
   #folder = '';
   #url = '';
@@ -63,8 +63,7 @@ export class ControlPlane implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#agent?.destroy();
-    const running = this.#processes.filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
-    await Promise.all(running.map((child) => child.kill('SIGKILL') && once(child, 'exit')));
+    await Promise.all(this.#processes.map((child) => child.stop()));
     await rm(this.#folder, { recursive: true, force: true });
   }
 
@@ -111,8 +110,6 @@ export class ControlPlane implements AsyncDisposable {
 
   #run(program: string, flags: object): void {
     const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-    const child = spawn(program, args, { env: this.env, stdio: 'ignore' });
-    process.once('exit', () => child.kill('SIGKILL'));
-    this.#processes.push(child);
+    this.#processes.push(new Subprocess(program, args, { env: this.env, ...NO_OUTPUT }));
   }
 }

@@ -7,10 +7,10 @@ import { PodDisruptionBudget } from 'kubernetes-models/policy/v1';
 import { Service } from 'kubernetes-models/v1';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { GraftProcess, graft } from '../../cli/graft-process.js';
 import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
 import { documentedDiskBytes } from '../../support/disk-formula.js';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 
 const read = (path: string) => readFile(new URL(`../../../deploy/${path}`, import.meta.url), 'utf8');
 const [clients, peers, set, budget] = parseAllDocuments(await read('kubernetes/kv.yaml')).map((each) => each.toJS());

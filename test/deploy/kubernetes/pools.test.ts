@@ -9,12 +9,12 @@ import { Service } from 'kubernetes-models/v1';
 import { describe, expect, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import manifest from '../../../package.json' with { type: 'json' };
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { GraftProcess } from '../../cli/graft-process.js';
 import { RunningService } from '../../docs/running-service.js';
 import { UserProject } from '../../docs/user-project.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { NatsServer } from '../../support/nats-server.js';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 
 const file = (path: string) => new URL(`../../../${path}`, import.meta.url);
 const read = async (name: string) =>

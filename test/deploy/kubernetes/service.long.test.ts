@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { RunningService } from '../../docs/running-service.js';
 import { UserProject } from '../../docs/user-project.js';
 import { samplesOf } from '../../metrics/exposition.js';
-import { NatsServer } from '../../support/nats-server.js';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 import { only, podOf, readManifests } from './manifests.js';
 
 const { pod, container, names } = podOf(only('StatefulSet', await readManifests()));

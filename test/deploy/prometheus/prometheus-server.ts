@@ -1,22 +1,18 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
+import { NO_OUTPUT, Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { ALERT_FILES } from './files.js';
 
 export { isInstalled } from '../../support/tools.js';
 
 /** @returns what promtool has to complain about; nothing when it is content. */
 export async function promtool(args: readonly string[], input = ''): Promise<string> {
-  const child = spawn('promtool', args, { stdio: 'pipe' });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
-  child.stdin.end(input);
-  const [code] = await once(child, 'close');
-  return code === 0 ? '' : output;
+  const child = new Subprocess('promtool', args, { stdin: 'pipe' });
+  child.closeInput(input);
+  return (await child.ended) === 0 ? '' : child.output;
 }
 
 export interface Series {
@@ -26,11 +22,11 @@ export interface Series {
 
 /** A real Prometheus that scrapes `targets` twice a second, with the alerts of this project loaded. */
 export class PrometheusServer implements AsyncDisposable {
-  readonly #process: ChildProcess;
+  readonly #process: Subprocess;
   readonly #folder: string;
   readonly #url: string;
 
-  private constructor(process: ChildProcess, folder: string, url: string) {
+  private constructor(process: Subprocess, folder: string, url: string) {
     this.#process = process;
     this.#folder = folder;
     this.#url = url;
@@ -46,14 +42,14 @@ export class PrometheusServer implements AsyncDisposable {
     // JSON is YAML.
     await writeFile(join(folder, 'prometheus.yml'), JSON.stringify(config));
     const address = `127.0.0.1:${await freePort()}`;
-    const child = spawn(
+    const child = new Subprocess(
       'prometheus',
       [
         `--config.file=${join(folder, 'prometheus.yml')}`,
         `--storage.tsdb.path=${join(folder, 'data')}`,
         `--web.listen-address=${address}`,
       ],
-      { stdio: 'ignore' },
+      NO_OUTPUT,
     );
     const server = new PrometheusServer(child, folder, `http://${address}`);
     await vi.waitFor(async () => {
@@ -90,11 +86,7 @@ export class PrometheusServer implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#process.exitCode === null) {
-      const ended = once(this.#process, 'exit');
-      this.#process.kill('SIGKILL');
-      await ended;
-    }
+    await this.#process.stop();
     await rm(this.#folder, { recursive: true, force: true });
   }
 

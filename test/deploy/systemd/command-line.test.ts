@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { GraftProcess } from '../../cli/graft-process.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { command, environment, settings } from './unit.js';
 
 interface Instance {

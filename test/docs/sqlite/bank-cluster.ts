@@ -2,7 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, vi } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { seededRandom } from '../../support/seeded-random.js';
 import { RunningService } from '../running-service.js';
 import { copyExample, Database } from './example-copy.js';

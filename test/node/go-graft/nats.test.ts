@@ -2,10 +2,10 @@
 import { setTimeout } from 'node:timers/promises';
 import { connect } from 'nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { MemoryLog, Node } from '../../../src/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { STEADY } from '../../client/inquirers.js';
-import { NatsServer } from '../../support/nats-server.js';
 
 const GENEROUS = { timeout: 30_000, interval: 10 };
 

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'nats';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { Pool } from '../../../src/pool/index.js';
 import { graftHere } from '../../cli/graft-here.js';
 import { codeBlocks } from '../../docs/code-blocks.js';
@@ -12,7 +13,6 @@ import { readPage } from '../../docs/pages.js';
 import { RunningService } from '../../docs/running-service.js';
 import { UserProject } from '../../docs/user-project.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { joinAndLead, watchLeases } from './members.js';
 
 // Some tests wait for several elections of a cluster of servers.

@@ -1,12 +1,12 @@
 // What is wrong with the servers, the bucket or the permissions is said when a member joins, in words that begin with it.
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { Pool, type PoolOptions } from '../../../src/pool/index.js';
 import { bucketSettings, findMisfit } from '../../../src/transport/nats/jetstream/stream-settings.js';
 import { graftHere } from '../../cli/graft-here.js';
 import { codeBlocks } from '../../docs/code-blocks.js';
 import { readPage } from '../../docs/pages.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { NatsServer } from '../../support/nats-server.js';
 
 /** Users with the permissions in docs/guide/pools.md and no others, and one for the tests themselves. */
 const { path, text } = await readPage('docs/guide/pools.md');

@@ -2,13 +2,13 @@
 import { join } from 'node:path';
 import { connect } from 'nats';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { Pool, Voter } from '../../../src/pool/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { graftHere } from '../../cli/graft-here.js';
 import { codeBlocks } from '../../docs/code-blocks.js';
 import { readPage } from '../../docs/pages.js';
 import { scratchDirectory } from '../../storage/scratch.js';
-import { NatsServer } from '../../support/nats-server.js';
 
 /** Each user has the permissions in docs/guide/pools.md, and no others. */
 const { path, text } = await readPage('docs/guide/pools.md');

@@ -1,12 +1,12 @@
 import { buffer } from 'node:stream/consumers';
 import { connect } from 'nats';
 import { onTestFinished } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ClusterClient } from '../../../src/client/index.js';
 import { ReplicatedMap } from '../../../src/host/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { QUICK } from '../../cli/backup/stage.js';
 import { scratchDirectory } from '../../storage/scratch.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { recordWarnings } from '../../support/warnings.js';
 
 const VALUE = 'a-value-for-clients-only';

@@ -1,10 +1,10 @@
 /** Commands have to fit into a message of the NATS server, whatever its limit is. Only snapshots travel in parts. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { parseNodeId } from '../../../src/base/names.js';
 import type { AppendRequest, Proposal } from '../../../src/core/replication/messages.js';
 import { bytesOf, encodeCommandBatches, encodeReplicaMessage } from '../../../src/wire/replica/codec.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { Replicas, type StartedReplica } from './replicas.js';
 
 const LIMIT = { timeout: 60_000 };

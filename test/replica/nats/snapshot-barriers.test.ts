@@ -1,9 +1,9 @@
 /** Rule 28, snapshots: which NATS connections may carry more than one part's bytes. */
 import { connect } from 'nats';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { decodeReplicaMessage } from '../../../src/wire/replica/codec.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { Replicas } from './replicas.js';
 
 const LIMIT = { timeout: 60_000 };

@@ -3,12 +3,12 @@
 import { join } from 'node:path';
 import { connect } from 'nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { ReplicatedMap } from '../../../src/host/index.js';
 import { NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { CLIENTS } from '../../transport/nats/clients.js';
-import { freePorts } from '../../verification/chaos/free-ports.js';
 
 async function prepare(config: string, onLink = false) {
   const server = await NatsServer.start({ config });

@@ -1,8 +1,8 @@
 /** The bytes that a command costs on the connection of the leader. */
 import { connect } from 'nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { NatsLink } from '../../../src/transport/nats/index.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { Replicas } from './replicas.js';
 
 const COMMAND_BYTES = 500_000;

@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { ReplicatedMap, restoreSnapshot } from '../../../src/host/index.js';
 import { GrpcRpcDriver } from '../../../src/transport/grpc/grpc-rpc-driver.js';
 import { HttpRpcDriver } from '../../../src/transport/http/http-rpc-driver.js';
 import { scratchDirectory } from '../../storage/scratch.js';
-import { freePorts } from '../../verification/chaos/free-ports.js';
 
 test.each([
   ['http', HttpRpcDriver],

@@ -2,12 +2,10 @@
  * Rule P1 (votes) with real processes and SIGKILL: a voter that is killed at any instant finds every vote that it has
  * confirmed.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { seededRng } from '../../../src/testing/random.js';
 import { compiledSourceDir } from '../../support/compiled.js';
 import { scratchDirectory } from '../scratch.js';
@@ -19,16 +17,16 @@ async function floodAndKill(
   directory: string,
   { writes, delayMs }: { readonly writes: number; readonly delayMs: number },
 ) {
-  const child = spawn(process.execPath, [program, await compiledSourceDir(), directory], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  onTestFinished(() => void child.kill('SIGKILL'));
   const said: { readonly read?: number; readonly written?: number }[] = [];
-  for await (const line of createInterface({ input: child.stdout })) {
-    said.push(JSON.parse(line));
-    if (said.length === writes) setTimeout(() => child.kill('SIGKILL'), delayMs);
-  }
-  if (child.exitCode === null && child.signalCode === null) await once(child, 'exit');
+  const child = new Subprocess(process.execPath, [program, await compiledSourceDir(), directory], {
+    messages: 'json-lines',
+    stderr: 'inherit',
+    onMessage: (message) => {
+      if (said.push(message) === writes) setTimeout(() => child.signal('SIGKILL'), delayMs);
+    },
+  });
+  onTestFinished(() => child.stop());
+  await child.ended;
   return { read: said[0]?.read, written: said.at(-1)?.written ?? 0 };
 }
 

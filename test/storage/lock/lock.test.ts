@@ -1,12 +1,11 @@
 /** Rule 4: a log file has one owner process, and a lock left behind by a crash never blocks a restart. */
-import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { lstat, mkdir, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { describeSelf, formatOwner } from '../../../src/storage/lock/lock-owner.js';
 import { FileLog } from '../../../src/storage/vote-file/file-log.js';
 import { compiledSourceDir } from '../../support/compiled.js';
@@ -224,7 +223,8 @@ test('an open log does not keep its process alive', async () => {
   const { path } = await place();
   const owner = await LogProcess.start(path);
   await owner.ask({ do: 'open' });
-  expect(await owner.end()).toBe(0);
+  owner.closeInput();
+  expect(await owner.ended).toBe(0);
   await logAt(path).open();
 });
 
@@ -239,14 +239,11 @@ async function startUnreaped(path: string): Promise<number> {
     await new FileLog(process.argv[2]).open();
     console.log(process.pid);
     setInterval(() => {}, 1_000);`;
-  // The parent closes its own stdout, so that the pipe ends if the child dies before it has printed its pid.
-  const script = '"$0" --input-type=module -e "$@" & exec sleep 600 >&-';
+  const script = '"$0" --input-type=module -e "$@" & exec sleep 600';
   const module = pathToFileURL(join(await compiledSourceDir(), 'storage/vote-file/file-log.js')).href;
   const args = ['-c', script, process.execPath, program, module, path];
-  const parent = spawn('sh', args, { stdio: ['ignore', 'pipe', 'inherit'] });
-  onTestFinished(() => {
-    parent.kill('SIGKILL');
-  });
-  for await (const line of createInterface({ input: parent.stdout })) return Number(line);
-  throw new Error('the child ended before it had opened the log');
+  const parent = new Subprocess('sh', args, { group: true });
+  onTestFinished(() => parent.stop());
+  const [pid] = await parent.prints(/^\d+\n/m);
+  return Number(pid);
 }

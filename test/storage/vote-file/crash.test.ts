@@ -137,6 +137,6 @@ async function killRepeatedly(): Promise<void> {
 
 async function lastAnswer(process: LogProcess, first: Answer): Promise<Answer> {
   let last = first;
-  for (let next = await process.nextAnswer(); next !== undefined; next = await process.nextAnswer()) last = next;
+  for (let next = await process.nextMessage(); next !== undefined; next = await process.nextMessage()) last = next;
   return last;
 }

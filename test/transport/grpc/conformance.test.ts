@@ -1,4 +1,5 @@
 import { beforeAll, describe, test } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import type { NodeId } from '../../../src/base/names.js';
 import type { SuiteNetwork } from '../../../src/testing/driver-suite/bench.js';
 import { describeRpcDriver } from '../../../src/testing/driver-suite/suite.js';
@@ -13,7 +14,6 @@ import type { DriverContext } from '../../../src/transport/rpc-driver.js';
 import { writePacket } from '../../../src/wire/peer/peer.pb.js';
 import { variants } from '../../support/rounds.js';
 import { Authority, type Identity } from '../http/certificates.js';
-import { ReservedPorts } from '../http/reserved-ports.js';
 import { SUITE_IDS } from '../peers/peer-cluster.js';
 import { RawClient, userServer } from './grpc-js.js';
 

@@ -2,13 +2,13 @@
 import { once } from 'node:events';
 import { createServer, type ServerHttp2Stream } from 'node:http2';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { ClusterClient } from '../../../src/client/index.js';
 import { importGrpc } from '../../../src/transport/grpc/import-grpc.js';
 import { type GrpcDriverOptions, GrpcInquirer, GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import type { RpcDriver } from '../../../src/transport/rpc-driver.js';
 import { Authority, type Identity } from '../http/certificates.js';
-import { ReservedPorts } from '../http/reserved-ports.js';
 import { recorder } from '../nats/recorder.js';
 import { until } from '../peers/peer-cluster.js';
 import { userServer } from './grpc-js.js';

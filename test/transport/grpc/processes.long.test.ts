@@ -1,8 +1,8 @@
-import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { compiledSourceDir } from '../../support/compiled.js';
 import { heartbeat } from '../nats/recorder.js';
 import { until } from '../peers/peer-cluster.js';
@@ -10,16 +10,14 @@ import { grpcCluster } from './grpc-cluster.js';
 
 async function startProcess(options: object, env: object = {}) {
   const script = fileURLToPath(new URL('driver-process.mjs', import.meta.url));
-  const child = fork(script, [await compiledSourceDir(), JSON.stringify(options)], { env: { ...process.env, ...env } });
-  const ended = once(child, 'exit');
-  onTestFinished(async () => {
-    child.kill('SIGKILL');
-    await ended;
-  });
   const messages: unknown[] = [];
-  child.on('message', (message) => messages.push(message));
+  const child = Subprocess.fork([script, await compiledSourceDir(), JSON.stringify(options)], {
+    env: { ...process.env, ...env },
+    onMessage: (message) => messages.push(message),
+  });
+  onTestFinished(() => child.stop());
   await until(() => messages.includes('started'));
-  return { child, ended, messages };
+  return { child, messages };
 }
 
 /** Accepts connections, and says nothing. */
@@ -44,7 +42,7 @@ test('a process ignores proxy variables, and ends after close although one peer 
   const a = await cluster.join('a', { peers: { a: peers['a'] ?? '', b: peers['b'] ?? '' } });
   await cluster.vacate('b');
   const proxy = `http://127.0.0.1:${cluster.portOf('proxy')}`;
-  const { child, ended, messages } = await startProcess(
+  const { child, messages } = await startProcess(
     { peers: { ...peers, silent: `grpcs://127.0.0.1:${cluster.portOf('silent')}` }, connectTimeoutMs: 600_000 },
     { http_proxy: proxy, https_proxy: proxy, grpc_proxy: proxy, no_proxy: '', no_grpc_proxy: '' },
   );
@@ -53,7 +51,7 @@ test('a process ignores proxy variables, and ends after close although one peer 
     return messages.includes('received') && a.node.received.length > 0 && handshakes.length > 0;
   });
   child.send('close');
-  expect(await ended).toEqual([0, null]);
+  expect(await child.ended).toBe(0);
   expect(proxied).toEqual([]);
 });
 
@@ -65,16 +63,16 @@ test('a stopped process is reported but is not gone, and is heard when it contin
   const { node } = await cluster.join('a', {}, { peerGone });
   await until(() => node.received.length > 0);
 
-  child.kill('SIGSTOP');
+  child.signal('SIGSTOP');
   await until(() => node.errors.length > 0);
   expect(node.errors).toMatchObject([
     { code: 'DRIVER_DISCONNECTED', message: expect.stringMatching(/no answer within \d+ ms$/) },
   ]);
   const before = node.received.length;
-  child.kill('SIGCONT');
+  child.signal('SIGCONT');
   await until(() => node.received.length > before);
   expect(peerGone).not.toHaveBeenCalled();
 
-  child.kill('SIGKILL');
+  child.signal('SIGKILL');
   await until(() => peerGone.mock.calls.length > 0);
 });

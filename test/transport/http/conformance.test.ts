@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buildConnector, Client, type Dispatcher, Pool } from 'undici';
 import { beforeAll, describe, test } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import type { Message } from '../../../src/base/messages.js';
 import type { NodeId } from '../../../src/base/names.js';
 import type { SuiteNetwork } from '../../../src/testing/driver-suite/bench.js';
@@ -17,7 +18,6 @@ import type { DriverContext, RpcDriver } from '../../../src/transport/rpc-driver
 import { variants } from '../../support/rounds.js';
 import { SUITE_IDS as IDS } from '../peers/peer-cluster.js';
 import { Authority, type Identity } from './certificates.js';
-import { ReservedPorts } from './reserved-ports.js';
 
 /**
  * There is one request at a time to each peer, so messages stay in order and none is repeated. Of several waiting

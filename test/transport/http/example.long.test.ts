@@ -1,21 +1,21 @@
 // examples/leader: three terminals, no server, curl.
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { compiledSourceDir } from '../../support/compiled.js';
-import { ReservedPorts } from './reserved-ports.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const IDS = ['a', 'b', 'c'];
 
 let folder: string;
 let ports: readonly number[];
-const terminals = new Map<string, { readonly process: ChildProcess; readonly output: string[] }>();
+const terminals = new Map<string, Subprocess>();
 
 /** Makes the folder of a user: the example, and the package where `npm install` would put it. */
 beforeAll(async () => {
@@ -31,19 +31,12 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  for (const { process } of terminals.values()) {
-    if (process.exitCode !== null || process.signalCode !== null) continue;
-    process.kill('SIGKILL');
-    await once(process, 'exit');
-  }
+  await Promise.all([...terminals.values()].map((terminal) => terminal.stop()));
   await rm(folder, { recursive: true, force: true });
 });
 
 function open(id: string): void {
-  const child = spawn(process.execPath, ['node.mjs', id, ports.join(',')], { cwd: folder });
-  const output: string[] = [];
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => output.push(String(chunk)));
-  terminals.set(id, { process: child, output });
+  terminals.set(id, new Subprocess(process.execPath, ['node.mjs', id, ports.join(',')], { cwd: folder }));
 }
 
 async function curl(...args: readonly string[]): Promise<{ status: number; body: Record<string, unknown> }> {
@@ -52,17 +45,12 @@ async function curl(...args: readonly string[]): Promise<{ status: number; body:
 }
 
 const urlOf = (id: string) => `http://127.0.0.1:${ports[IDS.indexOf(id)]}/cluster`;
-const printed = () => [...terminals.values()].map(({ output }) => output.join('')).join('');
-
-function hasEnded(id: string): boolean {
-  const child = terminals.get(id)?.process;
-  return child === undefined || child.exitCode !== null || child.signalCode !== null;
-}
+const printed = () => [...terminals.values()].map(({ output }) => output).join('');
 
 async function leader(): Promise<string> {
   return await vi.waitFor(async () => {
     for (const id of IDS) {
-      if (hasEnded(id)) continue;
+      if (terminals.get(id)?.hasEnded) continue;
       const { body } = await curl(`${urlOf(id)}/status`);
       if (body['isLeader'] === true) return id;
     }
@@ -83,7 +71,7 @@ async function agreedLeader(): Promise<string> {
 }
 
 const untilPrinted = (id: string, text: string) =>
-  expect.poll(() => terminals.get(id)?.output.join(''), { timeout: 30_000 }).toContain(`${id}: ${text}`);
+  expect.poll(() => terminals.get(id)?.output, { timeout: 30_000 }).toContain(`${id}: ${text}`);
 
 test('three terminals elect; curl shows the status, steps the leader down, and another takes over; so does Ctrl-C, and kill -9', async () => {
   for (const id of IDS) open(id);
@@ -101,15 +89,11 @@ test('three terminals elect; curl shows the status, steps the leader down, and a
   await untilPrinted(first, 'work has ended');
   expect((await curl(`${urlOf(first)}/id`)).body).toEqual({ id: first, cluster: 'example' });
 
-  const ended = terminals.get(second)?.process;
-  ended?.kill('SIGINT');
-  expect(await once(ended as ChildProcess, 'exit')).toEqual([0, null]);
+  expect(await terminals.get(second)?.end('SIGINT')).toBe(0);
   expect(await leader()).not.toBe(second);
 
   open(second);
   const third = await agreedLeader();
-  const killed = terminals.get(third)?.process as ChildProcess;
-  killed.kill('SIGKILL');
-  await once(killed, 'exit');
+  expect(await terminals.get(third)?.end('SIGKILL')).toBe('SIGKILL');
   expect(await leader()).not.toBe(third);
 });

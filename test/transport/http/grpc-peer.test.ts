@@ -1,11 +1,11 @@
 // An http: or https: address that leads to a node with a GrpcRpcDriver.
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { ClusterClient } from '../../../src/client/index.js';
 import { GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
 import { HttpInquirer, HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { recorder } from '../nats/recorder.js';
 import { Authority } from './certificates.js';
-import { ReservedPorts } from './reserved-ports.js';
 
 const ADVICE = 'If the node there has a GrpcRpcDriver, its address is grpc: or grpcs:';
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import express from 'express';
 import fastify from 'fastify';
 import { describe, expect, test, vi } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { type HttpDriverOptions, type HttpHandler, HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { heartbeat, recorder } from '../nats/recorder.js';
 import { PATIENT } from './http-cluster.js';

@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { NatsLink } from '../../../src/transport/nats/nats-link.js';
 import { parseServers } from '../../../src/transport/nats/own-connection/server-address.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { CLIENT_PACKAGES, openWith } from './own-connections.js';
 
 describe.each(CLIENT_PACKAGES)('An address, with %s', (client) => {

@@ -1,13 +1,13 @@
 /** The contract of drivers that open channels (docs/reference/drivers.md), in memory and over a real server. */
 import { connect } from 'nats';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import type { GraftError } from '../../../src/base/errors.js';
 import { parseNodeId } from '../../../src/base/names.js';
 import { MemoryNetwork } from '../../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
 import type { Channel, ChannelDriver } from '../../../src/transport/channel-driver.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { CLIENTS } from './clients.js';
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { CLIENTS } from './clients.js';
 import { heartbeat, heartbeatRounds, recorder } from './recorder.js';
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, test } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import type { SuiteNetwork } from '../../../src/testing/driver-suite/bench.js';
 import { describeRpcDriver } from '../../../src/testing/driver-suite/suite.js';
 import { type NatsConnectionLike, NatsInquirer, NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { variants } from '../../support/rounds.js';
 import { CLIENTS } from './clients.js';
 

@@ -1,6 +1,6 @@
 import { nkeys } from 'nats';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { NatsServer } from '../../support/nats-server.js';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { SAVED_FORMS, temporaryFiles } from '../../support/temporary-files.js';
 import { Authority } from '../http/certificates.js';
 import { CLIENT_PACKAGES, openWith } from './own-connections.js';

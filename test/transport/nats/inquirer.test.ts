@@ -1,8 +1,8 @@
 import { connect } from 'nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { parseClusterName } from '../../../src/base/names.js';
 import { NatsInquirer } from '../../../src/transport/nats/index.js';
-import { NatsServer } from '../../support/nats-server.js';
 
 /** Longer than the test may take, so a call that waits for it fails the test. */
 const NO_TIMEOUT = { openTimeoutMs: 600_000 };

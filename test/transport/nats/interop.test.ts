@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { type NatsConnectionLike, NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { CLIENTS } from './clients.js';
 import { a, grant, heartbeat, ONE_OF_EACH, type Recorder, recorder } from './recorder.js';
 import { sniff } from './sniff.js';

@@ -1,9 +1,9 @@
 /** One connection for all nodes of a process. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { parseNodeId } from '../../../src/base/names.js';
 import { type NatsConnectionLike, NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { encodeMessage } from '../../../src/wire/election/codec.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { CLIENTS } from './clients.js';
 import { grant, heartbeat, recorder } from './recorder.js';
 

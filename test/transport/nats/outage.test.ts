@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import {
   type NatsConnectionLike,
   NatsRpcDriver,
@@ -6,7 +7,6 @@ import {
 } from '../../../src/transport/nats/index.js';
 import { encodeMessage } from '../../../src/wire/election/codec.js';
 import { NatsOperator } from '../../support/nats-jwt.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { CLIENTS } from './clients.js';
 import { heartbeat, heartbeatRounds, ONE_OF_EACH, recorder } from './recorder.js';
 import { TcpProxy } from './tcp-proxy.js';

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { GraftError } from '../../../src/base/errors.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { NatsServer } from '../../support/nats-server.js';
 import { CLIENTS } from './clients.js';
 import { heartbeat, recorder } from './recorder.js';
 import { TcpProxy } from './tcp-proxy.js';

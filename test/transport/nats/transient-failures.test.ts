@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { connect } from 'nats';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { NatsOperator } from '../../support/nats-jwt.js';
-import { NatsServer } from '../../support/nats-server.js';
-import { freePorts } from '../../verification/chaos/free-ports.js';
 import { Authority } from '../http/certificates.js';
 import { FakeDns } from '../peers/fake-dns.js';
 import { CLIENT_PACKAGES, OwnMember } from './own-connections.js';
@@ -62,7 +62,7 @@ describe.each(CLIENT_PACKAGES)('A node with %s reconnects', (client) => {
   });
 
   it.concurrent('after the server has ended its connection for having too many', async () => {
-    await using server = await NatsServer.start();
+    await using server = await NatsServer.start({ config: '' });
     await using member = await OwnMember.join(client, { servers: server.url });
     await using _other = await OwnMember.join(client, { servers: server.url }, 'b');
     // There is only one place, and the other client takes it until there are more.

@@ -1,7 +1,7 @@
 // Real nodes over HTTP and gRPC: handovers, cuts and repairs. Crashes are in example.test.ts, since they need processes.
 import { afterEach, expect, test, vi } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { ChanHandler, MemoryLog, Node } from '../../../src/index.js';
-import { ReservedPorts } from '../http/reserved-ports.js';
 import { TcpProxy } from '../nats/tcp-proxy.js';
 import { OVER_GRPC, OVER_HTTP, TRANSPORTS, type Transport } from './peer-cluster.js';
 

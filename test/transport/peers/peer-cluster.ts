@@ -1,4 +1,5 @@
 import { vi } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import {
   type GrpcDriverOptions,
   GrpcInquirer,
@@ -7,7 +8,6 @@ import {
 } from '../../../src/transport/grpc/index.js';
 import { type HttpDriverOptions, HttpInquirer, HttpRpcDriver } from '../../../src/transport/http/index.js';
 import type { DriverContext, RpcDriver } from '../../../src/transport/rpc-driver.js';
-import { ReservedPorts } from '../http/reserved-ports.js';
 import { heartbeat, type Recorder, recorder } from '../nats/recorder.js';
 
 /** The options that both drivers take. */

@@ -1,10 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { vi } from 'vitest';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import type { ChaosEntry } from './entries.js';
 import { readHistory } from './history-file.js';
 import type { RecordedChange } from './record.js';
@@ -22,51 +20,21 @@ export interface Report {
 }
 
 /** `npm run chaos`, running; it has left nothing behind when the block that holds it ends. */
-export class ChaosProcess implements AsyncDisposable {
-  readonly #child: ChildProcess;
-  readonly #ended: Promise<unknown>;
+export class ChaosProcess extends Subprocess {
   readonly #directory: string;
-  #output = '';
 
   private constructor(directory: string, args: readonly string[], env: Readonly<Record<string, string>>) {
+    super(process.execPath, [script, ...args, '--out', join(directory, 'out')], {
+      // With a temporary directory of its own, its leftovers can be found.
+      env: { ...process.env, TMPDIR: join(directory, 'scratch'), ...env },
+      stopSignal: 'SIGTERM',
+      timeoutMs: 60_000,
+    });
     this.#directory = directory;
-    // What it makes for itself alone it makes in here: what is left of it can be seen.
-    const ownEnv = { ...process.env, TMPDIR: join(directory, 'scratch'), ...env };
-    this.#child = spawn(process.execPath, [script, ...args, '--out', join(directory, 'out')], { env: ownEnv });
-    this.#ended = once(this.#child, 'close');
-    for (const stream of [this.#child.stdout, this.#child.stderr]) {
-      stream?.setEncoding('utf8').on('data', (text: string) => {
-        this.#output += text;
-      });
-    }
   }
 
   static async start(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<ChaosProcess> {
     return new ChaosProcess(await scratchDirectory(), args, env);
-  }
-
-  /** All that it printed. */
-  get output(): string {
-    return this.#output;
-  }
-
-  async prints(pattern: RegExp): Promise<void> {
-    await vi.waitFor(
-      () => {
-        if (!pattern.test(this.#output)) throw new Error(`no ${pattern} in:\n${this.#output}`);
-      },
-      { timeout: 60_000, interval: 50 },
-    );
-  }
-
-  signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
-  }
-
-  /** Resolves with the exit code. */
-  async end(): Promise<number | null> {
-    await this.#ended;
-    return this.#child.exitCode;
   }
 
   async report(): Promise<Report> {
@@ -99,12 +67,8 @@ export class ChaosProcess implements AsyncDisposable {
     return [...mounts, ...commands.map(({ command }) => command), ...(await readdir(this.#scratch))];
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#child.exitCode === null && this.#child.signalCode === null) {
-      // Its own way out, which ends what it started.
-      this.#child.kill('SIGTERM');
-      await this.#ended;
-    }
+  override async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
     await rm(this.#directory, { recursive: true, force: true });
   }
 

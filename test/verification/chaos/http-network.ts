@@ -1,5 +1,5 @@
+import { freePorts } from '../../../scripts/harness/ports.mjs';
 import type { Place, Transport } from './fault.js';
-import { freePorts } from './free-ports.js';
 import { Link } from './link.js';
 import type { DriverSettings } from './member-settings.js';
 import type { Line, Network } from './network.js';

@@ -1,7 +1,6 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { nowUs } from '../processes/clock.js';
 import type { ChaosEntry } from './entries.js';
 import { readHistory } from './history-file.js';
@@ -49,7 +48,7 @@ export class MemberLife {
   /** True once this process, a voter of a pool, has said that it votes. */
   hadSeat = false;
   readonly #historyPath: string;
-  readonly #child: ChildProcess;
+  readonly #child: Subprocess;
   #endedUs: number | undefined;
   #leads: number | undefined;
   #isInStep = false;
@@ -67,12 +66,13 @@ export class MemberLife {
     // A process that is killed at once leaves a history without a line, which is no missing one.
     closeSync(openSync(settings.history, 'a'));
     const said = openSync(stderr, 'a');
-    this.#child = spawn(
-      process.execPath,
+    this.#child = Subprocess.fork(
       [fileURLToPath(new URL(`${program}.js`, import.meta.url)), JSON.stringify(settings)],
       {
-        stdio: ['ignore', 'ignore', said, 'ipc'],
         env,
+        stdout: 'ignore',
+        stderr: said,
+        onMessage: (message) => this.#receive(message),
       },
     );
     closeSync(said);
@@ -111,30 +111,31 @@ export class MemberLife {
   ask(request: MemberRequest | HostRequest): Promise<MemberAnswer | undefined> {
     return new Promise((resolve) => {
       this.#onAnswer = resolve;
-      this.#child.send(request, (error) => error && resolve(undefined));
+      if (this.#child.hasEnded) resolve(undefined);
+      else this.#child.send(request);
     });
   }
 
   /** SIGSTOP. @returns what ends this pause; the process runs on when the last has ended. */
   pause(): () => void {
     this.#pauses += 1;
-    this.#child.kill('SIGSTOP');
+    this.#child.signal('SIGSTOP');
     return () => {
       this.#pauses -= 1;
-      if (this.#pauses === 0) this.#child.kill('SIGCONT');
+      if (this.#pauses === 0) this.#child.signal('SIGCONT');
     };
   }
 
   kill(): void {
     this.#wish = 'die';
-    this.#child.kill('SIGKILL');
+    this.#child.signal('SIGKILL');
   }
 
   /** SIGTERM. A process that then does not end has a {@link fault}, and is killed. */
   terminate(): void {
     if (this.#wish !== 'live') return;
     this.#wish = 'close';
-    this.#child.kill('SIGTERM');
+    this.#child.signal('SIGTERM');
     const limit = setTimeout(() => {
       this.#fault = `${this.name} did not end within ${CLOSE_LIMIT_MS} ms of SIGTERM`;
       this.kill();
@@ -142,29 +143,32 @@ export class MemberLife {
     void this.ended.then(() => clearTimeout(limit));
   }
 
-  async #follow(): Promise<void> {
-    const endWithUs = () => this.#child.kill('SIGKILL');
-    process.once('exit', endWithUs);
-    this.#child.on('message', (message: MemberMessage) => {
-      if (message.answer !== undefined) return this.#onAnswer?.(message.answer);
-      this.#leads = message.leads;
-      this.#isInStep = message.isInStep ?? false;
-      this.hadSeat ||= message.votes === true;
-    });
-    const [code, signal] = await once(this.#child, 'exit');
-    process.off('exit', endWithUs);
-    this.#endedUs = nowUs();
-    this.#onAnswer?.(undefined);
-    this.#fault ??= this.#judge(code, signal);
+  #receive(message: MemberMessage): void {
+    if (message.answer !== undefined) {
+      this.#onAnswer?.(message.answer);
+      return;
+    }
+    this.#leads = message.leads;
+    this.#isInStep = message.isInStep ?? false;
+    this.hadSeat ||= message.votes === true;
   }
 
-  #judge(code: number | null, signal: NodeJS.Signals | null): string | undefined {
+  async #follow(): Promise<void> {
+    const status = await this.#child.exited;
+    this.#endedUs = nowUs();
+    this.#onAnswer?.(undefined);
+    this.#fault ??= this.#judge(status);
+  }
+
+  #judge(status: number | NodeJS.Signals): string | undefined {
     if (this.#wish === 'die') return undefined;
-    const isRefused = code === 1 && this.readHistory().at(-1)?.kind === 'refused';
+    const isRefused = status === 1 && this.readHistory().at(-1)?.kind === 'refused';
     if (isRefused) return undefined;
-    const how = signal ?? `code ${code}`;
+    const how = typeof status === 'number' ? `code ${status}` : status;
     if (this.#wish === 'live') return `${this.name} ended by itself, with ${how}`;
     // One that had not come far enough to hear SIGTERM dies of it.
-    return code === 0 || signal === 'SIGTERM' ? undefined : `${this.name} ended with ${how} when it was asked to close`;
+    return status === 0 || status === 'SIGTERM'
+      ? undefined
+      : `${this.name} ended with ${how} when it was asked to close`;
   }
 }

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { NatsServer } from '../../support/nats-server.js';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { freePorts } from '../../../scripts/harness/ports.mjs';
 import type { Place } from './fault.js';
-import { freePorts } from './free-ports.js';
 import { Link } from './link.js';
 import type { DriverSettings } from './member-settings.js';
 import type { Line, Network } from './network.js';

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { NatsServer } from '../../support/nats-server.js';
+import type { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { WallClock } from '../../support/wall-clock.js';
 import { nowUs } from '../processes/clock.js';
 import type { Sighting } from '../processes/history.js';

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { NatsServer } from '../../support/nats-server.js';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import type { Cleanup } from './cleanup.js';
 import type { Transport } from './fault.js';
 import { readFileRegister } from './file-register.js';

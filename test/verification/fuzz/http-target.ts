@@ -1,3 +1,4 @@
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import type { GraftError } from '../../../src/base/errors.js';
 import type { Message } from '../../../src/base/messages.js';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
@@ -8,7 +9,7 @@ import { encodeMessage } from '../../../src/wire/election/codec.js';
 import { MESSAGES } from './corpus.js';
 import { mutateBytes } from './mutate-bytes.js';
 import { mutateJson } from './mutate-json.js';
-import { chunked, exchange, freePort, statusesIn } from './raw-http.js';
+import { chunked, exchange, statusesIn } from './raw-http.js';
 import type { Source } from './source.js';
 import type { OpenTarget, Target } from './target.js';
 

@@ -1,6 +1,6 @@
 // HTTP over bare sockets, since a real client would refuse to send most cases.
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import type { Source } from './source.js';
 
 /** For the server to end a connection whose other side has said all that it will. */
@@ -48,13 +48,4 @@ export function statusesIn(heard: string): readonly number[] {
   return Array.from(heard.matchAll(/HTTP\/1\.1 (\d{3}) /g), ([, status]) => Number(status)).filter(
     (code) => code >= 200,
   );
-}
-
-export async function freePort(): Promise<number> {
-  const holder = createServer().listen(0, '127.0.0.1');
-  await once(holder, 'listening');
-  const { port } = holder.address() as AddressInfo;
-  holder.close();
-  await once(holder, 'close');
-  return port;
 }

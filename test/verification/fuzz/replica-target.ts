@@ -1,4 +1,5 @@
 import { deepStrictEqual } from 'node:assert/strict';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import type { GraftError } from '../../../src/base/errors.js';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
@@ -7,7 +8,7 @@ import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { channelFrame, channelPayloads } from '../../../src/transport/http/protocol.js';
 import { decodeReplicaMessage, encodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { mutateBytes } from './mutate-bytes.js';
-import { exchange, freePort, statusesIn, withBody } from './raw-http.js';
+import { exchange, statusesIn, withBody } from './raw-http.js';
 import type { Source } from './source.js';
 import type { OpenTarget, Target } from './target.js';
 

@@ -2,7 +2,7 @@
 
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { NatsServer } from '../../support/nats-server.js';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { fuzz } from './fuzzer.js';
 import { httpTarget } from './http-target.js';
 import { kvTarget } from './kv-target.js';

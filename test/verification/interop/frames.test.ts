@@ -1,10 +1,8 @@
 // The wire between languages, byte for byte (docs/reference/formats.md). On the other side is Go's own protobuf runtime, once with our
 // schema and once with the part of it that plain graft knows (go/frames, go/plain-graft.proto).
-import { type ChildProcessByStdio, spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
-import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import type { Message } from '../../../src/base/messages.js';
 import { parseNodeId } from '../../../src/base/names.js';
 import { decodeMessage, encodeFrame, encodeMessage } from '../../../src/wire/election/codec.js';
@@ -18,35 +16,20 @@ interface Answer {
 }
 
 /** The Go program, asked one question at a time. */
-class GoFrames {
-  readonly #child: ChildProcessByStdio<Writable, Readable, null>;
-  readonly #answers: AsyncIterator<string>;
-
+class GoFrames extends Subprocess {
   constructor(schema: string) {
     const { GRAFT_GO_FRAMES: program } = process.env;
     if (program === undefined) throw new Error('GRAFT_GO_FRAMES is not set: run these tests by `npm run test:interop`');
     const path = fileURLToPath(new URL(schema, import.meta.url));
-    this.#child = spawn(program, [path], { stdio: ['pipe', 'pipe', 'inherit'] });
-    this.#answers = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
+    super(program, [path], { messages: 'json-lines', stderr: 'inherit' });
   }
 
   async decode(type: string, bytes: Uint8Array): Promise<Answer> {
-    return this.#ask({ do: 'decode', type, hex: toHex(bytes) });
+    return this.ask({ do: 'decode', type, hex: toHex(bytes) });
   }
 
   async encode(type: string, fields: object): Promise<Answer> {
-    return this.#ask({ do: 'encode', type, fields });
-  }
-
-  stop(): void {
-    this.#child.kill();
-  }
-
-  async #ask(question: object): Promise<Answer> {
-    this.#child.stdin.write(`${JSON.stringify(question)}\n`);
-    const { value, done } = await this.#answers.next();
-    if (done === true) throw new Error('the Go program ended');
-    return JSON.parse(value);
+    return this.ask({ do: 'encode', type, fields });
   }
 }
 
@@ -56,10 +39,7 @@ beforeAll(() => {
   ours = new GoFrames('../../../proto/graft.proto');
   plain = new GoFrames('go/plain-graft.proto');
 });
-afterAll(() => {
-  ours.stop();
-  plain.stop();
-});
+afterAll(() => Promise.all([ours.stop(), plain.stop()]));
 
 const TYPE_OF_KIND = {
   voteRequest: 'VoteRequest',

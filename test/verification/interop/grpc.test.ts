@@ -1,16 +1,16 @@
 // Clients that are not ours call the gRPC service: grpcurl, and a Go program with code generated from proto/ (grpc/client).
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { ReplicatedMap } from '../../../src/host/index.js';
 import { ChanHandler, MemoryLog, Node } from '../../../src/index.js';
 import { type GrpcDriverOptions, GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { Authority } from '../../transport/http/certificates.js';
-import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 
 const PROTO = fileURLToPath(new URL('../../../proto', import.meta.url));
 const SECRET = 'the-secret-of-the-cluster';
@@ -85,17 +85,11 @@ describe('a generated Go client', () => {
     expect(await go(target, '', 'health', 'graft.peer.Peer')).toEqual({ status: 'SERVING' });
     expect(await go(target, '', 'health', 'another.Service')).toMatchObject({ code: 'NotFound' });
 
-    const watcher = spawn(program('GRAFT_GO_GRPC_CLIENT'), [target, '', 'watch']);
-    onTestFinished(() => void watcher.kill());
-    const ended = once(watcher, 'close');
-    let output = '';
-    watcher.stdout.on('data', (text) => {
-      output += text;
-    });
-    await vi.waitUntil(() => output.includes('"SERVING"'), LIMIT);
+    await using watcher = new Subprocess(program('GRAFT_GO_GRPC_CLIENT'), [target, '', 'watch']);
+    await vi.waitUntil(() => watcher.stdout.includes('"SERVING"'), LIMIT);
     await node.close();
-    await ended;
-    expect(output).toContain('"code":"Unavailable"');
+    await watcher.ended;
+    expect(watcher.stdout).toContain('"code":"Unavailable"');
   });
 
   test('changes the members of replicas', async () => {

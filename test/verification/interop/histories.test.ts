@@ -1,9 +1,7 @@
 // Our checker of histories and Porcupine, a checker in Go, say the same: of random histories, and of what clients of real
 // replicas have seen while processes were killed, stopped and cut off (go/histories).
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import type { Rng } from '../../../src/base/random.js';
 import { checkRegisters, type RegisterOperation, seededRng } from '../../../src/testing/index.js';
 import { ChaosProcess } from '../chaos/chaos-process.js';
@@ -14,11 +12,10 @@ async function porcupine(histories: readonly (readonly RegisterOperation[])[]): 
   const { GRAFT_GO_HISTORIES: program } = process.env;
   if (program === undefined)
     throw new Error('GRAFT_GO_HISTORIES is not set: run these tests by `npm run test:interop`');
-  const checker = spawn(program, { stdio: ['pipe', 'pipe', 'inherit'] });
-  const ended = once(checker, 'close');
-  checker.stdin.end(histories.map((history) => `${JSON.stringify(history)}\n`).join(''));
-  const answers = (await text(checker.stdout)).trim().split('\n');
-  expect(await ended).toEqual([0, null]);
+  const checker = new Subprocess(program, [], { stdin: 'pipe', stderr: 'inherit' });
+  checker.closeInput(histories.map((history) => `${JSON.stringify(history)}\n`).join(''));
+  expect(await checker.ended).toBe(0);
+  const answers = checker.stdout.trim().split('\n');
   return answers.map((answer) => answer === 'true');
 }
 

@@ -1,8 +1,6 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { NatsConnection } from 'nats';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import type { Entry } from '../processes/entries.js';
 import type { Life } from '../processes/history.js';
 
@@ -39,21 +37,21 @@ export class PlainPeer implements Life {
   readonly name: string;
   readonly log: string;
   readonly entries: Entry[] = [];
-  /** Resolves when the process is gone and all that it said is read. */
-  readonly ended: Promise<number | undefined>;
-  readonly #child: ChildProcess;
+  readonly #child: Subprocess;
   #started: Started | undefined;
-  #hasEnded = false;
   #isAskedToEnd = false;
 
   constructor(name: string, options: PlainGraftOptions) {
     this.name = name;
     this.log = options.log;
-    this.#child = spawn(process.execPath, [program, JSON.stringify(options)], { stdio: ['ignore', 'pipe', 'inherit'] });
-    const endWithUs = () => this.#child.kill('SIGKILL');
-    process.once('exit', endWithUs);
-    this.#child.once('exit', () => process.off('exit', endWithUs));
-    this.ended = this.#follow();
+    this.#child = new Subprocess(process.execPath, [program, JSON.stringify(options)], {
+      messages: 'json-lines',
+      stderr: 'inherit',
+      onMessage: (entry: Entry & Started) => {
+        if (entry.kind === 'started') this.#started = entry;
+        this.entries.push(entry);
+      },
+    });
   }
 
   /** Drawn anew at every start; known once it has started. */
@@ -71,7 +69,7 @@ export class PlainPeer implements Life {
   }
 
   get isRunning(): boolean {
-    return this.hasStarted && !this.#hasEnded && !this.#isAskedToEnd;
+    return this.hasStarted && !this.#child.hasEnded && !this.#isAskedToEnd;
   }
 
   /** The term that it leads, by its newest answer. */
@@ -85,7 +83,7 @@ export class PlainPeer implements Life {
 
   /** It ended by itself. */
   get isCrashed(): boolean {
-    return this.#hasEnded && !this.#isAskedToEnd;
+    return this.#child.hasEnded && !this.#isAskedToEnd;
   }
 
   /**
@@ -99,28 +97,12 @@ export class PlainPeer implements Life {
   /** kill -9. */
   async kill(): Promise<void> {
     this.#isAskedToEnd = true;
-    this.#child.kill('SIGKILL');
-    await this.ended;
+    await this.#child.end('SIGKILL');
   }
 
   /** SIGTERM: it closes, and its log is gone. */
   async terminate(): Promise<void> {
     this.#isAskedToEnd = true;
-    this.#child.kill('SIGTERM');
-    await this.ended;
-  }
-
-  async #follow(): Promise<number | undefined> {
-    const { stdout } = this.#child;
-    if (stdout === null) throw new Error('the child has no stdout');
-    createInterface({ input: stdout }).on('line', (line) => {
-      const entry: Entry = JSON.parse(line);
-      if (entry.kind === 'started') this.#started = JSON.parse(line);
-      this.entries.push(entry);
-    });
-    // Not 'exit': what was said last may still be in the pipe then.
-    const [code] = await once(this.#child, 'close');
-    this.#hasEnded = true;
-    return code ?? undefined;
+    await this.#child.end('SIGTERM');
   }
 }

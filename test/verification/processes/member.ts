@@ -1,7 +1,5 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import type { NodeOptions } from '../../../src/index.js';
 import type { ThreadOptions } from '../../../src/thread/index.js';
 import { compiledSourceDir } from '../../support/compiled.js';
@@ -9,11 +7,6 @@ import type { Commands, Entry, ErrorEntry, ReplyError, StateEntry } from './entr
 import type { Life } from './history.js';
 
 const program = fileURLToPath(new URL('member.mjs', import.meta.url));
-
-const children = new Set<ChildProcess>();
-process.once('exit', () => {
-  for (const child of children) child.kill('SIGKILL');
-});
 
 /** Which client the member uses: the name of its package. */
 export type ClientPackage = 'nats' | '@nats-io/transport-node';
@@ -40,7 +33,7 @@ export class Member implements Life {
   readonly eventsLag: boolean;
   /** Resolves when the process is gone and all that it said is read. */
   readonly ended: Promise<Ending>;
-  readonly #child: ChildProcess;
+  readonly #child: Subprocess;
   readonly #waiting = new Map<number, (reply: Reply | undefined) => void>();
   #ending: Ending | undefined;
   #isFrozen = false;
@@ -49,31 +42,26 @@ export class Member implements Life {
   #leads: number | undefined;
   #leader: { readonly leader: string | undefined; readonly term: number } | undefined;
 
-  private constructor(name: string, options: MemberOptions, child: ChildProcess) {
+  private constructor(name: string, options: MemberOptions & { readonly sourceDir: string }, env: NodeJS.ProcessEnv) {
     this.name = name;
     this.id = options.node.id;
     this.log = options.node.log;
     this.eventsLag = options.thread !== undefined;
-    this.#child = child;
+    this.#child = new Subprocess(process.execPath, [program, JSON.stringify(options)], {
+      env: { ...process.env, ...env },
+      messages: 'json-lines',
+      stderr: 'inherit',
+      onMessage: (entry) => this.#take(entry),
+    });
     this.ended = this.#follow();
   }
 
   /** Starts the process, with `env` beside this one's environment; what becomes of it, `entries` tell. */
   static async spawn(name: string, options: MemberOptions, env: NodeJS.ProcessEnv = {}): Promise<Member> {
-    const settings = JSON.stringify({ sourceDir: await compiledSourceDir(), ...options });
-    const child = spawn(process.execPath, [program, settings], {
-      stdio: ['pipe', 'pipe', 'inherit'],
-      env: { ...process.env, ...env },
-    });
-    children.add(child);
-    child.once('exit', () => children.delete(child));
-    // A command to a process that has just ended: its end is what is looked at.
-    child.stdin.on('error', () => undefined);
-    return new Member(name, options, child);
+    return new Member(name, { sourceDir: await compiledSourceDir(), ...options }, env);
   }
 
   get pid(): number {
-    if (this.#child.pid === undefined) throw new Error(`${this.name} did not start`);
     return this.#child.pid;
   }
 
@@ -143,7 +131,7 @@ export class Member implements Life {
     this.#commands += 1;
     const number = this.#commands;
     const replied = new Promise<Reply | undefined>((resolve) => this.#waiting.set(number, resolve));
-    this.#child.stdin?.write(`${JSON.stringify({ number, command, ...takes })}\n`);
+    this.#child.send({ number, command, ...takes });
     const reply = await replied;
     if (reply === undefined) throw new Error(`${this.name} ended at '${command}'`);
     if (reply.error !== undefined) throw failure(reply.error);
@@ -153,38 +141,34 @@ export class Member implements Life {
   /** kill -9. */
   async kill(): Promise<void> {
     this.#isAskedToEnd = true;
-    this.#child.kill('SIGKILL');
+    this.#child.signal('SIGKILL');
     await this.ended;
   }
 
   /** SIGTERM, which the program takes for `close()`. */
   async terminate(): Promise<Ending> {
     this.#isAskedToEnd = true;
-    this.#child.kill('SIGTERM');
+    this.#child.signal('SIGTERM');
     return await this.ended;
   }
 
   /** SIGSTOP. */
   freeze(): void {
     this.#isFrozen = true;
-    this.#child.kill('SIGSTOP');
+    this.#child.signal('SIGSTOP');
   }
 
   /** SIGCONT. */
   thaw(): void {
     this.#isFrozen = false;
-    this.#child.kill('SIGCONT');
+    this.#child.signal('SIGCONT');
   }
 
   // ---------------------------------------------------------------- what it says
 
   async #follow(): Promise<Ending> {
-    const { stdout } = this.#child;
-    if (stdout === null) throw new Error('the child has no stdout');
-    createInterface({ input: stdout }).on('line', (line) => this.#take(JSON.parse(line)));
-    // Not 'exit': what was said last may still be in the pipe then.
-    const [code, signal] = await once(this.#child, 'close');
-    this.#ending = signal === null ? { by: 'exit', code } : { by: 'signal', signal };
+    const status = await this.#child.ended;
+    this.#ending = typeof status === 'number' ? { by: 'exit', code: status } : { by: 'signal', signal: status };
     for (const resolve of this.#waiting.values()) resolve(undefined);
     return this.#ending;
   }

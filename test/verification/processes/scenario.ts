@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NatsServer } from '../../support/nats-server.js';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { Cluster, type ClusterOptions } from './cluster.js';
 
 export interface ScenarioOptions extends ClusterOptions {

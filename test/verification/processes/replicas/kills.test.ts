@@ -1,7 +1,7 @@
 // A replicated map on three real processes, over a real nats-server, with real disks.
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { NatsServer } from '../../../../scripts/harness/nats-server.mjs';
 import { checkRegisters } from '../../../../src/testing/index.js';
-import { NatsServer } from '../../../support/nats-server.js';
 import { rounds } from '../../../support/rounds.js';
 import { MapCluster } from './map-cluster.js';
 

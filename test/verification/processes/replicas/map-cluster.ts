@@ -1,11 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { Subprocess } from '../../../../scripts/harness/subprocess.mjs';
 import type { RegisterOperation } from '../../../../src/testing/index.js';
 import { compiledSourceDir } from '../../../support/compiled.js';
 import { type ClientEntry, operationsIn } from './client-entries.js';
@@ -22,24 +19,17 @@ const MEMBER = fileURLToPath(new URL('map-member.mjs', import.meta.url));
 const LIMIT_MS = 60_000;
 
 /** A process with a replica and some clients. */
-export class MapMember {
+export class MapMember extends Subprocess {
   readonly id: string;
   readonly lines: MapLine[] = [];
-  readonly #process: ChildProcess;
-  #errors = '';
 
   constructor(id: string, settings: object) {
-    this.id = id;
-    this.#process = spawn(process.execPath, [MEMBER, JSON.stringify(settings)], { stdio: ['ignore', 'pipe', 'pipe'] });
-    this.#process.stderr?.on('data', (text) => {
-      this.#errors += text;
+    super(process.execPath, [MEMBER, JSON.stringify(settings)], {
+      messages: 'json-lines',
+      onMessage: (line) => this.lines.push(line),
+      timeoutMs: LIMIT_MS,
     });
-    const { stdout } = this.#process;
-    if (stdout !== null) createInterface({ input: stdout }).on('line', (line) => this.lines.push(JSON.parse(line)));
-  }
-
-  get hasEnded(): boolean {
-    return this.#process.exitCode !== null || this.#process.signalCode !== null;
+    this.id = id;
   }
 
   /** The number of operations that have succeeded. */
@@ -50,29 +40,19 @@ export class MapMember {
   /** Resolves when `count` more operations have succeeded. */
   async succeeds(count: number): Promise<void> {
     const goal = this.successes + count;
-    await this.until(() => this.successes >= goal, `${count} more operations succeed`);
+    await this.#expect(`${count} more successful operations`, () => this.successes >= goal);
   }
 
   /** Resolves when its vote counts. It serves clients before that (rule 38), even as a founder that was late. */
   async votes(): Promise<void> {
-    await this.until(() => this.lines.some(({ kind }) => kind === 'voter'), 'it is a voter');
+    await this.#expect('its promotion to voter', () => this.lines.some(({ kind }) => kind === 'voter'));
   }
 
-  async until(condition: () => boolean, what: string): Promise<void> {
-    for (const endMs = Date.now() + LIMIT_MS; !condition(); await setTimeout(10)) {
-      if (this.hasEnded && !condition()) throw new Error(`${this.id} ended before ${what}:\n${this.#errors}`);
-      if (Date.now() > endMs) {
-        const last = this.lines.slice(-10).map((line) => JSON.stringify(line));
-        throw new Error(`${this.id}: not within ${LIMIT_MS} ms: ${what}. It said last:\n${last.join('\n')}`);
-      }
-    }
-  }
-
-  async end(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
-    if (this.hasEnded) return;
-    const closed = once(this.#process, 'close');
-    this.#process.kill(signal);
-    await closed;
+  async #expect(what: string, condition: () => boolean): Promise<void> {
+    await this.until(what, condition).catch((cause) => {
+      const last = this.lines.slice(-10).map((line) => JSON.stringify(line));
+      throw new Error(`${this.id}: ${cause.message}\nIts last messages:\n${last.join('\n')}`);
+    });
   }
 }
 

@@ -1,5 +1,5 @@
-import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
+import { Subprocess } from '../../../../scripts/harness/subprocess.mjs';
 import { SCENARIOS, type ScenarioName } from './scenarios.js';
 import { addTallies, EMPTY_TALLY, type Tally } from './tally.js';
 import type { Job } from './worker.js';
@@ -31,15 +31,15 @@ export async function sweep(options: SweepOptions): Promise<Tally> {
   let tally = EMPTY_TALLY;
   let isOver = false;
   const work = async (): Promise<void> => {
-    const worker = fork(join(home, 'test/verification/simulation/command/worker.js'), { execArgv: V8_SETTINGS });
+    const worker = Subprocess.fork([...V8_SETTINGS, join(home, 'test/verification/simulation/command/worker.js')]);
     try {
       for (let job = jobs.shift(); job !== undefined && !isOver; job = jobs.shift()) {
-        const part = await done(worker, job);
+        const part: Tally = await worker.ask(job);
         tally = addTallies(tally, part);
         if (!isOver && onProgress(tally)) isOver = true;
       }
     } finally {
-      if (worker.connected) worker.disconnect();
+      await worker.stop();
     }
   };
   await Promise.all(Array.from({ length: Math.min(workers, jobs.length) }, work));
@@ -55,18 +55,4 @@ function chunksOf(kind: ScenarioName, ranges: SweepOptions['ranges']): Job[] {
       count: Math.min(chunk, count - index * chunk),
     })),
   );
-}
-
-function done(worker: ChildProcess, job: Job): Promise<Tally> {
-  return new Promise((resolve, reject) => {
-    const onExit = (code: number | null): void => {
-      reject(new Error(`a worker ended with code ${code} at one of the seeds from ${job.from} on`));
-    };
-    worker.once('exit', onExit);
-    worker.once('message', (tally: Tally) => {
-      worker.off('exit', onExit);
-      resolve(tally);
-    });
-    worker.send(job);
-  });
 }
