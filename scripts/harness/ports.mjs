@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 
 /**
  * These lie below the ephemeral ports, which the system could give to somebody else before the server listens. They are
- * also below those of the chaos tests, and above 10080, to which `fetch` does not connect.
+ * also above 10080, to which `fetch` does not connect.
  */
 const BLOCKS = { firstPort: 10_100, size: 50, count: 158 };
 /** The blocks of a process cover the ports of all tests that it runs at one time. */
@@ -38,7 +38,7 @@ async function* ownPorts() {
 const candidates = ownPorts();
 
 /** Finds an unused port of 127.0.0.1, and listens there until the caller closes `holder`. */
-export async function holdPort() {
+async function holdPort() {
   for (;;) {
     const { value: port } = await candidates.next();
     const holder = await occupy(port);
@@ -46,10 +46,63 @@ export async function holdPort() {
   }
 }
 
-/** Finds a port of 127.0.0.1 that refuses connections, and that no other call returns. */
+/**
+ * Finds a port of 127.0.0.1 that refuses connections, and that no other call returns.
+ * @returns {Promise<number>}
+ */
 export async function freePort() {
   const { port, holder } = await holdPort();
   holder.close();
   await once(holder, 'close');
   return port;
+}
+
+/** @param {number} count */
+export function freePorts(count) {
+  return Promise.all(Array.from({ length: count }, freePort));
+}
+
+/** Ports that are reserved until they are used, so that addresses are known before their nodes exist. */
+export class ReservedPorts {
+  /** @type {Map<number, import('node:net').Server>} */
+  #holders = new Map();
+
+  /**
+   * Reserves ports. A connection to one that is not in use is closed at once.
+   * @param {number} count
+   */
+  static async reserve(count) {
+    const reserved = new ReservedPorts();
+    await Promise.all(Array.from({ length: count }, () => reserved.#hold()));
+    return reserved;
+  }
+
+  get all() {
+    return [...this.#holders.keys()];
+  }
+
+  /** @param {number} port */
+  isTaken(port) {
+    return this.#holders.get(port)?.listening === false;
+  }
+
+  /**
+   * Frees `port` for a server that is about to listen there. Does nothing the second time.
+   * @param {number} port
+   */
+  async take(port) {
+    const holder = this.#holders.get(port);
+    if (!holder?.listening) return;
+    holder.close();
+    await once(holder, 'close');
+  }
+
+  async [Symbol.asyncDispose]() {
+    await Promise.all([...this.#holders.keys()].map((port) => this.take(port)));
+  }
+
+  async #hold() {
+    const { port, holder } = await holdPort();
+    this.#holders.set(port, holder);
+  }
 }
