@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { NatsServer } from '../scripts/harness/nats-server.mjs';
-import { range, sum } from './groups/cluster.mjs';
+import { sum } from './groups/cluster.mjs';
 import { Load } from './membership/load.mjs';
 import { gapOf, PlacedCluster } from './placement/cluster.mjs';
 import { table } from './report.mjs';
@@ -62,12 +62,10 @@ class PlacementRun {
   }
 
   async grow() {
-    const [cluster, { load }, { sizes, groups, restMs }] = [this.#cluster, this, this.#plan];
+    const [cluster, { load }, { sizes, restMs }] = [this.#cluster, this, this.#plan];
     const [few, some, many] = sizes;
-    await cluster.growTo(few);
-    await cluster.forEach(range(1, groups), (port, group) => cluster.store.put(port, `first${group}`, 'x'));
-    await cluster.untilBalanced();
-    const small = await this.#measureCapacity();
+    await cluster.found(few);
+    const small = await cluster.measureCapacity(this.#plan);
     await load.route(cluster.portsWithout());
     await cluster.growTo(some);
     const before = await cluster.untilBalanced();
@@ -77,7 +75,7 @@ class PlacementRun {
     const moving = await this.#underLoad(() => cluster.growTo(many).then(() => cluster.untilBalanced()));
     const after = await cluster.askAll('status');
     await load.route([]);
-    const large = await this.#measureCapacity();
+    const large = await cluster.measureCapacity(this.#plan);
 
     const beside = (key) => ({ name: `among ${few}`, value: small[key] });
     this.#add(`copies of the fullest host among ${many}`, large.copies, '', beside('copies'), 0.4);
@@ -172,22 +170,6 @@ class PlacementRun {
     );
     await load.route(successor.portsWithout());
     await load.commits(20);
-  }
-
-  /** Writes the same keys to every group. Each figure is the highest of any host. */
-  async #measureCapacity() {
-    const [cluster, { groups, keys, valueBytes, restMs }] = [this.#cluster, this.#plan];
-    const before = await cluster.askAll('writtenBytes');
-    await cluster.forEach(range(1, groups * keys), (port, at) =>
-      cluster.store.put(port, `state${at}`, 'x'.repeat(valueBytes)),
-    );
-    // Idle groups drop their caches.
-    await sleep(restMs);
-    return {
-      copies: Math.max(...(await cluster.askAll('status')).map(({ local }) => local)),
-      writtenMb: Math.max(...(await cluster.askAll('writtenBytes')).map((bytes, at) => bytes - before[at])) / 1e6,
-      heapMb: Math.max(...(await cluster.askAll('heapBytes'))) / 1e6,
-    };
   }
 
   async #underLoad(action) {

@@ -1,6 +1,7 @@
 import { backup } from './backup.mjs';
 import { balance } from './balance.mjs';
 import { blocks } from './blocks.mjs';
+import { capacity } from './capacity.mjs';
 import { codec } from './codec.mjs';
 import { core } from './core.mjs';
 import { durableVote } from './durable-vote.mjs';
@@ -52,6 +53,7 @@ export const BENCHMARKS = [
   replicaRestart,
   groups,
   placement,
+  capacity,
   membership,
   backup,
   size,

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { sum } from '../groups/cluster.mjs';
+import { range, sum } from '../groups/cluster.mjs';
 import { Cluster, eventually } from '../membership/clusters.mjs';
 import { KvStore } from '../membership/load.mjs';
 
@@ -21,6 +21,28 @@ export class PlacedCluster extends Cluster {
   constructor(config) {
     super();
     this.#config = config;
+  }
+
+  /** Starts the first hosts, and creates all groups. */
+  async found(size) {
+    await this.growTo(size);
+    await this.forEach(range(1, this.#config.groups), (port, group) => this.store.put(port, `first${group}`, 'x'));
+    await this.untilBalanced();
+  }
+
+  /** Writes the same keys to every group. Each figure is the highest of any host. */
+  async measureCapacity({ groups, keys, valueBytes, restMs }) {
+    const before = await this.askAll('writtenBytes');
+    await this.forEach(range(1, groups * keys), (port, at) =>
+      this.store.put(port, `state${at}`, 'x'.repeat(valueBytes)),
+    );
+    // Idle groups drop their caches.
+    await sleep(restMs);
+    return {
+      copies: Math.max(...(await this.askAll('status')).map(({ local }) => local)),
+      writtenMb: Math.max(...(await this.askAll('writtenBytes')).map((bytes, at) => bytes - before[at])) / 1e6,
+      heapMb: Math.max(...(await this.askAll('heapBytes'))) / 1e6,
+    };
   }
 
   /** Starts hosts together until there are `size`. The first ones found the cluster. */
