@@ -9,7 +9,6 @@ import { machine } from './machine.mjs';
 import { meetsAim, table } from './report.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
-const KEPT = join(project, 'bench/kept-run.json');
 
 const USAGE = `npm run bench -- [NAME ...] [options]
 
@@ -19,7 +18,7 @@ Runs the benchmarks NAME, or all, prints a table for each and writes all figures
   --tiny            as little as shows that they run: the figures mean nothing
   --seed N          where everything random comes from (default 1)
   --json FILE       where the figures go (default .cache/bench/latest.json)
-  --compare FILE    an earlier run to compare with (default bench/kept-run.json)
+  --compare FILE    the JSON of an earlier run, to compare with
   --beside FOLDER   the dist/ of another build, for the benchmarks "pairs", "kv" and "layers"
   --help
 
@@ -39,7 +38,7 @@ async function main() {
       tiny: { type: 'boolean', default: false },
       seed: { type: 'string', default: '1' },
       json: { type: 'string', default: join(project, '.cache/bench/latest.json') },
-      compare: { type: 'string', default: KEPT },
+      compare: { type: 'string' },
       beside: { type: 'string' },
       case: { type: 'string', multiple: true },
       groups: { type: 'string' },
@@ -69,7 +68,7 @@ async function main() {
     beside: values.beside && resolve(values.beside),
     ...(await groupOptions(values)),
     file: resolve(values.json),
-    kept: readKept(values.compare),
+    kept: values.compare === undefined ? {} : readKept(values.compare),
   });
 }
 
@@ -120,7 +119,8 @@ function readKept(file) {
   try {
     return JSON.parse(readFileSync(file, 'utf8')).results;
   } catch (error) {
-    if (error.code === 'ENOENT') return {};
+    if (error.code === 'ENOENT')
+      throw new TypeError(`--compare is ${file}, which does not exist: give the JSON of a run`);
     throw error;
   }
 }

@@ -9,7 +9,7 @@
  * @property {{ name: string, value: number }} [beside] the reference, measured in the same run.
  */
 
-/** Prints all figures as a table, with their aims, their references, and the kept run that they are compared with. */
+/** Prints all figures as a table, with their aims, their references, and an earlier run if one is given. */
 export function table(rows, kept = []) {
   const cells = rows.map((row) => [
     row.figure,
@@ -19,7 +19,7 @@ export function table(rows, kept = []) {
     besideText(row),
     againstKept(row, kept),
   ]);
-  const head = ['figure', 'n', 'value', 'aim', 'beside', 'kept run'];
+  const head = ['figure', 'n', 'value', 'aim', 'beside', kept.length > 0 ? 'earlier run' : ''];
   const widths = head.map((text, column) => Math.max(text.length, ...cells.map((row) => row[column].length)));
   const line = (row) =>
     row

@@ -56,7 +56,7 @@ async function measure(config, { handovers, crashes, restMs }) {
     }
     for (let count = 0; count < crashes; count += 1) {
       await sleep(RECOVER_MS);
-      crash.push(await cluster.crash());
+      crash.push((await cluster.crash()).sinceKillMs);
     }
     // The first starts are not measured: three at once share the cores.
     const restarts = cluster.facts.filter(({ kind }) => kind === 'ready').slice(voters.length);

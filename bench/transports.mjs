@@ -29,9 +29,9 @@ export const transports = {
     const [rounds, handovers, crashes, pairs] = tiny ? [1, 1, 1, 1] : [ROUNDS, 15, 4, 5];
     const plain = [
       { what: 'handover', count: handovers, restMs: SETTLE_MS, measure: (cluster) => cluster.handOver() },
-      { what: 'crash', count: crashes, restMs: RECOVER_MS, measure: (cluster) => cluster.crash() },
+      { what: 'crash', count: crashes, restMs: RECOVER_MS, measure: failOver },
     ];
-    const both = (cluster) => cluster.crash({ withHeir: true });
+    const both = (cluster) => failOver(cluster, { withHeir: true });
     const paired = [{ what: 'crash of leader and heir', count: pairs, restMs: RECOVER_MS, measure: both }];
     const server = await NatsServer.start();
     const natsUrl = server.url;
@@ -55,10 +55,14 @@ export const transports = {
     }
     return {
       rows: [...samples].flatMap(([what, byTransport]) => rowsOf(what, byTransport)),
-      notes: ["From the order, or the kill, to the successor's `elected`."],
+      notes: ["From the order, or the dead leader's last heartbeat, to the successor's `elected`."],
     };
   },
 };
+
+async function failOver(cluster, options) {
+  return (await cluster.crash(options)).failoverMs;
+}
 
 async function play(config, todo, take) {
   const cluster = await electOver(config);
@@ -152,7 +156,7 @@ async function measureElections(turns, { handovers, crashes, library }) {
   try {
     const handOver = afterRest(SETTLE_MS, (cluster) => cluster.handOver());
     await turns.take({ figure: 'handover', count: handovers }, handOver);
-    const crash = afterRest(crashes > 1 ? RECOVER_MS : SETTLE_MS, (cluster) => cluster.crash());
+    const crash = afterRest(crashes > 1 ? RECOVER_MS : SETTLE_MS, failOver);
     await turns.take({ figure: 'failover', count: crashes }, crash);
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.stop()));

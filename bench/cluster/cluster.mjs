@@ -136,17 +136,17 @@ export class Cluster {
 
   /**
    * Kills the leader, and its heir too with `withHeir`, and starts them again.
-   * @returns the milliseconds from the SIGKILL until the successor leads.
+   * @returns the milliseconds until the successor leads: from the SIGKILL, and from the last heartbeat if it reports that.
    */
   async crash({ withHeir = false } = {}) {
     const dead = withHeir ? await this.#leaderAndHeir() : [(await this.untilLeader()).id];
     const gained = this.next('a new leader', ({ kind, id }) => kind === 'gained' && !dead.includes(id));
     const [killed] = dead.map((id) => this.end(id, 'SIGKILL'));
-    const { atMs, term } = await gained;
+    const { atMs, term, heartbeatAtMs } = await gained;
     const follows = (id) =>
       this.next(`${id} follows`, (fact) => fact.kind === 'follows' && fact.id === id && fact.term >= term);
     await Promise.all(dead.flatMap((id) => [follows(id), this.restart(id)]));
-    return atMs - killed.atMs;
+    return { sinceKillMs: atMs - killed.atMs, failoverMs: heartbeatAtMs && atMs - heartbeatAtMs };
   }
 
   /** Asks until the leader has an heir. It has none just after an election, or when it has lost its lease. */

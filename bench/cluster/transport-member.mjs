@@ -28,15 +28,30 @@ async function driver() {
   return new SilentDriver({ peers });
 }
 
+/** The arrival of the latest heartbeat, from which a failover counts. */
+let heartbeatAtMs;
+
+function recordingHeartbeats(rpc) {
+  const init = rpc.init.bind(rpc);
+  rpc.init = (context, signal) => {
+    const receive = (message) => {
+      if (message.kind === 'heartbeat' && message.leader !== id) heartbeatAtMs = now();
+      context.receive(message);
+    };
+    return init({ ...context, receive }, signal);
+  };
+  return rpc;
+}
+
 const node = await Node.start({
   cluster: { name: `bench-${transport}`, voters },
   id,
-  rpc: await driver(),
+  rpc: recordingHeartbeats(await driver()),
   // Errors are ignored, since the parent prints nothing but figures.
   handler: { asyncError: () => undefined },
   log: new FileLog(log),
 });
-node.on('elected', ({ term }) => process.send({ kind: 'gained', id, term, atMs: now() }));
+node.on('elected', ({ term }) => process.send({ kind: 'gained', id, term, atMs: now(), heartbeatAtMs }));
 node.on('leaderChange', ({ leader, term }) => leader && process.send({ kind: 'follows', id, leader, term }));
 if (node.leader) process.send({ kind: 'follows', id, leader: node.leader, term: node.term });
 process.send({ kind: 'ready', id });

@@ -13,6 +13,10 @@ describe('npm run bench', () => {
     expect(await bench('no-such')).toMatchObject({ code: 2, said: expect.stringContaining('no benchmark no-such') });
     expect(await bench('--no-such')).toMatchObject({ code: 2, said: expect.stringContaining('--no-such') });
     expect(await bench('--seed', 'x')).toMatchObject({ code: 2, said: expect.stringContaining('--seed is x') });
+    expect(await bench('--compare', 'nope')).toMatchObject({
+      code: 2,
+      said: expect.stringContaining('--compare is nope'),
+    });
   });
 
   test('says which aims are met, and compares with an earlier run', async () => {
