@@ -8,9 +8,18 @@ import { onAbort, untilAborted, within } from '../../runtime/timeouts.js';
 
 /** The default of `graft drain --timeout` too. */
 const DRAIN_WAIT_MS = 60_000;
+/** The number of elections whose overdue runs are counted separately. */
+const MAX_OVERDUE_ELECTIONS = 100_000;
 
 interface Run {
   readonly election: ElectionName;
+}
+
+/** The runs of one election that have outlasted their leadership. */
+interface OverdueRuns {
+  readonly election: ElectionName;
+  readonly sinceMs: number;
+  count: number;
 }
 
 /**
@@ -20,9 +29,10 @@ interface Run {
 export class RunningWork {
   readonly #clock: Clock;
   readonly #onChange: () => void;
+  /** The runs of current leaderships: one for each `lead()` call or shard, and two for a schedule. */
   readonly #runs = new Set<Run>();
-  /** The runs that have outlasted their leadership, and since when. */
-  readonly #overdue = new Map<Run, number>();
+  /** Only counted, because a scheduled job that never returns leaves another run behind at every attempt. */
+  readonly #overdue = new Map<ElectionName, OverdueRuns>();
   readonly #closed = new AbortController();
   #isDraining = false;
   #drained: Promise<void> | undefined;
@@ -43,15 +53,19 @@ export class RunningWork {
     const run = { election };
     this.#runs.add(run);
     if (this.#isDraining) this.#onChange();
+    let overdue: OverdueRuns | undefined;
     const stopListening = onAbort(lost, () => {
-      this.#overdue.set(run, this.#clock.nowMs());
+      this.#runs.delete(run);
+      overdue = this.#overdueRunsOf(election);
+      overdue.count += 1;
       this.#onChange();
     });
     return () => {
       stopListening();
       this.#runs.delete(run);
-      if (this.#overdue.delete(run) || this.#isDraining) this.#onChange();
-      if (this.#runs.size === 0) this.#endWait();
+      if (overdue !== undefined && --overdue.count === 0) this.#overdue.delete(overdue.election);
+      if (overdue !== undefined || this.#isDraining) this.#onChange();
+      if (this.#isIdle) this.#endWait();
     };
   }
 
@@ -81,7 +95,7 @@ export class RunningWork {
 
   /** Resolves once all work has returned, or the member has resumed. */
   async untilDrained(): Promise<void> {
-    if (!this.#isDraining || this.#runs.size === 0) return;
+    if (!this.#isDraining || this.#isIdle) return;
     this.#drained ??= new Promise((resolve) => {
       this.#resolveDrained = resolve;
     });
@@ -96,7 +110,7 @@ export class RunningWork {
     const { signal } = this.#closed;
     const ended = untilAborted(this.untilDrained(), signal).catch(() => undefined);
     const isInTime = await within(this.#clock, DRAIN_WAIT_MS, ended);
-    if ((isInTime && !signal.aborted) || this.#runs.size === 0) return;
+    if ((isInTime && !signal.aborted) || this.#isIdle) return;
     const elections = this.unfinished().map(({ election }) => givenElection(election));
     const text = `drain() has stopped waiting, although the work on ${elections.join(', ')} still runs after ${isInTime ? 'the pool has closed' : `${DRAIN_WAIT_MS} ms`}`;
     report(new GraftError('WORK_FAILED', `${text}: to wait longer, give it a signal`));
@@ -107,20 +121,32 @@ export class RunningWork {
    * loop, the leases expire without a further heartbeat, and the member would look drained.
    */
   unfinished(): WorkFailure[] {
-    const listed = new Map<ElectionName, Run>();
-    for (const runs of [this.#overdue.keys(), this.#isDraining ? this.#runs : []]) {
-      for (const run of runs) {
+    const listed = new Set<ElectionName>();
+    for (const runs of [this.#overdue.values(), this.#isDraining ? this.#runs : []]) {
+      for (const { election } of runs) {
         if (listed.size === MAX_UNFINISHED) break;
-        if (!listed.has(run.election)) listed.set(run.election, run);
+        listed.add(election);
       }
     }
     const nowMs = this.#clock.nowMs();
-    return [...listed.values()].map((run) => ({
-      election: run.election,
+    return [...listed].map((election) => ({
+      election,
       error: UNFINISHED_WORK,
-      agoMs: Math.floor(nowMs - (this.#overdue.get(run) ?? nowMs)),
-      isFailing: this.#overdue.has(run),
+      agoMs: Math.floor(nowMs - (this.#overdue.get(election)?.sinceMs ?? nowMs)),
+      isFailing: this.#overdue.has(election),
     }));
+  }
+
+  get #isIdle(): boolean {
+    return this.#runs.size === 0 && !this.hasOverdue;
+  }
+
+  /** Beyond the limit a run counts toward the oldest election, so that a drain still waits for it. */
+  #overdueRunsOf(election: ElectionName): OverdueRuns {
+    const [oldest] = this.#overdue.size < MAX_OVERDUE_ELECTIONS ? [] : this.#overdue.values();
+    const runs = this.#overdue.get(election) ?? oldest ?? { election, sinceMs: this.#clock.nowMs(), count: 0 };
+    this.#overdue.set(runs.election, runs);
+    return runs;
   }
 
   #endWait(): void {

@@ -112,3 +112,23 @@ test.each(['work', 'a job within its timeout', 'a job that has ignored its timeo
     expect(errors.at(-1)?.message).toMatch(/drain\(\) has stopped waiting, although the work on job still runs/);
   },
 );
+
+test('a hung job leaves a run behind at every attempt, and drain() waits for the last of them', async () => {
+  const sim = new PoolSim();
+  await sim.startVoters();
+  const { pool } = await sim.join('a', { drainTimeoutMs: 100 });
+  const finishes: (() => void)[] = [];
+  const hang = () => new Promise<void>((resolve) => finishes.push(resolve));
+  void pool.schedule('job', '* * * * * *', hang, { timeoutMs: 100, store: new MemoryStore() });
+  await sim.clock.advanceUntil(() => finishes.length === 3, 60_000);
+  let isDrained = false;
+  const draining = pool.drain({ signal: new AbortController().signal }).then(() => {
+    isDrained = true;
+  });
+  for (const finish of finishes) {
+    await sim.clock.advance(1_000);
+    expect(isDrained).toBe(false);
+    finish();
+  }
+  await sim.run(draining);
+});
