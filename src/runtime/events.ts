@@ -7,6 +7,11 @@ import { nearestName, type OnIgnored, type OptionNames, throwIgnored } from '../
 /** A listener of one event, by default of a node. */
 export type Listener<Name extends keyof Events, Events = NodeEvents> = (event: Events[Name]) => void;
 
+/** One call of `on` or `once`. */
+interface Registration {
+  callsLeft: number;
+}
+
 /** A typed event emitter. If a listener throws or rejects, the error is reported, and the other listeners still run. */
 export class GuardedEvents<Events> {
   readonly #emitter = new EventEmitter<string>();
@@ -32,11 +37,11 @@ export class GuardedEvents<Events> {
   }
 
   on<Name extends keyof Events & string>(name: Name, listener: Listener<Name, Events>): void {
-    this.#emitter.on(name, this.#guardedOf(name, listener));
+    this.#emitter.on(name, this.#guardedOf(name, listener), { callsLeft: Number.POSITIVE_INFINITY });
   }
 
   once<Name extends keyof Events & string>(name: Name, listener: Listener<Name, Events>): void {
-    this.#emitter.once(name, this.#guardedOf(name, listener));
+    this.#emitter.once(name, this.#guardedOf(name, listener), { callsLeft: 1 });
   }
 
   off<Name extends keyof Events & string>(name: Name, listener: Listener<Name, Events>): void {
@@ -70,8 +75,12 @@ export class GuardedEvents<Events> {
     this.#guarded.set(listener, ofListener);
     const known = ofListener.get(name);
     if (known !== undefined) return known;
-    const guarded = (event: unknown): void =>
-      this.#guard(`a listener of '${name}'`, () => listener(event as Events[Name]));
+    const guard = this.#guard;
+    // A listener of 'asyncError' that throws causes a nested emit. The outer one then goes on with its old list, which
+    // still has the `once` listeners that the nested one has called.
+    function guarded(this: Registration, event: unknown): void {
+      if (this.callsLeft-- > 0) guard(`a listener of '${name}'`, () => listener(event as Events[Name]));
+    }
     ofListener.set(name, guarded);
     return guarded;
   }
