@@ -2,12 +2,14 @@
 
 import type { SnapshotStream } from '../base/backups.js';
 import type { NodeId } from '../base/names.js';
+import type { NodeEvents } from '../base/node-events.js';
 import type { GroupsStatus } from '../base/states.js';
 import type { ElectionNode } from '../node/election-node.js';
 import { SNAPSHOT_OPTIONS, type SnapshotOptions } from '../replica/backups.js';
 import { defaultMaxBytes } from '../replica/map/map-size.js';
 import { ReplicatedMap } from '../replica/map/replicated-map.js';
 import type { ReplicaMembers } from '../replica/members.js';
+import type { Listener } from '../runtime/events.js';
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { HostBackup, HostRestore } from './backup-directory.js';
 import type { GroupLocation } from './call-router.js';
@@ -201,6 +203,27 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
   /** Summarises this host's groups, and names the unhealthy ones. */
   status(): GroupsStatus {
     return this.#shell.status();
+  }
+
+  /**
+   * Adds a listener. `asyncError` has the errors of the host and of all its groups. The other events are those of the
+   * catalogue's {@link election}, not of any group. An error that the listener throws is reported as `HANDLER_FAILED`.
+   */
+  on<Name extends keyof NodeEvents>(name: Name, listener: Listener<Name>): this {
+    this.election.on(name, listener);
+    return this;
+  }
+
+  /** Like {@link on}, for the next event only. */
+  once<Name extends keyof NodeEvents>(name: Name, listener: Listener<Name>): this {
+    this.election.once(name, listener);
+    return this;
+  }
+
+  /** Removes a listener. */
+  off<Name extends keyof NodeEvents>(name: Name, listener: Listener<Name>): this {
+    this.election.off(name, listener);
+    return this;
   }
 
   /**

@@ -17,7 +17,7 @@ import { registerScheduleMetrics, type WatchedSchedule } from './schedule-readin
 /** The options of {@link NodeMetrics}. */
 export type NodeMetricsOptions<Registry extends RegistryLike> = RegistryOptions<Registry>;
 
-/** A `Node` that can be watched. */
+/** A node, a replica, or the `election` of a host. */
 export interface Watched {
   status(): NodeStatus;
 }
@@ -28,6 +28,12 @@ export interface WatchedMap {
   usage(): MapSize;
 }
 
+interface WatchedEntry {
+  readonly node: Watched;
+  map?: WatchedMap;
+  readonly tally: NodeTally;
+}
+
 /**
  * Prometheus metrics of the nodes of this process, each with the labels `cluster` and `id`. docs/operations/monitoring.md lists
  * them. One object serves one registry, and any number of nodes.
@@ -35,8 +41,8 @@ export interface WatchedMap {
 export class NodeMetrics<Registry extends RegistryLike> {
   readonly #registered: RegistryMetrics<Registry>;
   readonly #instruments: Instruments;
-  readonly #tallies = new Map<Watched, NodeTally>();
-  readonly #maps = new Map<Watched, WatchedMap>();
+  /** By {@link identityOf}: a map, its replica and their `election` are one node, whose events must count once. */
+  readonly #watched = new Map<string, WatchedEntry>();
   #statuses: readonly NodeStatus[] | undefined;
 
   /**
@@ -48,7 +54,9 @@ export class NodeMetrics<Registry extends RegistryLike> {
     try {
       this.#registered.readAtScrape([...NODE_READINGS, ...HOST_READINGS], () => this.#readStatuses());
       this.#registered.readAtScrape(MAP_READINGS, () =>
-        [...this.#maps].map(([node, map]) => [labelsOf(node.status()), map.usage()] as const),
+        [...this.#watched.values()].flatMap(({ node, map }) =>
+          map === undefined ? [] : [[labelsOf(node.status()), map.usage()] as const],
+        ),
       );
       registerScheduleMetrics(this.#registered, { prefix: 'graft_schedule', labels: [] }, () =>
         this.#readStatuses().flatMap(watchedSchedules),
@@ -66,8 +74,11 @@ export class NodeMetrics<Registry extends RegistryLike> {
    */
   watch(node: Watched): this {
     const status = node.status();
-    if (this.#tallies.has(node) || status.state === 'CLOSED') return this;
-    this.#tallies.set(node, new NodeTally(this.#instruments, status, () => this.#forget(node)));
+    if (status.state === 'CLOSED') return this;
+    const identity = identityOf(status);
+    const known = this.#watched.get(identity);
+    const tally = known?.tally ?? new NodeTally(this.#instruments, status, () => this.#forget(identity));
+    this.#watched.set(identity, { ...known, node, tally });
     return this;
   }
 
@@ -75,28 +86,32 @@ export class NodeMetrics<Registry extends RegistryLike> {
   watchMap(map: WatchedMap): this {
     const { election } = map.replica;
     this.watch(election);
-    if (this.#tallies.has(election)) this.#maps.set(election, map);
+    const entry = this.#watched.get(identityOf(election.status()));
+    if (entry !== undefined) entry.map = map;
     return this;
   }
 
   /** Stops watching, and removes the metrics from the registry. */
   close(): void {
-    for (const node of [...this.#tallies.keys()]) this.#forget(node);
+    for (const identity of [...this.#watched.keys()]) this.#forget(identity);
     this.#registered.clear();
   }
 
   /** All metrics of a scrape share one reading, since the status of a host visits each of its groups. */
   #readStatuses(): readonly NodeStatus[] {
     if (this.#statuses === undefined) queueMicrotask(() => (this.#statuses = undefined));
-    this.#statuses ??= [...this.#tallies.keys()].map((node) => node.status());
+    this.#statuses ??= [...this.#watched.values()].map(({ node }) => node.status());
     return this.#statuses;
   }
 
-  #forget(node: Watched): void {
-    this.#tallies.get(node)?.end();
-    this.#tallies.delete(node);
-    this.#maps.delete(node);
+  #forget(identity: string): void {
+    this.#watched.get(identity)?.tally.end();
+    this.#watched.delete(identity);
   }
+}
+
+function identityOf({ cluster, id, incarnation }: NodeStatus): string {
+  return `${cluster}/${id}/${incarnation}`;
 }
 
 function watchedSchedules(node: NodeStatus): readonly WatchedSchedule[] {

@@ -3,8 +3,11 @@
 import type { SnapshotStream } from '../base/backups.js';
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
+import type { NodeEvents } from '../base/node-events.js';
 import type { ElectionNode } from '../node/election-node.js';
 import { Node } from '../node/node.js';
+import type { NodeStatus } from '../node/status.js';
+import type { Listener } from '../runtime/events.js';
 import type { CronLike } from '../runtime/schedule/cron.js';
 import type { ScheduledJob, ScheduleOptions } from '../runtime/schedule/options.js';
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
@@ -144,7 +147,7 @@ export class Replica<
   }
 
   /**
-   * The leader election: who leads, events, `status()`, `transfer()`. It has everything that `Node` has except `close()`.
+   * The leader election: `isLeader()`, `untilLeader()`, `transfer()`. It has everything that `Node` has except `close()`.
    * It still works when the replica is closed, and then reports that it does not lead.
    */
   get election(): Omit<ElectionNode, 'close' | typeof Symbol.asyncDispose> {
@@ -154,6 +157,29 @@ export class Replica<
   /** Lists and changes the members of the cluster. */
   get members(): ReplicaMembers {
     return this.#shell.members;
+  }
+
+  /** The status of the election, with that of the log in its field `replica`. It also works after {@link close}. */
+  status(): NodeStatus {
+    return this.#election.status();
+  }
+
+  /** Adds a listener for an event of the election. An error that it throws is reported as `HANDLER_FAILED`. */
+  on<Name extends keyof NodeEvents>(name: Name, listener: Listener<Name>): this {
+    this.#election.on(name, listener);
+    return this;
+  }
+
+  /** Like {@link on}, for the next event only. */
+  once<Name extends keyof NodeEvents>(name: Name, listener: Listener<Name>): this {
+    this.#election.once(name, listener);
+    return this;
+  }
+
+  /** Removes a listener. */
+  off<Name extends keyof NodeEvents>(name: Name, listener: Listener<Name>): this {
+    this.#election.off(name, listener);
+    return this;
   }
 
   /**

@@ -134,6 +134,12 @@ export class Voter implements AsyncDisposable {
     return this;
   }
 
+  /** Like {@link Voter.on}, for the next event only. */
+  once<Name extends keyof VoterEvents>(name: Name, listener: Listener<Name, VoterEvents>): this {
+    this.#reporter.events.once(name, listener);
+    return this;
+  }
+
   /** Removes a listener. */
   off<Name extends keyof VoterEvents>(name: Name, listener: Listener<Name, VoterEvents>): this {
     this.#reporter.events.off(name, listener);

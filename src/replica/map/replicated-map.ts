@@ -3,6 +3,9 @@
 import type { SnapshotStream } from '../../base/backups.js';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
+import type { NodeEvents } from '../../base/node-events.js';
+import type { NodeStatus } from '../../node/status.js';
+import type { Listener } from '../../runtime/events.js';
 import {
   checkKey,
   LIST_OPTIONS,
@@ -211,6 +214,29 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    */
   changes(): AsyncIterableIterator<MapChange<Value>> {
     return openChangeFeed(this.#store);
+  }
+
+  /** The status of the replica, as {@link Replica.status} returns it. */
+  status(): NodeStatus {
+    return this.#store.replica.election.status();
+  }
+
+  /** Adds a listener, as {@link Replica.on} does. For changes of keys, use {@link watch}. */
+  on<Name extends keyof NodeEvents>(name: Name, listener: Listener<Name>): this {
+    this.#store.replica.election.on(name, listener);
+    return this;
+  }
+
+  /** Like {@link on}, for the next event only. */
+  once<Name extends keyof NodeEvents>(name: Name, listener: Listener<Name>): this {
+    this.#store.replica.election.once(name, listener);
+    return this;
+  }
+
+  /** Removes a listener. */
+  off<Name extends keyof NodeEvents>(name: Name, listener: Listener<Name>): this {
+    this.#store.replica.election.off(name, listener);
+    return this;
   }
 
   /** Makes a backup, as {@link Replica.snapshot} does. */
