@@ -11,9 +11,9 @@ const node = await Node.start({
   cluster: { name: 'example', voters },
   id,
   rpc: new HttpRpcDriver({ peers, allowStepDown: true }),
-  handler: { stateChange: ({ from, to, term }) => console.log(`${id}: ${from} -> ${to} in term ${term}`) },
   log: new FileLog(`./${id}.log`),
 });
+node.on('stateChange', ({ from, to, term }) => console.log(`${id}: ${from} -> ${to} in term ${term}`));
 
 process.once('SIGINT', () => node.close());
 process.once('SIGTERM', () => node.close());

@@ -85,3 +85,10 @@ async function stop() {
 }
 process.once('SIGINT', stop);
 process.once('SIGTERM', stop);
+
+// A host closes by itself after a fatal error. Exit then, instead of answering every request with 503.
+host.on('stateChange', async ({ to }) => {
+  if (to !== 'CLOSED' || !server.listening) return;
+  process.exitCode = 1;
+  await stop();
+});

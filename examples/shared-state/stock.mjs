@@ -68,3 +68,10 @@ async function stop() {
 }
 process.once('SIGINT', stop);
 process.once('SIGTERM', stop);
+
+// A replica closes by itself after a fatal error. Exit then, instead of answering every request with 503.
+replica.on('stateChange', async ({ to }) => {
+  if (to !== 'CLOSED' || !server.listening) return;
+  process.exitCode = 1;
+  await stop();
+});
