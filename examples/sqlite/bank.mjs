@@ -92,4 +92,4 @@ async function stop(exitCode) {
 process.once('SIGINT', () => stop(0));
 process.once('SIGTERM', () => stop(0));
 // The replica closes itself after an I/O error. Exit, so that a supervisor restarts it.
-replica.election.on('stateChange', ({ to }) => to === 'CLOSED' && stop(1));
+replica.on('stateChange', ({ to }) => to === 'CLOSED' && stop(1));
