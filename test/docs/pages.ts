@@ -22,3 +22,13 @@ export async function readPages(): Promise<readonly Page[]> {
   const pages = paths.filter((path) => path.endsWith('.md') && !path.includes('node_modules'));
   return await Promise.all(pages.sort().map(readPage));
 }
+
+/** Splits the code of a page into the spans between backticks and the fenced blocks, including those in lists. */
+export function codeOf({ text }: Page): { readonly spans: readonly string[]; readonly blocks: readonly string[] } {
+  const fenced = /^ *```\w*\n(.*?)^ *```$/gms;
+  const spans = text.replace(fenced, '').matchAll(/(`+)(.+?)\1/gs);
+  return {
+    spans: [...spans].map(([, , span = '']) => span.replace(/\s+/g, ' ').trim()),
+    blocks: [...text.matchAll(fenced)].map(([, block = '']) => block),
+  };
+}

@@ -1,0 +1,27 @@
+// The names in the pages that no vocabulary has. An entry that no page needs fails the test.
+const BY_ORIGIN = {
+  JavaScript: '#private AsyncIterable Pick await false implements import null switch toJSON() true using yield',
+  'Node.js': `AbortError Buffer ERR_MODULE_NOT_FOUND ExperimentalWarning NODE_OPTIONS UV_THREADPOOL_SIZE dns.lookup
+    perf_hooks.monitorEventLoopDelay() process.env process.on process.on() requestCert signal.throwIfAborted() vm.measureMemory()`,
+  'npm, TypeScript and bundlers': '--external --format -g allowScripts commonjs esnext node16 nodenext prepare',
+  'operating systems and supervisors': `--init CAP_DAC_OVERRIDE CAP_FOWNER EACCES ENOTEMPTY F_FULLFSYNC NO_COLOR ReadWritePaths
+    TMPDIR chown http_proxy kill_timeout localhost maxslewrate mv nohup`,
+  HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT connection',
+  gRPC: 'Check NOT_SERVING SERVING ServerCredentials.createSsl() Watch forceShutdown grpc.health.v1.Health tryShutdown',
+  NATS: `ackAck() allow_responses credsAuthenticator() domain handshake_first max_bytes max_deliver max_subscriptions nsc
+    response_type sync_interval tls_first urls`,
+  Kubernetes: 'LeaseDuration OnDelete OrderedReady emptyDir preStop volumeClaimTemplates',
+  Prometheus: 'PodMonitor __meta_kubernetes_namespace job namespace rule_files static_configs',
+  'Go graft, croner and SQL': 'BIGINT Cron Cron() CurrentState GrantVote',
+  'units and time zones': 'BST EST GiB KiB MiB UTC',
+  'examples and placeholders': `DIR.SUFFIX FILE.RANDOM.part SCHEDULE _ a.old acme.com applyBatch applyBatch() b c com handle
+    largest log.old order.seq orders.eu password poll snapshots tenant.acme.com url x x.b`,
+  'ours, but described as removed or internal': 'BucketDriver VoteRequest.leadershipTransfer d0ad369',
+  'ours, in input or output that has no public type': `Graft GraftPoolSchedule GraftWarning HEIR addresses current err exit isCurrent periods
+    reigns rejects replica.map show stay transport ttl yes`,
+};
+
+/** These flags exist, but the API report covers neither `graft` itself nor the form of `graft trigger` for pools. */
+const UNREPORTED_FLAGS = ['graft --version', 'graft trigger --pool', 'graft trigger report --pool'];
+
+export const EXCEPTIONS: readonly string[] = [...Object.values(BY_ORIGIN).join(' ').split(/\s+/), ...UNREPORTED_FLAGS];
