@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { describe } from '../../base/names.js';
 import { MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES } from '../../client/kv/kv-protocol.js';
 import { MAP_LIMITS, type TransactionCommand } from '../../replica/map/commands.js';
-import { type Body, type BodyLimits, readBody } from '../../transport/http/server.js';
+import { type BodyLimits, readBody } from '../../transport/http/server.js';
 import { badRequest, KvError } from './kv-error.js';
 import { type Preconditions, parseEtags } from './kv-preconditions.js';
 import { checkKeyLength, parseTransactionBody, parseTtl } from './kv-transaction.js';
@@ -202,9 +202,7 @@ async function readText(request: IncomingMessage, what: 'value' | 'transaction',
   // The part would replace the whole value (RFC 9110, 14.5).
   if (request.headers['content-range'] !== undefined)
     throw badRequest(`Content-Range is not supported: send the whole ${what}`);
-  // Lets Node.js parse the rest of the packet that had the headers.
-  await Promise.resolve();
-  const body = await (takeArrivedBody(request, limits) ?? readBody(request, limits));
+  const body = await readBody(request, limits);
   if ('bytes' in body) {
     if (isUtf8(body.bytes)) return body.bytes.toString('utf8');
     throw badRequest(explainInvalidText(request, what, body.bytes));
@@ -213,19 +211,6 @@ async function readText(request: IncomingMessage, what: 'value' | 'transaction',
     throw new KvError('COMMAND_TOO_LARGE', `a ${what} may have at most ${limits.maxBytes} bytes`);
   }
   throw new KvError('SLOW_BODY', `the ${what} was not received completely within ${limits.timeoutMs} ms`);
-}
-
-/** Reads the body if all of it is buffered already. It then needs no timer. */
-function takeArrivedBody(request: IncomingMessage, { maxBytes }: BodyLimits): Promise<Body> | undefined {
-  if (request.destroyed) return Promise.resolve({ rejection: 'cutBody' });
-  const length = request.readableLength;
-  if (length === 0 || length > maxBytes || length !== Number(request.headers['content-length'])) return undefined;
-  const bytes: Buffer = request.read(length);
-  // The parser has yet to complete the request. It drops the connection if the body goes on beyond its Content-Length.
-  return new Promise((resolve) => {
-    const end = (): void => resolve(request.socket.destroyed ? { rejection: 'cutBody' } : { bytes });
-    request.on('end', end).on('close', end).resume();
-  });
 }
 
 /** `Content-Encoding` alone rejects nothing: some clients put a charset there, and release 03c27d7 stored their text. */

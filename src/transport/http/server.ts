@@ -147,7 +147,12 @@ export function readBody(request: IncomingMessage, { maxBytes, timeoutMs, onPart
       else if (onPart === undefined) chunks.push(chunk);
       else onPart(chunk);
     };
-    const onEnd = (): void => end({ bytes: chunks.length === 1 && chunks[0] ? chunks[0] : Buffer.concat(chunks) });
+    const onEnd = (): void => {
+      // Bytes beyond the Content-Length are a malformed next request, for which the server has closed the connection by now.
+      // If they arrive in a later packet than the last declared byte, the body cannot be told from a complete one.
+      if (request.socket.destroyed || request.socket.writableEnded) onAbort();
+      else end({ bytes: chunks.length === 1 && chunks[0] ? chunks[0] : Buffer.concat(chunks) });
+    };
     const onAbort = (): void => end({ rejection: 'cutBody' });
     const timer = new TimeLimit(timeoutMs, () => end({ rejection: 'slowBody' }));
     request.on('data', onData).on('end', onEnd).on('close', onAbort).on('error', onAbort);

@@ -303,6 +303,26 @@ test.each([
   ]);
 });
 
+test.each([
+  ['a short body', 'grüße!!', ''],
+  ['a body in several packets', `${'x'.repeat(100_000)}grüße!!`, ''],
+  ['the last body of a connection', 'grüße!!', 'connection: close\r\n'],
+])(
+  '%s that follows its headers is not stored if it is longer than its Content-Length',
+  async (_what, value, header) => {
+    const { ask, port } = await serve();
+    const socket = connect(port, '127.0.0.1');
+    const headers = `host: localhost\r\nexpect: 100-continue\r\ncontent-length: ${value.length}\r\n${header}`;
+    socket.write(`PUT /kv/k HTTP/1.1\r\n${headers}\r\n`);
+    await once(socket, 'data');
+    socket.write(value);
+    await once(socket, 'close');
+    // A write that was accepted would be applied before this one.
+    await ask('PUT /kv/later', 'a');
+    expect((await ask('GET /kv/k')).slice(0, 3)).toBe('404');
+  },
+);
+
 describe('a body that arrives with its headers', () => {
   test('is not stored if it is longer than its Content-Length', async () => {
     const { ask, port } = await serve();
