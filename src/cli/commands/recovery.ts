@@ -82,6 +82,10 @@ export const saveSnapshotCommand: Command = {
       if (error instanceof GraftError && error.code === 'NOT_HERE') {
         throw new GraftError('NOT_HERE', `${error.message}. To ask that host, give --from`);
       }
+      // The member's own timeouts have the same code, and the flag does not change those.
+      if (error instanceof GraftError && /has not answered (snapshot|stream\.read) within/.test(error.message)) {
+        throw new GraftError('NO_ANSWER', `${error.message}. For a large state or a slow link, raise --timeout`);
+      }
       return failInterrupted(call, `${file} was not written`)(error);
     });
     const { id, index, term, bytes, unappliedEntries } = backup;

@@ -3,11 +3,13 @@ import { execFileSync } from 'node:child_process';
 import { link, mkdir, open, readdir, readFile, readlink, rename, stat, symlink, writeFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { GraftError } from '../../../src/base/errors.js';
 import { FileTarget } from '../../../src/cli/backup/file-target.js';
 import { openStreamTarget } from '../../../src/cli/backup/stream-target.js';
 import { AdminClient } from '../../../src/client/admin-client.js';
 import { downloadSnapshot } from '../../../src/client/backups.js';
 import { ReplicatedMap, restoreSnapshot, verifySnapshot } from '../../../src/host/index.js';
+import { Backups } from '../../../src/replica/backups.js';
 import { inheritedFile, resolveFile } from '../../../src/storage/files/named-files.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { streamOf } from '../../support/snapshot-files.js';
@@ -30,6 +32,16 @@ test('symbolic links are followed and stay, also dangling ones, and other hard l
   expect(await verifySnapshot(path('monday'))).toEqual(first);
   expect((await verifySnapshot(path('latest'))).index).toBeGreaterThan(first.index);
   expect(await readdir(path('disk'))).toEqual(['deep', 'real']);
+});
+
+test('a timeout names --timeout, unless it is one of the member', async () => {
+  const { save } = await servedMap();
+  using create = vi.spyOn(Backups.prototype, 'create');
+  create.mockReturnValue(new Promise(() => undefined));
+  expect(await save('x', ['--timeout', '300ms'])).toMatchObject(ended(10, /within 300 ms.*raise --timeout/));
+  create.mockRejectedValue(new GraftError('NO_ANSWER', 'the member lags'));
+  const { stderr } = await save('x');
+  expect([stderr.includes('the member lags'), stderr.includes('--timeout')]).toEqual([true, false]);
 });
 
 test('a target that cannot hold a backup is refused, and a doubtful one gets a warning', async () => {
