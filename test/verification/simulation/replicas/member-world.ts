@@ -71,6 +71,8 @@ export class MemberWorld extends MapWorld {
   #backup: { readonly bytes: Uint8Array; readonly acknowledged: string[] } | undefined;
   /** Set by a recovery: the last entry that the old cluster is known to have applied. */
   #lastOldIndex: number | undefined;
+  /** Whether a survivor has followed a leader that was stopped for the recovery, because a heartbeat was still in flight. */
+  #hasLateHeartbeat = false;
 
   constructor(plan: MemberPlan, observers?: ReplicaObservers) {
     super(plan, observers);
@@ -103,6 +105,10 @@ export class MemberWorld extends MapWorld {
     });
     map.replica.election.on('stateChange', ({ to }) => {
       if (to === 'CLOSED') this.clock.setTimer(0, () => process?.isAlive() && this.#onClosed(machine));
+    });
+    map.replica.election.on('leaderChange', ({ leader, term }) => {
+      const isOldTerm = term < this.clock.wallMs() / 2;
+      if (setup.isSurvivor && isOldTerm && leader !== undefined && leader !== id) this.#hasLateHeartbeat = true;
     });
     return map;
   }
@@ -137,6 +143,7 @@ export class MemberWorld extends MapWorld {
     if (event.kind === 'diskLost') this.#onDiskLost(event.by);
     if (event.kind !== 'error') return;
     const { by, code, text } = event;
+    if (code === 'CLUSTER_MISMATCH' && this.#hasLateHeartbeat) this.clock.setTimer(0, () => this.#forceIfHeld(by));
     const isUnasked = !this.#lists.mayBeRemoved.has(by);
     if (code === 'MEMBER_REMOVED' && isUnasked) this.violate('removals are asked for, and last', text);
     if (code === 'MALFORMED_MESSAGE' && isUnasked) this.violate('format 2 waits for all', `${by}: ${text}`);
@@ -312,12 +319,31 @@ export class MemberWorld extends MapWorld {
     // A survivor that is a majority of the old cluster would keep the new one from beginning.
     const maySurvive =
       via !== id && applied(this.#machineOf(via)) > 0 && this.#lists.current.every(({ seats }) => seats.length > 1);
+    await this.#startNewCluster(first, { survivor: maySurvive ? via : undefined, file: backup?.bytes });
+  }
+
+  /**
+   * A late heartbeat makes the old cluster look alive, so the hold is right (rule 43), and the operator follows
+   * docs/operations/recovery.md, "A recovered node is held". Any other hold stays, and fails the liveness check.
+   */
+  #forceIfHeld(id: string): void {
+    const machine = this.#machineOf(id);
+    if (machine.program?.replica.election.status().replica?.isHeld !== true) return;
+    this.note('a replica that is held for a late heartbeat is forced again');
+    this.features?.onRecovery();
+    this.#startNewCluster(machine, {}).catch((cause) => this.abort(cause));
+  }
+
+  /** Restores the backup `file` on `first`, or without one forces its log. */
+  async #startNewCluster(first: Machine, { survivor, file }: { survivor?: string; file?: Uint8Array }): Promise<void> {
+    const { id } = first;
+    this.#hasLateHeartbeat = false;
     const running = this.machines.filter((machine) => machine.isInService || machine === first);
     for (const machine of this.machines) {
       machine.crash('kill');
       machine.isInService = false;
-      if (machine.id === via && maySurvive) this.#setupOf(via).isSurvivor = true;
-      else if (machine !== first || backup !== undefined) machine.loseDisk();
+      if (machine.id === survivor) this.#setupOf(survivor).isSurvivor = true;
+      else if (machine !== first || file !== undefined) machine.loseDisk();
     }
     const options = {
       storage: first.offlineStorage,
@@ -326,11 +352,9 @@ export class MemberWorld extends MapWorld {
       clock: this.clock,
       rng: this.#rng,
     };
-    const { clusterId } = await (backup
-      ? restoreSnapshot({ ...options, file: backup.bytes })
-      : forceNewCluster(options));
+    const { clusterId } = await (file ? restoreSnapshot({ ...options, file }) : forceNewCluster(options));
     this.#lists.recovered(clusterId);
-    this.note(backup ? 'a backup is restored' : 'a new cluster is forced');
+    this.note(file ? 'a backup is restored' : 'a new cluster is forced');
     Object.assign(this.#setupOf(id), { voters: [id], options: {} });
     for (const machine of running) {
       machine.isInService = true;
