@@ -1,0 +1,65 @@
+// Rule 49, expiry: the conditions of `LeaderDate`, each with a mutant. map/clock-steps.test.ts has whole clusters.
+import { expect, test } from 'vitest';
+import { LeaderDate } from '../../src/replica/leader-date.js';
+import { SimulatedClock } from '../../src/testing/index.js';
+import { clockWithWrongDate } from '../support/settable-clock.js';
+
+const HOUR_MS = 3_600_000;
+
+function leaderWith(log, errorMs = 0) {
+  const base = new SimulatedClock();
+  const { clock, setError } = clockWithWrongDate(base, errorMs);
+  const date = new LeaderDate(clock, { timeMs: base.wallMs(), hasFoundingVersion: false, ...log });
+  date.leaderChanged();
+  /** Appends a command while the clock is wrong by `hours`. Returns the error of its date and its step, in hours. */
+  async function append(hours: number, afterMs = 2_000) {
+    setError(hours * HOUR_MS);
+    await base.advance(afterMs);
+    const stamp = date.next();
+    date.appended(stamp);
+    return {
+      error: Math.round((stamp.dateMs - base.wallMs()) / HOUR_MS) + 0,
+      step: Math.round(stamp.stepMs / HOUR_MS),
+    };
+  }
+  return { date, append };
+}
+
+test.each([
+  ['a step forward is withheld from a machine that cannot move its deadlines', {}, 0],
+  ['mutant: treated like a new map, it loses an hour of every lifetime', { hasFoundingVersion: true }, 1],
+])('%s', async (_claim, log, error) => {
+  expect(await leaderWith(log).append(1)).toMatchObject({ error });
+});
+
+test.each([
+  ["the correction of a date that was behind the log's time counts at once", {}, 0],
+  ["mutant: without the log's time, the date stays wrong", { timeMs: Number.NEGATIVE_INFINITY }, -1],
+])('%s', async (_claim, log, error) => {
+  expect(await leaderWith(log, -HOUR_MS).append(0)).toMatchObject({ error });
+});
+
+test('a step counts once it has lasted a minute, and an earlier step that was taken back does not shorten that', async () => {
+  const { append } = leaderWith({});
+  const stamps = [await append(1), await append(0), await append(1), await append(1, 59_999), await append(1, 1)];
+  expect(stamps.map(({ error }) => error)).toEqual([0, 0, 0, 0, 1]);
+});
+
+test.each([
+  ['a step is reported once', {}, [1, 0]],
+  ['mutant: unless it is recorded, every command moves the deadlines again', { appended() {} }, [1, 1]],
+])('%s', async (_claim, mutation, steps) => {
+  const { date, append } = leaderWith({ hasFoundingVersion: true });
+  Object.assign(date, mutation);
+  expect([(await append(1)).step, (await append(1)).step]).toEqual(steps);
+});
+
+test.each([
+  ['a new leader begins with the date of its system', {}, 0],
+  ['mutant: otherwise it withholds a correction from before its election', { leaderChanged() {} }, -1],
+])('%s', async (_claim, mutation, error) => {
+  const { date, append } = leaderWith({ timeMs: Number.NEGATIVE_INFINITY }, -HOUR_MS);
+  await append(0);
+  Object.assign(date, mutation).leaderChanged();
+  expect(await append(0)).toEqual({ error, step: 0 });
+});
