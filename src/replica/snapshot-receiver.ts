@@ -13,16 +13,22 @@ import { BACKOFF_MS, restoreFrom, type SnapshotDeps } from './snapshots.js';
 
 /** An unfinished snapshot takes disk space, so it is discarded once its leader has surely given up. */
 const EXPIRY_MS = 2 * TRANSFER_PATIENCE_MS;
+/** A former leader gives up much sooner. */
+const FORMER_EXPIRY_MS = 10_000;
+/** A new leader's snapshot replaces that of a former one after this long without data. It exceeds the longest resend timeout. */
+const STALLED_AFTER_MS = 3_000;
 
 /** A snapshot of which some parts have arrived. */
 interface IncomingSnapshot {
-  /** The sender's term. Another leader's snapshot of the same entry can have different bytes. */
+  /** The term in which the sender led. Another leader's snapshot of the same entry can have different bytes. */
   readonly term: Term;
   readonly index: LogIndex;
   readonly length: number;
   /** Undefined until the first data has arrived. */
   writer: SnapshotWriter | undefined;
   readonly received: StateDigest;
+  /** When data was last written. */
+  advancedAtMs: number;
 }
 
 /** Writes a snapshot from the leader to the storage as it arrives, and installs it. */
@@ -49,9 +55,11 @@ export class SnapshotReceiver {
     this.#isBusy = false;
   }
 
-  /** A transfer of an earlier term is never resumed, so its file only takes space. */
+  /** The former leader may be dead, and then its file only takes space. */
   leaderChanged(): void {
-    if (!this.#isBusy && this.#incoming?.term !== this.#deps.group.elector.term) this.#discard();
+    if (this.#isBusy || this.#incoming === undefined) return;
+    if (this.#deps.group.elector.state === 'LEADER') this.#discard();
+    else this.#restartExpiry(this.#incoming);
   }
 
   /** The log discards an unfinished snapshot when it closes. */
@@ -68,12 +76,13 @@ export class SnapshotReceiver {
   async #accept(part: SnapshotPart): Promise<void> {
     const { clock, group, log, persistence } = this.#deps;
     const { term, last, length } = part;
-    if (term !== group.elector.term || group.elector.state === 'LEADER') return;
+    // A former leader may finish its transfer: a snapshot has only committed entries, which every later leader has too.
+    if ((term !== group.elector.term && term !== this.#incoming?.term) || group.elector.state === 'LEADER') return;
     // The term has to be durable first (rule 16, one owner). Otherwise this replica could restart in an older term, and
     // append the entries of an earlier leader to the snapshot. The leader sends the part again.
     if (log.durableTerm < term) return;
     if (last.index <= (group.replicator?.commitIndex ?? 0)) return this.#respond(part, length);
-    if (clock.nowMs() < this.#notBeforeMs) return;
+    if (clock.nowMs() < this.#notBeforeMs || this.#isReceivingFromOther(term)) return;
     const incoming = this.#incomingFor(part);
     this.#expiry?.cancel();
     this.#inbox.buffer(part, incoming.received.bytes);
@@ -83,8 +92,24 @@ export class SnapshotReceiver {
       this.#incoming = undefined;
       if (persistence !== undefined) await persistence.expectSnapshot(last);
       await this.#install(incoming.writer, incoming.index);
-    } else this.#expiry = clock.setTimer(EXPIRY_MS, () => this.#discard());
+    } else this.#restartExpiry(incoming);
     this.#respond(part, incoming.received.bytes);
+  }
+
+  /** If each new leader started over, a transfer that takes longer than a term would never end. */
+  #isReceivingFromOther(term: Term): boolean {
+    const known = this.#incoming;
+    return (
+      known !== undefined && known.term !== term && this.#deps.clock.nowMs() < known.advancedAtMs + STALLED_AFTER_MS
+    );
+  }
+
+  #restartExpiry({ term, writer }: IncomingSnapshot): void {
+    const { clock, group } = this.#deps;
+    // Before the first data there is no file, and the sender may still be reading its database.
+    const afterMs = term === group.elector.term || writer === undefined ? EXPIRY_MS : FORMER_EXPIRY_MS;
+    this.#expiry?.cancel();
+    this.#expiry = clock.setTimer(afterMs, () => this.#discard());
   }
 
   /** Writes the buffered parts up to the first gap. */
@@ -96,6 +121,7 @@ export class SnapshotReceiver {
       incoming.writer ??= await this.#deps.log.snapshots.create(part.last);
       await incoming.writer.write(part.data);
       received.add(part.data);
+      incoming.advancedAtMs = this.#deps.clock.nowMs();
       if (received.bytes === length) verifyChecksum(part, received);
     }
   }
@@ -104,7 +130,7 @@ export class SnapshotReceiver {
     const known = this.#incoming;
     if (known?.term === term && known.index === index && known.length === length) return known;
     this.#discard();
-    this.#incoming = { term, index, length, writer: undefined, received: new StateDigest() };
+    this.#incoming = { term, index, length, writer: undefined, received: new StateDigest(), advancedAtMs: -Infinity };
     return this.#incoming;
   }
 

@@ -33,6 +33,7 @@ const MIN_ROOM_BYTES = MAX_SNAPSHOT_PART_BYTES / 4;
 /** A snapshot on its way to one follower. */
 interface OutgoingSnapshot {
   readonly to: NodeId;
+  /** The term in which it began. All its parts carry that term, even after an election. */
   readonly term: Term;
   readonly snapshot: SnapshotReader;
   readonly parts: PartReader;
@@ -42,6 +43,7 @@ interface OutgoingSnapshot {
   respondedAtMs: number;
   /** Whether parts are being read and sent. No timer runs meanwhile, since a probe must not overtake a part. */
   isSending: boolean;
+  hasSentLastPart: boolean;
   timer: Timer | undefined;
 }
 
@@ -50,6 +52,8 @@ interface Recipient {
   readonly index: LogIndex;
   /** Its last entry at the time of this replica's last snapshot. */
   readonly matchIndex?: LogIndex;
+  /** Set if it fell silent after the last part. It is probably still restoring, which can take any time. */
+  readonly isInstalling?: boolean;
 }
 
 /** Sends snapshots in parts that fit into a message. The follower acknowledges what it has written, so a slow one is never flooded. */
@@ -70,10 +74,12 @@ export class SnapshotSender implements CatchingUp {
     this.#deps = deps;
   }
 
-  /** Sends the newest snapshot. The result is posted as the input `snapshotSent`. */
+  /** Sends the newest snapshot, or continues the transfer of an earlier term. The result is posted as the input `snapshotSent`. */
   async begin(to: NodeId): Promise<void> {
     const { clock, environment, group, limits } = this.#deps;
     const { term } = group.elector;
+    const earlier = this.#outgoing.get(to);
+    if (earlier !== undefined && earlier.term !== term && isUnderway(earlier)) return;
     this.#cancel(to);
     const permit = limits.sending.request(to, 'beginning');
     const mustWait = !permit.isHeld;
@@ -92,7 +98,8 @@ export class SnapshotSender implements CatchingUp {
     const respondedAtMs = clock.nowMs();
     const transfer = this.#createTransfer(snapshot);
     const parts = new PartReader(snapshot);
-    const outgoing = { to, term, snapshot, parts, transfer, permit, respondedAtMs, isSending: false, timer: undefined };
+    const idle = { isSending: false, hasSentLastPart: false, timer: undefined };
+    const outgoing = { to, term, snapshot, parts, transfer, permit, respondedAtMs, ...idle };
     this.#outgoing.set(to, outgoing);
     // The first part has no data, and only probes whether the follower is reachable.
     this.#probe(outgoing);
@@ -128,12 +135,12 @@ export class SnapshotSender implements CatchingUp {
   neededAfter(newest: LogIndex): LogIndex {
     const needed: LogIndex[] = [];
     for (const { snapshot, transfer } of this.#outgoing.values()) {
-      const isCaptured = snapshot instanceof LiveSnapshot && snapshot.phase !== 'estimated';
-      if (transfer.offset !== undefined || isCaptured) needed.push(snapshot.index);
+      if (transfer.offset !== undefined || isCaptured(snapshot)) needed.push(snapshot.index);
     }
-    for (const [id, { index, matchIndex: before }] of this.#recipients) {
+    for (const [id, { index, matchIndex: before, isInstalling }] of this.#recipients) {
       const matchIndex = this.#deps.group.replicator?.progressOf(id)?.matchIndex;
-      if (matchIndex === undefined || matchIndex === before || matchIndex >= newest) this.#recipients.delete(id);
+      if (isInstalling && this.#mayStillInstall(id, index)) needed.push(index);
+      else if (matchIndex === undefined || matchIndex === before || matchIndex >= newest) this.#recipients.delete(id);
       else {
         this.#recipients.set(id, { index, matchIndex });
         needed.push(Math.max(index, matchIndex));
@@ -154,6 +161,14 @@ export class SnapshotSender implements CatchingUp {
     for (const to of [...this.#beginning.keys(), ...this.#outgoing.keys()]) this.#cancel(to);
   }
 
+  /** Whether keeping the entries after `index` may still spare that follower a second snapshot. */
+  #mayStillInstall(id: NodeId, index: LogIndex): boolean {
+    const { environment, group } = this.#deps;
+    const isBehind = (group.replicator?.progressOf(id)?.matchIndex ?? index) < index;
+    const hasStartedOver = (this.#outgoing.get(id)?.transfer.offset ?? 0) > 0;
+    return isBehind && !hasStartedOver && environment.isReachable(id) && group.replicator?.termOf(index) !== undefined;
+  }
+
   #open(): Promise<SnapshotReader | undefined> {
     const { clock, log, persistence } = this.#deps;
     if (persistence === undefined) return log.snapshots.open();
@@ -169,10 +184,14 @@ export class SnapshotSender implements CatchingUp {
   /** Reads the database for a follower that has responded, and starts over with the real position and length. */
   async #measure(outgoing: OutgoingSnapshot, snapshot: LiveSnapshot): Promise<void> {
     const isCurrent = (): boolean => this.#outgoing.get(outgoing.to) === outgoing;
+    const { group } = this.#deps;
+    const commitIndex = group.replicator?.commitIndex ?? 0;
     outgoing.timer?.cancel();
     await snapshot.measure().catch((cause) => isCurrent() && this.#report(cause));
     if (!isCurrent() || this.#endIfObsolete(outgoing)) return;
-    if (snapshot.phase !== 'measured') return this.#finish(outgoing.to, undefined);
+    // What was committed in a later term may be unknown to the follower's leader, so it must not travel under this one.
+    const mayBeOfLaterTerm = outgoing.term !== group.elector.term && snapshot.index > commitIndex;
+    if (snapshot.phase !== 'measured' || mayBeOfLaterTerm) return this.#finish(outgoing.to, undefined);
     outgoing.transfer = this.#createTransfer(snapshot);
     outgoing.respondedAtMs = this.#deps.clock.nowMs();
     this.#probe(outgoing);
@@ -198,21 +217,34 @@ export class SnapshotSender implements CatchingUp {
       // A host may have any number of paused transfers.
       outgoing.parts.release();
     }
-    if (!this.#endIfObsolete(outgoing)) this.#probe(outgoing);
+    if (this.#endIfObsolete(outgoing)) return;
+    // After an election, a silent follower may have turned to the new leader. Releases up to 0.3 always do.
+    if (outgoing.permit === undefined && !this.#isOfCurrentLeadership(outgoing)) this.#giveUp(outgoing);
+    else this.#probe(outgoing);
   }
 
-  /** Ends a transfer whose term is over or whose follower is gone, and returns whether it has ended. */
-  #endIfObsolete({ to, term }: OutgoingSnapshot): boolean {
-    const { elector, replicator } = this.#deps.group;
-    if (term !== elector.term) this.#cancel(to);
-    else if (replicator?.progressOf(to) === undefined) this.#finish(to, undefined);
-    else return false;
+  /** Ends a transfer that is no longer needed, and returns whether it has ended. One that is underway outlasts its term. */
+  #endIfObsolete(outgoing: OutgoingSnapshot): boolean {
+    const { to } = outgoing;
+    const { replicator } = this.#deps.group;
+    const matchIndex = replicator?.progressOf(to)?.matchIndex ?? 0;
+    // The follower has installed an earlier snapshot meanwhile, and the log has the rest.
+    if (matchIndex > 0 && replicator?.termOf(matchIndex) !== undefined) this.#finish(to, matchIndex);
+    else if (this.#isOfCurrentLeadership(outgoing)) return false;
+    else if (isUnderway(outgoing) && replicator?.configuration.peers.includes(to)) return false;
+    else this.#giveUp(outgoing);
     return true;
+  }
+
+  /** Whether this replica still leads in the transfer's term, and sends the log to that follower. */
+  #isOfCurrentLeadership({ to, term }: OutgoingSnapshot): boolean {
+    const { elector, replicator } = this.#deps.group;
+    return term === elector.term && replicator?.progressOf(to) !== undefined;
   }
 
   #probe(outgoing: OutgoingSnapshot): void {
     const probe = outgoing.transfer.probe(this.#deps.clock.nowMs());
-    if (probe === undefined) this.#finish(outgoing.to, undefined);
+    if (probe === undefined) this.#giveUp(outgoing);
     else {
       this.#startTimer(outgoing);
       this.#send(outgoing, probe, new Uint8Array());
@@ -235,6 +267,7 @@ export class SnapshotSender implements CatchingUp {
       const data = await parts.read(part, bytes).catch((cause) => (isCurrent() ? this.#report(cause) : undefined));
       if (!isCurrent()) return;
       if (data === undefined) return this.#finish(to, undefined);
+      outgoing.hasSentLastPart ||= part.offset + data.length === snapshot.bytes;
       this.#send(outgoing, part, data);
       this.#sendBarrier(outgoing.term, this.#barriers.onSent(data.length));
       loop.post({ kind: 'snapshotAdvanced', to, progress: { bytes, totalBytes: snapshot.bytes } });
@@ -296,6 +329,12 @@ export class SnapshotSender implements CatchingUp {
     channel.send(to, { kind: 'snapshotPart', term, leader, last, length, offset, data, checksum, serial });
   }
 
+  /** Closes the snapshot, which takes space, but keeps the log for a follower that may have all of it. */
+  #giveUp({ to, snapshot: { index }, hasSentLastPart }: OutgoingSnapshot): void {
+    if (hasSentLastPart) this.#recipients.set(to, { index, isInstalling: true });
+    this.#finish(to, undefined);
+  }
+
   #finish(to: NodeId, index: LogIndex | undefined): void {
     this.#cancel(to);
     if (index !== undefined) this.#recipients.set(to, { index });
@@ -317,6 +356,15 @@ export class SnapshotSender implements CatchingUp {
     if (!this.#isClosed) this.#onUnreadable(toGraftError(cause, 'the snapshot could not be read'));
     return undefined;
   }
+}
+
+function isCaptured(snapshot: SnapshotReader): boolean {
+  return snapshot instanceof LiveSnapshot && snapshot.phase !== 'estimated';
+}
+
+/** Whether starting over would lose work. */
+function isUnderway({ snapshot, transfer }: OutgoingSnapshot): boolean {
+  return (transfer.offset ?? 0) > 0 || isCaptured(snapshot);
 }
 
 /**

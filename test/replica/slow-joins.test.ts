@@ -1,0 +1,142 @@
+// Rule 28, snapshots: a join that makes progress needs one snapshot, however slow it is and whoever leads meanwhile.
+import { describe, expect, test } from 'vitest';
+import { Persistence } from '../../src/replica/persistent/persistence.js';
+import { timePassed } from '../../src/runtime/timeouts.js';
+import { Cluster } from './members/cluster.js';
+import { inMemory, Ledger, memberWith, mutate } from './persistent/ledger.js';
+
+const ledgerOf = ({ options: { machine } }) => machine.ledger ?? machine;
+const isData = ({ message }) => message.kind === 'snapshotPart' && message.data.length > 0;
+
+/** A cluster with a state of 200 kB and compacted logs. */
+async function compacted(ids: string, machine, transport?: 'addresses') {
+  const cluster = new Cluster(transport);
+  const members = await cluster.found(ids, () => memberWith(machine()));
+  async function compact(bytes = 5_000) {
+    for (let round = 0; round < 4; round++) {
+      await cluster.write('x'.repeat(bytes));
+      await cluster.run(20);
+      for (const { map } of members) await cluster.settled(map.replica.takeSnapshot());
+    }
+  }
+  await compact(50_000);
+  const parts = cluster.record(isData);
+  const join = (ledger = new Ledger()) =>
+    cluster.start('z', { ...memberWith(ledger), join: transport ? 'at://a' : true });
+  /**
+   * Waits until a member is a voter, and returns the sender of each transfer that went beyond its first window. That much may
+   * leave before a leader learns that no snapshot is needed.
+   */
+  async function sendersTo(member) {
+    await cluster.until(() => member.role === 'voter');
+    expect([ledgerOf(member).count('restore'), member.codes]).toEqual([1, []]);
+    expect(ledgerOf(member).rows).toEqual(ledgerOf(cluster.leader).rows);
+    const later = parts.filter(({ message: { offset, data } }) => offset <= 16_384 && offset + data.length > 16_384);
+    return later.map(({ from }) => from.id);
+  }
+  const slowDown = () => cluster.delay(({ message }) => message.kind === 'snapshotPart', 700);
+  const untilUnderway = () => cluster.until(() => parts.at(-1)?.message.offset > 16_384);
+  return { cluster, members, parts, compact, join, sendersTo, slowDown, untilUnderway };
+}
+
+describe.each([
+  ['in memory', inMemory],
+  ['in a database', () => new Ledger()],
+])('with a state %s', (_where, machine) => {
+  async function duringRestore(ids: string) {
+    const world = await compacted(ids, machine);
+    const ledger = new Ledger();
+    let endRestore: () => void;
+    const ended = new Promise((resolve) => {
+      endRestore = resolve;
+    });
+    ledger.before.chunk = () => ended;
+    const z = await world.join(ledger);
+    await world.cluster.until(() => ledger.count('chunk') === 1);
+    return { ...world, z, endRestore };
+  }
+
+  test("a restore outlasts the leader's timeout and its compactions, and keeps no snapshot open", async () => {
+    const { cluster, members, z, compact, endRestore, sendersTo } = await duringRestore('a');
+    await cluster.run(65_000);
+    await compact();
+    expect(ledgerOf(members[0]).openSnapshots).toBe(0);
+    endRestore();
+    expect(await sendersTo(z)).toEqual(['a']);
+  });
+
+  test('a restore outlasts an election, and the new leader continues from its log', async () => {
+    const { cluster, members, z, endRestore, sendersTo } = await duringRestore('ab');
+    await cluster.write('later');
+    await cluster.run(20);
+    await cluster.settled(members[1].map.replica.takeSnapshot());
+    await cluster.elect(members[1]);
+    await cluster.run(6_000);
+    endRestore();
+    expect(await sendersTo(z)).toEqual(['a']);
+  });
+
+  test.each([
+    ['the same leader', 'a', undefined],
+    ['changing leaders', 'abc', undefined],
+    ['changing leaders, on a transport with addresses', 'abc', 'addresses'],
+  ])('a transfer outlasts many terms with %s', async (_who, ids, transport) => {
+    const { cluster, members, join, sendersTo, slowDown, untilUnderway } = await compacted(ids, machine, transport);
+    slowDown();
+    const z = await join();
+    await untilUnderway();
+    let terms = 0;
+    while (ledgerOf(z).count('restore') === 0) {
+      expect(++terms).toBeLessThan(40);
+      if (ids === 'a') await cluster.settled(members[0].map.replica.election.stepDown());
+      await cluster.elect(members[terms % members.length]);
+    }
+    expect(terms).toBeGreaterThan(1);
+    expect(await sendersTo(z)).toEqual(['a']);
+  });
+
+  test('the new leader takes over from one that is cut off, which closes its snapshot', async () => {
+    const { cluster, members, join, sendersTo, slowDown, untilUnderway } = await compacted('abc', machine);
+    slowDown();
+    const z = await join();
+    await untilUnderway();
+    cluster.cutOff(members[0]);
+    expect(await sendersTo(z)).toEqual(['a', cluster.leader.id]);
+    expect(ledgerOf(members[0]).openSnapshots).toBe(0);
+  });
+
+  test('a re-elected leader starts over for a member that ignores the earlier term, as release 0.3 does', async () => {
+    const { cluster, members, join, sendersTo, slowDown, untilUnderway } = await compacted('a', machine);
+    cluster.drop(({ from, message }) => message.kind === 'snapshotPart' && message.term < from.status.term);
+    slowDown();
+    const z = await join();
+    await untilUnderway();
+    await cluster.settled(members[0].map.replica.election.stepDown());
+    expect(await sendersTo(z)).toEqual(['a', 'a']);
+  });
+});
+
+test('a leader that is re-elected while it measures its database does not read it again', async () => {
+  const { cluster, members, join, sendersTo } = await compacted('a', () => new Ledger());
+  const ledger = ledgerOf(members[0]);
+  ledger.before.read = () => timePassed(cluster.clock, 1_500);
+  const z = await join();
+  await cluster.until(() => ledger.openSnapshots === 1);
+  await cluster.settled(members[0].map.replica.election.stepDown());
+  expect([await sendersTo(z), ledger.count('snapshot')]).toEqual([['a'], 1]);
+});
+
+test('a database that is captured after an election is not sent under the earlier term', async () => {
+  const { cluster, members, join, sendersTo } = await compacted('a', () => new Ledger());
+  const { capture } = Persistence.prototype;
+  let captures = 0;
+  mutate(Persistence, 'capture', async function () {
+    if (++captures === 1) await timePassed(cluster.clock, 5_000);
+    return await capture.call(this);
+  });
+  const mislabelled = cluster.record(({ message }) => message.last?.term > message.term);
+  const z = await join();
+  await cluster.until(() => captures === 1);
+  await cluster.settled(members[0].map.replica.election.stepDown());
+  expect([await sendersTo(z), captures, mislabelled.length]).toEqual([['a'], 2, 0]);
+});
