@@ -1,8 +1,20 @@
+// To run many seeds with a correct persistent machine:
+//   GRAFT_SEED=1 GRAFT_SEEDS=2000 npm test -- test/testing/replicas/simulated-databases.test.ts -t 'a correct machine'
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { simulateStateMachine } from '../../../src/testing/index.js';
 import { fileIn, Ledger } from '../../replica/persistent/ledger.js';
 import { rounds } from '../../support/rounds.js';
+
+const first = Number(process.env['GRAFT_SEED'] ?? 1);
+const asked = process.env['GRAFT_SEED'] !== undefined;
+const count = Number(process.env['GRAFT_SEEDS'] ?? (asked ? 1 : rounds({ quick: 2, all: 10 })));
+/** Bounds the time and the memory of one test. */
+const BATCH = 20;
+const batches = Array.from({ length: Math.ceil(count / BATCH) }, (_, at) => ({
+  seed: first + at * BATCH,
+  seeds: Math.min(BATCH, count - at * BATCH),
+}));
 
 /** Has one row, so that comparing states is cheap. */
 class Digest extends Ledger {
@@ -26,12 +38,15 @@ function simulate(changes = {}, options = {}, machines = []) {
   });
 }
 
-test('a correct machine survives crashes, and all its databases and snapshots are closed', async () => {
-  const machines = [];
-  const { commands, restores } = await simulate({}, { seeds: rounds({ quick: 2, all: 10 }) }, machines);
-  expect(Math.min(commands, restores)).toBeGreaterThan(5);
-  expect(machines.filter((each) => each.count('open') !== each.count('close') || each.openSnapshots > 0)).toEqual([]);
-});
+test.each(batches)(
+  'a correct machine survives $seeds seeds from $seed, and all that it opens is closed',
+  async (batch) => {
+    const machines = [];
+    const { commands, restores } = await simulate({}, batch, machines);
+    expect(Math.min(commands, restores)).toBeGreaterThan(batch.seeds > 1 ? 5 : 0);
+    expect(machines.filter((each) => each.count('open') !== each.count('close') || each.openSnapshots > 0)).toEqual([]);
+  },
+);
 
 test('a seed repeats although the machine does real I/O', async () => {
   const io = () => setImmediate();
