@@ -73,7 +73,7 @@ export interface HostRestore extends Pick<HostBackup, 'missing' | 'isStale' | 'i
   readonly restored: readonly string[];
   /** The groups that were left alone, since they exist and `replace` was not given. */
   readonly existing: readonly string[];
-  /** The groups whose replica cannot start on the backup, or that no majority of their hosts could take. */
+  /** The groups whose replica cannot start on the backup, that no majority of their hosts could take, or that a request created first. */
   readonly failed: readonly GroupFailure[];
   /** The groups whose `voters` named a host that this cluster lacks. They are placed like new groups. */
   readonly unpinned: readonly string[];

@@ -1,5 +1,6 @@
 import { GraftError } from '../base/errors.js';
 import { describe, type NodeId } from '../base/names.js';
+import { isBarrierName } from '../core/host/awaited-groups.js';
 import type { CatalogueCommand, CatalogueResult } from '../core/host/catalogue-records.js';
 import { type Placed, type Target, targetOf } from '../core/host/target.js';
 import { RESERVED } from '../core/membership/roster.js';
@@ -113,7 +114,8 @@ export class Catalogue {
   }
 
   #onChange(command: CatalogueCommand | undefined): void {
-    if (command !== undefined && 'name' in command) this.listener?.changed(command.name);
+    if (command !== undefined && 'name' in command && !isBarrierName(command.name))
+      this.listener?.changed(command.name);
     else if (command?.op === 'place') for (const { name } of command.changes) this.listener?.changed(name);
     else this.listener?.allChanged();
     if (command?.op === 'commit' || command?.op === 'publish') this.#requestSnapshot();

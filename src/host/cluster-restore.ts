@@ -1,9 +1,17 @@
 import { GraftError } from '../base/errors.js';
+import { describe } from '../base/names.js';
+import { barrierNameOf } from '../core/host/awaited-groups.js';
 import { capacityRefusal } from '../core/host/restore-refusals.js';
 import { drawStorageId } from '../replica/replica-log.js';
 import { forEachAtOnce } from '../runtime/concurrency.js';
 import { warn } from '../runtime/warnings.js';
-import { BackupDirectory, type GroupFailure, type HostRestore, type SavedGroup } from './backup-directory.js';
+import {
+  BackupDirectory,
+  type GroupFailure,
+  type HostBackup,
+  type HostRestore,
+  type SavedGroup,
+} from './backup-directory.js';
 import { ForeignCopies } from './foreign-copies.js';
 import { byName, FILES_AT_ONCE, failureOf } from './group-backups.js';
 import type { GroupCalls } from './group-calls.js';
@@ -31,6 +39,8 @@ export class ClusterRestore<Group> {
   #unprotected: Set<string> | undefined;
   /** Set once names may have been marked in the catalogue. */
   #ticket: number | undefined;
+  /** The catalogue's index at the barrier. Undefined before the upgrade, when there is none. */
+  #barrierIndex: number | undefined;
 
   constructor(host: ClusterRestoreHost<Group>, path: string, options: RestoreAllOptions) {
     this.#host = host;
@@ -43,10 +53,7 @@ export class ClusterRestore<Group> {
     const isBlocked = (name: string): boolean => this.#unprotected?.has(name) ?? true;
     calls.creationBlocks.add(isBlocked);
     try {
-      const { groups, ...gaps } = await this.#directory.read();
-      this.#unprotected = new Set(groups.map(({ name }) => name));
-      reconciler.wakeAll();
-      await this.#prepare(groups);
+      const { groups, ...gaps } = await this.#prepare();
       return { ...(await this.#restoreGroups(groups, restoreOne)), ...gaps };
     } finally {
       calls.creationBlocks.delete(isBlocked);
@@ -55,13 +62,14 @@ export class ClusterRestore<Group> {
   }
 
   /** A backup that is rejected changes nothing. After an interruption, in contrast, the names go on awaiting their restore. */
-  async #prepare(groups: readonly SavedGroup[]): Promise<void> {
+  async #prepare(): Promise<HostBackup> {
     const { catalogue } = this.#host;
     const { signal } = this.#options;
+    let backup: HostBackup;
     try {
-      await this.#protect(groups.map(({ name }) => name));
-      await this.#checkCapacity(groups);
-      await forEachAtOnce(groups, FILES_AT_ONCE, async (group) => {
+      backup = await this.#readAndProtect();
+      await this.#checkCapacity(backup.groups);
+      await forEachAtOnce(backup.groups, FILES_AT_ONCE, async (group) => {
         this.#checkRunning();
         await this.#directory.verify(group);
       });
@@ -73,14 +81,47 @@ export class ClusterRestore<Group> {
       throw error;
     }
     await catalogue.read({ signal });
+    return backup;
   }
 
-  async #protect(names: readonly string[]): Promise<void> {
-    const { catalogue, facts, reconciler, settings } = this.#host;
+  async #readAndProtect(): Promise<HostBackup> {
+    const { id, reconciler } = this.#host;
+    const name = barrierNameOf(id);
+    reconciler.post({ kind: 'restoreBegun', name });
+    try {
+      const [backup] = await Promise.all([this.#directory.read(), this.#reserveBarrier(name)]);
+      await this.#protect(this.#namesIn(backup));
+      return backup;
+    } finally {
+      reconciler.post({ kind: 'restoreEnded', name, number: undefined });
+    }
+  }
+
+  async #reserveBarrier(name: string): Promise<void> {
+    const { catalogue, facts, id, reconciler, settings } = this.#host;
     const { signal } = this.#options;
     if (!catalogue.isCurrent) await catalogue.read({ signal });
     // A cluster that has just been founded needs a moment for its upgrade.
-    if (!(await reconciler.until(undefined, () => facts.isUpgraded, { signal, timeoutMs: settlingMs(settings) }))) {
+    if (!(await reconciler.until(undefined, () => facts.isUpgraded, { signal, timeoutMs: settlingMs(settings) })))
+      return;
+    const command = { op: 'reserve', name, by: id, replace: false, limit: Number.MAX_SAFE_INTEGER } as const;
+    this.#barrierIndex = (await catalogue.propose(command, { signal }))?.number;
+  }
+
+  /** Another backup may have the `missing` groups. Programs of release 0.3, which have no `copies`, may rely on creating them. */
+  #namesIn({ groups, missing }: HostBackup): readonly string[] {
+    const usesCopies = [this.#host.settings, this.#options, ...groups].some(({ copies }) => copies !== undefined);
+    // That code means that the group was removed during the backup.
+    const lacking = usesCopies ? missing.filter(({ code }) => code !== 'UNKNOWN_GROUP') : [];
+    return [...groups, ...lacking].map(({ name }) => name);
+  }
+
+  async #protect(names: readonly string[]): Promise<void> {
+    const { catalogue, reconciler, settings } = this.#host;
+    const { signal } = this.#options;
+    this.#unprotected = new Set(names);
+    reconciler.wakeAll();
+    if (this.#barrierIndex === undefined) {
       this.#checkRunning();
       const text = 'until all hosts are upgraded, a request to another host can create a group before it is restored';
       warn(new GraftError('UPGRADE_NEEDED', `${text}: send no requests until restoreAll() has succeeded`));
@@ -93,7 +134,7 @@ export class ClusterRestore<Group> {
     await forEachAtOnce(batches, COMMANDS_AT_ONCE, async (batch) => {
       await catalogue.propose({ op: 'await', names: batch, ticket }, { signal });
     });
-    this.#unprotected?.clear();
+    this.#unprotected.clear();
     reconciler.wakeAll();
   }
 
@@ -125,7 +166,8 @@ export class ClusterRestore<Group> {
     const handle = async (saved: SavedGroup): Promise<void> => {
       const { name } = saved;
       try {
-        if (this.#isSkipped(saved)) existing.push(name);
+        if (this.#wasCreatedMeanwhile(name)) failed.push(failureOf(name, createdMeanwhile(name)));
+        else if (this.#isSkipped(saved)) existing.push(name);
         else await restore(saved);
       } catch (error) {
         // Another call has restored or created it while this one waited for its slot.
@@ -149,6 +191,12 @@ export class ClusterRestore<Group> {
     return { restored, existing, failed: failed.sort(byName), unpinned };
   }
 
+  /** The barrier is cancelled if this host seems dead for a while. A group without a first configuration was restored. */
+  #wasCreatedMeanwhile(name: string): boolean {
+    const listing = this.#host.catalogue.machine.listings.get(name);
+    return listing !== undefined && listing.seats.length > 0 && listing.number > (this.#barrierIndex ?? Infinity);
+  }
+
   #isSkipped({ name }: SavedGroup): boolean {
     return this.#options.replace !== true && this.#host.catalogue.machine.listings.has(name);
   }
@@ -167,4 +215,9 @@ export class ClusterRestore<Group> {
     this.#options.signal?.throwIfAborted();
     assertOpen(this.#host, 'restoreAll');
   }
+}
+
+function createdMeanwhile(name: string): GraftError {
+  const text = `group ${describe(name)} was created empty during this restore, and may have acknowledged writes since`;
+  return new GraftError('GROUP_EXISTS', `${text}: save those, and then call restore() with replace: true`);
 }

@@ -98,7 +98,7 @@ export class GroupCalls<Group> {
     const { signal } = options;
     // The command creates nothing while a restore is pending, so it is repeated if that is abandoned.
     while (!catalogue.machine.listings.has(name)) {
-      if (catalogue.machine.awaited.has(name) || this.#isBlocked(name)) {
+      if (this.#isBlocked(name)) {
         await this.#untilRestored(name, signal);
         continue;
       }
@@ -116,7 +116,10 @@ export class GroupCalls<Group> {
   }
 
   #isBlocked(name: string): boolean {
-    return [...this.creationBlocks].some((isBlocked) => isBlocked(name));
+    return (
+      this.#host.catalogue.machine.isCreationBlocked(name) ||
+      [...this.creationBlocks].some((isBlocked) => isBlocked(name))
+    );
   }
 
   /** Rule G29. @throws GraftError `BUSY` after `timeoutMs`, or if the restore is given up: the caller expects the saved data. */
@@ -126,7 +129,7 @@ export class GroupCalls<Group> {
     let wasAwaited = false;
     const hasEnded = (): boolean => {
       wasAwaited ||= awaited.has(name);
-      return listings.has(name) || !(awaited.has(name) || this.#isBlocked(name));
+      return listings.has(name) || !this.#isBlocked(name);
     };
     const isInTime = await reconciler.until(name, hasEnded, { signal, timeoutMs: settings.catalogue.timeoutMs });
     assertOpen(this.#host, 'open');

@@ -1,8 +1,23 @@
 import { GraftError } from '../../base/errors.js';
+import type { NodeId } from '../../base/names.js';
 import { type AwaitedGroup, MAX_LISTED_GROUPS } from './catalogue-records.js';
 
 /** The ticket of a name that no call may withdraw. */
 const NO_TICKET = 0;
+/** No group's name has a control character. */
+const BARRIER_PREFIX = '\0';
+
+/**
+ * While this name is reserved, the catalogue creates no group at all. `restoreAll` needs that until it knows and has marked the
+ * names in its backup. Like any reservation, the barrier is cancelled when the call ends or its host restarts.
+ */
+export function barrierNameOf(id: NodeId): string {
+  return BARRIER_PREFIX + id;
+}
+
+export function isBarrierName(name: string): boolean {
+  return name.startsWith(BARRIER_PREFIX);
+}
 
 /**
  * The names whose data is in a backup and not yet in the cluster (docs/internals/groups.md, rule G29, backups of a cluster). The

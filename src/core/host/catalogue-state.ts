@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import { AwaitedGroups } from './awaited-groups.js';
+import { AwaitedGroups, isBarrierName } from './awaited-groups.js';
 import {
   type CatalogueCommand,
   type CatalogueEntry,
@@ -90,6 +90,11 @@ export class CatalogueState {
   pendingOf(name: string): Reservation | undefined {
     const reservation = this.reservations.get(name);
     return reservation?.isPending ? reservation : undefined;
+  }
+
+  /** Rule G29: whether a backup has, or may have, the data for this name. A new group would take its place. */
+  isCreationBlocked(name: string): boolean {
+    return this.awaited.has(name) || [...this.reservations.keys()].some(isBarrierName);
   }
 
   /** Rises whenever a host leaves the group's target. */
@@ -193,7 +198,7 @@ export class CatalogueState {
 
   #create(command: Command<'create'>, entry: CatalogueEntry): Listing | undefined {
     const { name, seats, choice, limit, seenIndex } = command;
-    if (this.awaited.has(name)) return undefined;
+    if (this.isCreationBlocked(name)) return undefined;
     this.#checkLimit(name, choice === undefined ? limit : MAX_LISTED_GROUPS);
     const voters = this.#checkedHosts({ name, number: entry.index }, command);
     const staying = seats.filter(({ voter }) => (choice ? voters?.includes(voter) : !this.isRetired(voter, seenIndex)));
@@ -359,7 +364,7 @@ export class CatalogueState {
   }
 
   #checkLimit(name: string, limit: number): void {
-    const count = this.listings.size + this.reservations.size;
+    const count = this.listings.size + [...this.reservations.keys()].filter((each) => !isBarrierName(each)).length;
     if (count < limit) return;
     const text = `group ${describe(name)} was not created: there are ${count} groups`;
     const advice =

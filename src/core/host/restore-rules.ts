@@ -1,6 +1,7 @@
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import type { MembershipView } from '../membership/membership-view.js';
+import { isBarrierName } from './awaited-groups.js';
 import type { Reservation } from './catalogue-records.js';
 import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
 import { isReachable, targetOf, targetVoters, votersAmong } from './target.js';
@@ -45,12 +46,12 @@ export class RestoreRules {
     return isComplete || step.isDue(restore.majorityAtMs) ? 'commit' : undefined;
   }
 
-  /** A reservation that is not pending stops no group, so it can wait for its host to return. */
-  #judgeForeign({ by, isPending }: Reservation, step: HostStep): Verdict {
+  /** Only a pending restore or a barrier blocks requests. Any other reservation can wait for its host to return. */
+  #judgeForeign({ name, by, isPending }: Reservation, step: HostStep): Verdict {
     const { facts } = this;
     if (!facts.leadsCatalogue) return undefined;
     if (!facts.hosts.some(({ id }) => id === by)) return 'cancel';
-    const sinceMs = isPending && facts.silentSinceMs(by);
+    const sinceMs = isPending || isBarrierName(name) ? facts.silentSinceMs(by) : undefined;
     return sinceMs !== undefined && step.isDue(sinceMs + this.#options.abandonAfterMs) ? 'cancel' : undefined;
   }
 

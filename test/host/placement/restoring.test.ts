@@ -73,20 +73,20 @@ describe('placement', () => {
 });
 
 describe('a request does not create its group empty', () => {
-  /** Starts a restore through `a`, and pauses it in its verification. */
-  async function pauseRestore(hosts, directory) {
-    const { verify } = BackupDirectory.prototype;
+  /** Starts a restore through `a`, and pauses it in that method of its directory. */
+  async function pauseRestore(hosts, directory, method = 'verify', options = {}) {
+    const original = BackupDirectory.prototype[method];
     let [resume, reached] = [];
     const [resumed, paused] = [
       new Promise((resolve) => (resume = resolve)),
       new Promise((resolve) => (reached = resolve)),
     ];
-    const spy = vi.spyOn(BackupDirectory.prototype, 'verify').mockImplementation(async function (group) {
+    const spy = vi.spyOn(BackupDirectory.prototype, method).mockImplementation(async function (group) {
       reached();
       await resumed;
-      await verify.call(this, group);
+      return await original.call(this, group);
     });
-    const restoring = hosts.host('a').restoreAll(directory, { copies: 3 });
+    const restoring = hosts.host('a').restoreAll(directory, { copies: 3, ...options });
     const first = read(hosts, 'a', 'g0');
     await withFiles(hosts, paused);
     spy.mockRestore();
@@ -119,6 +119,58 @@ describe('a request does not create its group empty', () => {
     await hosts.clock.advance(500);
     await finish();
     expect(await hosts.settle(requests)).toEqual(values);
+  });
+
+  test.each([
+    ['on another host while the manifest is being read', false, 'g1'],
+    ['unless a mutant ignores the barrier', true, undefined],
+  ])('%s', async (_title, isMutant, value) => {
+    if (isMutant) {
+      vi.spyOn(CatalogueState.prototype, 'isCreationBlocked').mockImplementation(function (name) {
+        return this.awaited.has(name);
+      });
+    }
+    const hosts = await ZonedHosts.start('a b c');
+    const { finish } = await pauseRestore(hosts, await backupOfGroups(2), 'read');
+    const requests = Promise.all([read(hosts, 'b', 'g1'), read(hosts, 'c', 'unrelated')]);
+    await hosts.clock.advance(3_000);
+    await finish();
+    expect(await hosts.settle(requests)).toEqual([value, undefined]);
+  });
+
+  test.each([false, true])('unnoticed, if a partition has ended the barrier (replace: %s)', async (replace) => {
+    const hosts = await ZonedHosts.start('a b c');
+    await hosts.settle(hosts.place('other'));
+    const { finish } = await pauseRestore(hosts, await backupOfGroups(2), 'read', { replace });
+    await hosts.clock.advance(100);
+    hosts.network.isolate('a');
+    await hosts.settle(
+      hosts
+        .host('b')
+        .open('g1')
+        .then((map) => map.set('name', 'acknowledged')),
+    );
+    hosts.network.heal();
+    expect(await finish()).toMatchObject({
+      restored: ['g0'],
+      existing: [],
+      failed: [{ name: 'g1', code: 'GROUP_EXISTS' }],
+    });
+    expect(await hosts.get('b', 'g1', 'name')).toBe('acknowledged');
+  });
+
+  test.each([
+    ['if the backup lists it as missing', 1, 'BUSY'],
+    ['except a missing one in a program without copies, as in release 0.3', undefined, undefined],
+  ])('%s', async (_title, copies, value) => {
+    const old = await ZonedHosts.start('a b c', { copies });
+    await old.fill(1, { voters: ['c'] });
+    await old.handTo('a');
+    old.kill('c');
+    const { directory } = await backUp(old, 'a');
+    const hosts = await ZonedHosts.start('x', { copies });
+    expect((await restoreAll(hosts, 'x', directory)).missing).toMatchObject([{ name: 'g0' }]);
+    expect(await hosts.settle(read(hosts, 'x', 'g0'))).toBe(value);
   });
 
   test('on the restoring host before the upgrade, when the catalogue must get no new command', async () => {
