@@ -9,6 +9,7 @@ import {
 } from '../core/host/catalogue-records.js';
 import { restoreOvertaken } from '../core/host/catalogue-state.js';
 import { placementRefusal, restoreRefusal, upgradeRefusal } from '../core/host/refusals.js';
+import { discardRefusal } from '../core/host/restore-refusals.js';
 import { choiceOf, targetVoters, votersAmong } from '../core/host/target.js';
 import { type OpenBackup, openBackup } from '../replica/backup-reader.js';
 import { restoreBackup, restoreSnapshot } from '../replica/recovery.js';
@@ -150,7 +151,9 @@ export class GroupRestores<Group> {
           ? { voters, seenIndex }
           : { choice: choiceOf(facts, copies), seenIndex: catalogue.machine.index };
       const restored = { name, number: reserved.number, firstTerm, ...placement, replace };
-      return await (facts.isUpgraded ? this.#stage(restored, signal) : this.#publish(restored, signal));
+      return await (facts.isUpgraded
+        ? this.#stage({ ...restored, awaitsStop: !plan.force }, signal)
+        : this.#publish(restored, signal));
     } finally {
       this.#bytes -= bytes;
       reconciler.post({ kind: 'restoreEnded', name, number: reserved?.number });
@@ -203,7 +206,8 @@ export class GroupRestores<Group> {
     // A catalogue that catches up may skip the time in which the restored group was listed. Only an older group disproves that.
     if (hasProposedCommit && (listed === undefined || listed > number)) throw superseded(name);
     if (listed !== replaced || reservations.has(name)) throw restoreOvertaken(name);
-    return copy?.failure ?? abandoned(name);
+    const needsForce = restored.awaitsStop ? discardRefusal(this.#host.facts, name, 'replaced') : undefined;
+    return copy?.failure ?? needsForce ?? abandoned(name);
   }
 
   /** Lists a new group at once, which is all that a host of release 0.3 understands (rule G31). @returns as {@link #restore}. */
@@ -239,7 +243,7 @@ export class GroupRestores<Group> {
 }
 
 function abandoned(name: string): GraftError {
-  const text = `group ${describe(name)} was not restored, and nothing was replaced: no majority of its hosts got it in time`;
+  const text = `group ${describe(name)} was not restored, and nothing was replaced: no majority of its hosts got it, or stopped the old group, in time`;
   return new GraftError('UNSAFE_CHANGE', `${text}. Look at the errors of those hosts, and restore it again`);
 }
 

@@ -64,6 +64,8 @@ export interface Reservation extends Pick<Listing, 'name' | 'number' | 'turn' | 
   readonly by: NodeId;
   /** Set once the first copy is written. The group then replicates, and the one that it replaces is stopped (rule G27). */
   readonly isPending?: true | undefined;
+  /** The hosts that have stopped their replica of the old group. Undefined if the commit does not wait for that. */
+  readonly stoppedOn?: readonly NodeId[] | undefined;
 }
 
 /** A name that awaits its restore, and the ticket of the call that may withdraw it, or 0 (rule G29, backups of a cluster). */
@@ -110,7 +112,13 @@ export interface CheckedPlacement extends Pick<Listing, 'voters'> {
 
 export type GroupId = Pick<Listing, 'name' | 'number'>;
 type Placed = Pick<Listing, 'name'> & CheckedPlacement;
-export type Restored = GroupId & Placed & Pick<Listing, 'firstTerm'> & { readonly replace: boolean };
+export type Restored = GroupId &
+  Placed &
+  Pick<Listing, 'firstTerm'> & {
+    readonly replace: boolean;
+    /** Whether an old group with `copies` must have stopped before the commit. `force` turns it off. */
+    readonly awaitsStop?: boolean;
+  };
 
 /** `limit` is the proposer's `maxGroups`, so all hosts decide alike whatever their own is. */
 export type CatalogueCommand =
@@ -138,6 +146,8 @@ export type CatalogueCommand =
   // The remaining commands need version 2.
   | ({ readonly op: 'report'; readonly report: GroupReport } & GroupId)
   | ({ readonly op: 'stage' } & Restored)
+  /** Host `id` runs no replica of the group that this pending restore replaces. */
+  | ({ readonly op: 'stopped'; readonly id: NodeId } & GroupId)
   | ({ readonly op: 'commit' } & GroupId)
   /** `revision` is the one that the proposer saw. If it has changed, so has the situation that the proposer checked. */
   | ({ readonly op: 'refill' | 'emptied'; readonly id: NodeId; readonly revision: number } & GroupId)

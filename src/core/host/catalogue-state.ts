@@ -160,6 +160,8 @@ export class CatalogueState {
         return this.#commit(command);
       case 'stage':
         return this.#stage(command, entry);
+      case 'stopped':
+        return this.#stopped(command);
       case 'commit':
         return this.#commit(command);
       case 'cancel':
@@ -304,8 +306,16 @@ export class CatalogueState {
     this.#checkNotRetiring([reservation.by], seenIndex);
     const voters = this.#checkedHosts(restored, restored);
     const leader = hasReports(entry) ? this.#leaderAmong(voters, reservation) : undefined;
-    this.reservations.set(name, { ...reservation, firstTerm, voters, copies: choice?.copies, leader, isPending: true });
+    const stoppedOn = restored.awaitsStop && this.listings.get(name)?.copies !== undefined ? [] : undefined;
+    const placement = { voters, copies: choice?.copies, leader };
+    this.reservations.set(name, { ...reservation, firstTerm, ...placement, isPending: true, stoppedOn });
     return reservation;
+  }
+
+  #stopped({ name, number, id }: Command<'stopped'>): undefined {
+    const pending = this.pendingOf(name);
+    if (pending?.number !== number || pending.stoppedOn?.includes(id) !== false) return;
+    this.reservations.set(name, { ...pending, stoppedOn: [...pending.stoppedOn, id].sort() });
   }
 
   #commit({ name, number }: GroupId): Listing | undefined {

@@ -4,6 +4,7 @@ import type { MembershipView } from '../membership/membership-view.js';
 import { isBarrierName } from './awaited-groups.js';
 import type { Reservation } from './catalogue-records.js';
 import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
+import { reportedVoters } from './placement-stalls.js';
 import { isReachable, targetOf, targetVoters, votersAmong } from './target.js';
 
 type Verdict = 'commit' | 'cancel' | undefined;
@@ -27,7 +28,16 @@ export class RestoreRules {
     if (reservation === undefined) return undefined;
     const { name, number, by } = reservation;
     const op = by === id ? this.#judgeOwn(state, reservation, step) : this.#judgeForeign(reservation, step);
-    return op && { kind: 'propose', command: { op, name, number } };
+    if (op !== undefined) return { kind: 'propose', command: { op, name, number } };
+    const isAsked = reservation.stoppedOn?.includes(id) === false && this.#oldVoterSets(name).flat().includes(id);
+    if (!isAsked || this.runsOldReplica(state, reservation)) return undefined;
+    return { kind: 'propose', command: { op: 'stopped', name, number, id } };
+  }
+
+  /** The old group's target and reported voters. During a move, it may have reached the target without having reported that. */
+  #oldVoterSets(name: string): readonly (readonly NodeId[])[] {
+    const old = this.facts.catalogue.listings.get(name);
+    return old === undefined ? [] : [old.voters ?? [], reportedVoters(old)].filter(({ length }) => length > 0);
   }
 
   #judgeOwn({ restore, restoreCalls, copies }: NameState, reservation: Reservation, step: HostStep): Verdict {
@@ -41,7 +51,7 @@ export class RestoreRules {
     if (view === undefined || !this.isReadable(view)) return undefined;
     const [voters, wanted] = [votersAmong(view.members), targetVoters(targetOf(this.facts, reservation))];
     const missing = wanted.filter((id) => !voters.includes(id));
-    if (!this.isReplicated(wanted, missing)) return undefined;
+    if (!this.isReplicated(wanted, missing) || !this.hasOldGroupStopped(reservation)) return undefined;
     const isComplete = !view.isStarting && missing.every((id) => !isReachable(this.facts, id));
     return isComplete || step.isDue(restore.majorityAtMs) ? 'commit' : undefined;
   }
@@ -56,6 +66,21 @@ export class RestoreRules {
   }
 
   // ---------------------------------------------------------------- the conditions
+
+  /** Rule G27: a majority that has not learnt of the restore would acknowledge writes after the commit, and lose them. */
+  protected hasOldGroupStopped({ name, stoppedOn }: Reservation): boolean {
+    if (stoppedOn === undefined) return true;
+    return this.#oldVoterSets(name).every(
+      (voters) => voters.filter((id) => !stoppedOn.includes(id)).length < quorumSize(voters.length),
+    );
+  }
+
+  /** Rule G27: a replica still acknowledges entries while it is stopping. */
+  protected runsOldReplica({ copies }: NameState, pending: Reservation): boolean {
+    return copies.some(
+      ({ number, phase: { kind } }) => number !== pending.number && (kind === 'running' || kind === 'stopping'),
+    );
+  }
 
   /** Rule G27: the backup may be intact, and belong to another kind of state machine. */
   protected isReadable({ hasApplied }: MembershipView): boolean {

@@ -1,5 +1,6 @@
 // Backups and restores that meet a second fault, databases or calls (docs/internals/groups.md, rules G27, G29 and G30).
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Catalogue } from '../../../src/host/catalogue.js';
 import { recoverHost } from '../../../src/host/host-recovery.js';
 import { Replica } from '../../../src/host/index.js';
 import { fileIn, Ledger } from '../../replica/persistent/ledger.js';
@@ -28,6 +29,30 @@ test('a restore needs force if the old group is cut off while the backup is bein
   hosts.network.heal();
   await hosts.clock.advance(3_000);
   expect([await hosts.get(holder, 'g0', 'name'), hosts.host(caller).status().local]).toEqual(['acknowledged', 0]);
+});
+
+test.each([
+  ['all hosts', 2, /from \w.*force: true/],
+  ["only the catalogue's leader", 1, /stopped the old group/],
+])('a pending restore is abandoned if the old group is cut off from %s', async (_from, cuts, text) => {
+  const hosts = await ZonedHosts.start('a b c', { copies: 1, timeoutMs: 3_000, drainTimeoutMs: 100 });
+  await hosts.fill(1);
+  const [[holder]] = hosts.layout;
+  const [caller, third] = hosts.ids.filter((id) => id !== holder);
+  const backup = await backupOf(hosts, holder, 'g0');
+  await hosts.handTo(third);
+  const { propose } = Catalogue.prototype;
+  const spy = vi.spyOn(Catalogue.prototype, 'propose').mockImplementation(function (command, waiting) {
+    if (command.op === 'stage') for (const id of [third, caller].slice(0, cuts)) hosts.cut(holder, id);
+    return propose.call(this, command, waiting);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const restoring = hosts.host(caller).restore('g0', backup, { replace: true, voters: [caller] });
+  await expect(hosts.settle(restoring)).rejects.toMatchObject(errorWith('UNSAFE_CHANGE', text));
+  await hosts.settle(hosts.host(holder).peek('g0').set('name', 'acknowledged'));
+  hosts.network.heal();
+  await hosts.clock.advance(3_000);
+  expect(await hosts.get(holder, 'g0', 'name')).toBe('acknowledged');
 });
 
 /** Each group is a ledger in a database. A call appends its request, if that is not null, and returns the ledger. */

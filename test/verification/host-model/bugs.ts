@@ -453,6 +453,32 @@ export const HOST_BUGS: readonly HostBug[] = [
       },
     },
   },
+  {
+    name: 'commits-beside-old-group',
+    rule: 'G27',
+    configuration: 'hosts-restore-cut-off',
+    breaks: INVARIANTS.oldStopped,
+    mutation: {
+      RestoreRules: class extends RestoreRules {
+        protected override hasOldGroupStopped(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'confirms-while-stopping',
+    rule: 'G27',
+    configuration: 'hosts-restore-cut-off',
+    breaks: INVARIANTS.oldStopped,
+    mutation: {
+      RestoreRules: class extends RestoreRules {
+        protected override runsOldReplica(): boolean {
+          return false;
+        }
+      },
+    },
+  },
 ];
 
 export function findHostBug({ configuration, breaks, mutation }: HostBug) {

@@ -132,6 +132,7 @@ function writeBackup(world: World, host: Host): void {
     seenIndex: call.seenIndex,
     voters: hosts === undefined ? undefined : idsOf(hosts),
     replace: isUpgraded,
+    awaitsStop: true,
   };
   host.call = { ...call, stage: 'staging' };
   world.send(host, 'call', { kind: 'propose', command: { op: isUpgraded ? 'stage' : 'publish', ...restored } });

@@ -473,6 +473,15 @@ const ROWS: readonly (Omit<HostConfiguration, keyof typeof DEFAULTS> & Partial<H
     slow: ['call'],
     sometimes: ['place applied', 'host removed'],
   },
+  {
+    name: 'hosts-restore-cut-off',
+    purpose: 'the host of a group with copies learns late of the restore that replaces it',
+    setup: copiesOn('c'),
+    script: [{ kind: 'restore', hosts: 'a', on: 'a' }],
+    slow: ['apply c', 'stop c'],
+    faults: ['timeout'],
+    sometimes: ['stopped applied', 'commit applied', 'cancel applied'],
+  },
 ];
 
 export const HOST_CONFIGURATIONS: readonly HostConfiguration[] = ROWS.map((row) => ({ ...DEFAULTS, ...row }));

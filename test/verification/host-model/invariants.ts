@@ -57,7 +57,12 @@ export function checkPlannedChange(world: World, { copies, voters: before = [] }
     world.violation ??= `${INVARIANTS.plannedChange}: ${before} becomes ${after}`;
 }
 
-export function checkCommittedRestore(world: World): void {
+export function checkCommittedRestore(world: World, old: Listing | undefined): void {
+  if (old?.copies !== undefined) {
+    const oldVoters = votersOf(world.configuration(world.group(old.number).committed));
+    if (holdsForMajority(oldVoters, (voter) => world.isRunning(voter, old.number)))
+      world.violation ??= INVARIANTS.oldStopped;
+  }
   const listing = required(world.catalogue.state.listings.get(NAME));
   const { origin, committed } = world.group(listing.number);
   const voters = votersOf(world.configuration(committed)).map(({ id }) => id);

@@ -47,7 +47,7 @@ export function commitCommand(world: World, command: CatalogueCommand): boolean 
   const listing = world.catalogue.state.listings.get(NAME);
   world.append(after);
   if (command.op === 'place') checkPlannedChange(world, required(listing));
-  if (command.op === 'commit') checkCommittedRestore(world);
+  if (command.op === 'commit') checkCommittedRestore(world, listing);
   if (command.op === 'create') {
     const { number, seats } = required(world.catalogue.state.listings.get(NAME));
     foundGroup(
