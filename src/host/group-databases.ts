@@ -1,12 +1,16 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { GroupNumber } from '../base/names.js';
+import type { LogCondition } from '../core/host/host-io.js';
 import { readContent } from '../replica/replica-log.js';
+import type { StoredLog } from '../storage/segments/log-storage.js';
 import { snapshotStreamsOf } from '../storage/segments/snapshot-streams.js';
 import type { SharedLog } from '../storage/shared/host-storage.js';
 import { logIdOf } from '../wire/replica/persistent-formats.js';
+import type { Reconciler } from './reconciler.js';
 
 export interface GroupDatabaseDeps {
   readonly log: SharedLog;
+  readonly reconciler: Reconciler;
   readonly deleteDatabase?: ((id: string, name: string) => unknown) | undefined;
   report(name: string, error: GraftError): void;
 }
@@ -24,15 +28,14 @@ export class GroupDatabases {
    * a crash. The caller retries if it rejects.
    */
   async delete(group: GroupNumber, name: string): Promise<void> {
-    const { log, deleteDatabase, report } = this.#deps;
+    const { log, deleteDatabase, reconciler, report } = this.#deps;
     if (!log.has(group)) return;
-    const id = await this.idOfIntactLog(group).catch((error: unknown) => {
-      if (!(error instanceof GraftError && error.code === 'LOG_CORRUPT')) throw error;
-      // A recovery drops a group whose log is corrupt, without anybody having asked to delete its data.
+    const { id, condition } = await this.inspect(group);
+    if (!reconciler.core.mayDeleteDatabase(name, group, condition) || id === undefined) {
       const text = `its log was corrupt, so its database, whose id begins with "${group}-", is kept: it may be the last copy`;
       report(name, new GraftError('LOG_CORRUPT', text));
-    });
-    if (id === undefined) return;
+      return;
+    }
     try {
       await deleteDatabase?.(id, name);
     } catch (cause) {
@@ -44,16 +47,22 @@ export class GroupDatabases {
   }
 
   /** Fails with `LOG_LOCKED` until the replica has closed its log, which it does after its database. */
-  protected async idOfIntactLog(group: GroupNumber): Promise<string> {
+  protected async inspect(
+    group: GroupNumber,
+  ): Promise<{ readonly id: string | undefined; readonly condition: LogCondition }> {
     const { log } = this.#deps;
     const ports = { createStorageId: () => log.storageId, written: () => undefined, failed: () => undefined };
-    const stored = await log.storageOf(group).open(ports);
+    let stored: StoredLog | undefined;
     try {
+      stored = await log.storageOf(group).open(ports);
       const snapshot = await snapshotStreamsOf(stored).open();
       await readContent(stored, snapshot).finally(() => snapshot?.close());
-      return logIdOf(stored.storageId, group);
+      return { id: logIdOf(stored.storageId, group), condition: 'intact' };
+    } catch (error) {
+      if (!(error instanceof GraftError && error.code === 'LOG_CORRUPT')) throw error;
+      return { id: stored && logIdOf(stored.storageId, group), condition: 'corrupt' };
     } finally {
-      await stored.close();
+      await stored?.close();
     }
   }
 }

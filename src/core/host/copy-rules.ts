@@ -1,6 +1,16 @@
 import type { GroupNumber } from '../../base/names.js';
 import type { Listing, Reservation } from './catalogue-records.js';
-import type { CopyPhase, HostFacts, HostRequest, HostStep, LocalCopy, NameEvent, NameState, Retry } from './host-io.js';
+import type {
+  CopyPhase,
+  HostFacts,
+  HostRequest,
+  HostStep,
+  LocalCopy,
+  LogCondition,
+  NameEvent,
+  NameState,
+  Retry,
+} from './host-io.js';
 import { targetOf } from './target.js';
 
 /** The backoff after a replica has failed. One that has run for the longest backoff begins again at the first. */
@@ -182,6 +192,11 @@ export class CopyRules {
   protected mayFound({ number, seats }: Listing): boolean {
     const { id, log } = this.facts;
     return number > log.mark && seats.some(({ voter, storageId }) => voter === id && storageId === log.storageId);
+  }
+
+  /** Rule G24: a recovery drops a group whose log is corrupt, although its database may be intact and the last copy of the data. */
+  mayDeleteDatabase({ phase }: LocalCopy, log: LogCondition): boolean {
+    return phase.kind === 'deleting' && log === 'intact';
   }
 
   /** Rule G24. The copy has no replica. */

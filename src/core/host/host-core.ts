@@ -8,6 +8,7 @@ import {
   type HostOutcome,
   type HostRequest,
   HostStep,
+  type LogCondition,
   type NameEvent,
   type NameState,
   type Requester,
@@ -67,6 +68,12 @@ export class HostCore {
   admits(name: string, number: GroupNumber, id: NodeId): boolean {
     const state = this.names.get(name);
     return state !== undefined && this.#rules.leader.admits(state, number, id);
+  }
+
+  /** Whether a `delete` effect includes the database of a persistent machine. The shell asks once it has read the copy's log. */
+  mayDeleteDatabase(name: string, number: GroupNumber, log: LogCondition): boolean {
+    const copy = this.names.get(name)?.copies.find((each) => each.number === number);
+    return copy !== undefined && this.#rules.copies.mayDeleteDatabase(copy, log);
   }
 
   handle(input: HostInput, nowMs: number): HostOutcome {

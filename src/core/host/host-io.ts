@@ -80,6 +80,9 @@ export interface LocalCopy {
   failures: number;
 }
 
+/** Whether a stopped copy's log and snapshot can be read. */
+export type LogCondition = 'intact' | 'corrupt';
+
 /** A restore for which a local caller waits. */
 export interface AwaitedRestore {
   readonly number: GroupNumber;

@@ -96,7 +96,7 @@ test('a recovery that drops a group for its corrupt log keeps the database', asy
 });
 
 test('mutant: without reading the log, that recovery deletes the last copy', async () => {
-  const withoutReading = (id) => mutate(GroupDatabases, 'idOfIntactLog', async () => id);
+  const withoutReading = (id) => mutate(GroupDatabases, 'inspect', async () => ({ id, condition: 'intact' }));
   expect(await afterCorruptLog(withoutReading)).toMatchObject({ databases: 0 });
 });
 

@@ -479,6 +479,19 @@ export const HOST_BUGS: readonly HostBug[] = [
       },
     },
   },
+  {
+    name: 'deletes-last-database',
+    rule: 'G24',
+    configuration: 'hosts-corrupt-log',
+    breaks: INVARIANTS.databaseKept,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        override mayDeleteDatabase(): boolean {
+          return true;
+        }
+      },
+    },
+  },
 ];
 
 export function findHostBug({ configuration, breaks, mutation }: HostBug) {

@@ -26,6 +26,8 @@ export interface Operation {
     | 'retire'
     | 'stay'
     | 'upgrade'
+    /** The only host stops with a corrupt log of the group, and is recovered. */
+    | 'recover'
     | 'kill';
   /** The voters, or the hosts that it concerns, one letter each. Default: a placement on all hosts. */
   readonly hosts?: string;

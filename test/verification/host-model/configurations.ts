@@ -482,6 +482,16 @@ const ROWS: readonly (Omit<HostConfiguration, keyof typeof DEFAULTS> & Partial<H
     faults: ['timeout'],
     sometimes: ['stopped applied', 'commit applied', 'cancel applied'],
   },
+  {
+    name: 'hosts-corrupt-log',
+    purpose: 'a recovery drops a group with a corrupt log, and its name is used again',
+    hosts: 1,
+    setup: groupOn('a'),
+    script: [{ kind: 'recover' }, { kind: 'create' }, { kind: 'remove' }],
+    slow: ['disk'],
+    faults: ['crash'],
+    sometimes: ['database kept', 'database deleted'],
+  },
 ];
 
 export const HOST_CONFIGURATIONS: readonly HostConfiguration[] = ROWS.map((row) => ({ ...DEFAULTS, ...row }));

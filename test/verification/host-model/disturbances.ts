@@ -33,6 +33,7 @@ export function nextOperation(world: World): Action | undefined {
     next.schedule.operations += 1;
     if (kind === 'upgrade') next.append(next.context.machines.catalogueId({ ...next.catalogue, isUpgraded: true }));
     else if (kind === 'kill') for (const victim of idsOf(hosts)) endProcess(next, next.host(victim), 'gone');
+    else if (kind === 'recover') recoverCorrupt(next, host);
     else if (on === undefined) {
       const command = commandOf(operation, next.factsOf(host, next.catalogue));
       if (command === undefined) next.reach('call refused');
@@ -97,6 +98,12 @@ export function faultsIn(world: World, kinds: readonly Fault[]): readonly Action
       add('damage', 'crashes and loses its copy', damage);
   }
   return actions;
+}
+
+function recoverCorrupt(world: World, host: Host): void {
+  endProcess(world, host, 'down');
+  host.copies = host.copies.map((copy) => ({ ...copy, isCorrupt: true }));
+  commitCommand(world, { op: 'recover', id: host.id, lost: host.copies.map(({ number }) => number) });
 }
 
 function damage(world: World, host: Host): void {

@@ -46,8 +46,10 @@ export interface Catalogue {
   /** The fewest voters that the user has ever asked the listed group to have. */
   readonly fewestAsked: number;
   readonly everListed: readonly GroupNumber[];
-  /** The groups that a removal or a committed restore has discarded. */
+  /** The groups that a removal, a committed restore or a recovery has discarded. */
   readonly discarded: readonly GroupNumber[];
+  /** Those that a recovery has discarded. Nobody has asked to delete their data. */
+  readonly dropped?: readonly GroupNumber[];
   readonly refilled: readonly NodeId[];
   /** The hosts whose refill has neither ended nor been superseded by a new target. */
   readonly unemptied: readonly NodeId[];
@@ -219,6 +221,8 @@ function historyAfter(before: Catalogue, command: CatalogueCommand, index: numbe
       return { ...listing(command.number, before.state.reservations.get(NAME)?.voters?.length), discarded: everListed };
     case 'remove':
       return { discarded: everListed };
+    case 'recover':
+      return { discarded: everListed, dropped: command.lost };
     case 'move':
       return {
         unemptied: [],

@@ -4,6 +4,7 @@ import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.
 export const INVARIANTS = {
   voterKept: "a voter's copy is never deleted",
   writeKept: 'no acknowledged write is lost',
+  databaseKept: 'a corrupt log does not cost the database',
   readable: 'a committed restore is readable',
   replicated: 'a committed restore is on a majority',
   withheld: 'a restore serves nothing before it commits',
@@ -26,6 +27,7 @@ export type Situation =
   | 'call refused'
   | 'plan ignored'
   | 'copy deleted'
+  | `database ${'deleted' | 'kept'}`
   | 'diverged copy deleted'
   | 'member rejoined'
   | 'member replaced'

@@ -84,6 +84,7 @@ function complete(world: World, host: Host, task: Task): void {
   else if (kind === 'stop') close(world, host, undefined);
   else {
     world.reach(host.diverged === number ? 'diverged copy deleted' : 'copy deleted');
+    deleteDatabase(world, host, number);
     erase(world, host, number);
     world.post(host, { kind: 'deleted', number });
   }
@@ -102,6 +103,17 @@ function create(world: World, host: Host, { number, isFounding, isRestored = fal
   }
   host.copies = [...host.copies, copy];
   world.post(host, { kind: 'created', number });
+}
+
+function deleteDatabase(world: World, host: Host, number: GroupNumber): void {
+  const core = world.context.machines.revive(host.core, world.factsOf(host));
+  const isDeleted = core.mayDeleteDatabase(
+    NAME,
+    number,
+    world.copyOn(host.id, number)?.isCorrupt ? 'corrupt' : 'intact',
+  );
+  world.reach(isDeleted ? 'database deleted' : 'database kept');
+  if (isDeleted && world.catalogue.dropped?.includes(number)) world.violation ??= INVARIANTS.databaseKept;
 }
 
 export function erase(world: World, host: Host, number: GroupNumber): void {

@@ -44,6 +44,7 @@ export interface StoredCopy {
   readonly storageId: number;
   /** The id of the newest configuration that it knows to be committed. */
   readonly known: number;
+  readonly isCorrupt?: true;
 }
 
 export interface Replica {
