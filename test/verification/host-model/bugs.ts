@@ -492,6 +492,47 @@ export const HOST_BUGS: readonly HostBug[] = [
       },
     },
   },
+  {
+    name: 'creates-awaited-group',
+    rule: 'G29',
+    configuration: 'hosts-awaited',
+    breaks: INVARIANTS.awaited,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        override isCreationBlocked(): boolean {
+          return false;
+        }
+      },
+    },
+  },
+  {
+    name: 'withdraws-any-mark',
+    rule: 'G29',
+    configuration: 'hosts-awaited',
+    breaks: INVARIANTS.awaited,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        override apply(command: CatalogueCommand, entry: CatalogueEntry): CatalogueResult {
+          if (command.op === 'withdraw') this.awaited.delete(NAME);
+          return super.apply(command, entry);
+        }
+      },
+    },
+  },
+  {
+    name: 'abandoned-restore-unmarks',
+    rule: 'G29',
+    configuration: 'hosts-awaited',
+    breaks: INVARIANTS.awaited,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        override apply(command: CatalogueCommand, entry: CatalogueEntry): CatalogueResult {
+          if (command.op === 'cancel') this.awaited.delete(NAME);
+          return super.apply(command, entry);
+        }
+      },
+    },
+  },
 ];
 
 export function findHostBug({ configuration, breaks, mutation }: HostBug) {

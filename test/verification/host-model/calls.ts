@@ -23,6 +23,9 @@ export interface Operation {
     | 'refill'
     | 'preempt'
     | 'restore'
+    /** The marks of `restoreAll`. Each host has a ticket of its own. */
+    | 'await'
+    | 'withdraw'
     | 'retire'
     | 'stay'
     | 'upgrade'
@@ -71,6 +74,10 @@ export function commandOf({ kind, hosts, copies }: Operation, facts: HostFacts):
     case 'restore':
       if ((listing && upgradeRefusal(facts, kind)) || restoreRefusal(facts, name, { voters })) return undefined;
       return { op: 'reserve', name, by: id, replace: true, limit: MAX_GROUPS };
+    case 'await':
+      return { op: kind, names: [name], ticket: 1 + all.indexOf(id) };
+    case 'withdraw':
+      return { op: kind, ticket: 1 + all.indexOf(id) };
     case 'retire':
       return removalRefusal(facts, required(voters)) ? undefined : { op: kind, ids: required(voters), voters: all };
     case 'stay':

@@ -492,6 +492,22 @@ const ROWS: readonly (Omit<HostConfiguration, keyof typeof DEFAULTS> & Partial<H
     faults: ['crash'],
     sometimes: ['database kept', 'database deleted'],
   },
+  {
+    name: 'hosts-awaited',
+    purpose: 'two calls mark a name, one withdraws and one restores, while a request creates it',
+    hosts: 2,
+    setup: [{ kind: 'upgrade' }],
+    script: [
+      { kind: 'await', on: 'a' },
+      { kind: 'await', on: 'b' },
+      { kind: 'withdraw', on: 'b' },
+      { kind: 'create', hosts: 'b', on: 'b' },
+      { kind: 'restore', hosts: 'a', on: 'a' },
+    ],
+    slow: ['call'],
+    faults: ['timeout'],
+    sometimes: ['withdraw applied', 'create applied', 'commit applied', 'cancel applied'],
+  },
 ];
 
 export const HOST_CONFIGURATIONS: readonly HostConfiguration[] = ROWS.map((row) => ({ ...DEFAULTS, ...row }));

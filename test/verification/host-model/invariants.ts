@@ -104,6 +104,7 @@ export function unfinishedWork(world: World): string | undefined {
   const reservation = state.reservations.get(NAME);
   if (reservation && (reservation.isPending || world.host(reservation.by).status === 'up'))
     return 'a reservation is left';
+  if (listing !== undefined && state.awaited.has(NAME)) return 'a listed group awaits its restore';
   if (state.retirements.size > 0) return 'a retirement is left';
   if (listing?.refilling !== undefined) return 'a refill is left';
   const placement = listing === undefined ? [] : placementOf(world, listing);

@@ -50,6 +50,8 @@ export interface Catalogue {
   readonly discarded: readonly GroupNumber[];
   /** Those that a recovery has discarded. Nobody has asked to delete their data. */
   readonly dropped?: readonly GroupNumber[];
+  /** The tickets of the calls that rely on the name staying free for their restore. */
+  readonly tickets: readonly number[];
   readonly refilled: readonly NodeId[];
   /** The hosts whose refill has neither ended nor been superseded by a new target. */
   readonly unemptied: readonly NodeId[];
@@ -107,6 +109,7 @@ export class Machines {
       fewestAsked: 0,
       everListed: [],
       discarded: [],
+      tickets: [],
       refilled: [],
       unemptied: [],
       retiredIn: undefined,
@@ -192,7 +195,8 @@ export class Machines {
       if (error instanceof GraftError) return undefined;
       throw error;
     }
-    if (contentOf(state) === contentOf(before.state)) return id;
+    // A call relies on its mark even if the catalogue has ignored it.
+    if (command.op !== 'await' && contentOf(state) === contentOf(before.state)) return id;
     return this.catalogueId({ ...before, state, ...historyAfter(before, command, index) });
   }
 }
@@ -208,6 +212,7 @@ function historyAfter(before: Catalogue, command: CatalogueCommand, index: numbe
       asked,
       fewestAsked: asked ?? hosts.length,
       everListed: [...everListed, number],
+      tickets: [],
       refilled: [],
       unemptied: [],
     };
@@ -220,7 +225,11 @@ function historyAfter(before: Catalogue, command: CatalogueCommand, index: numbe
     case 'commit':
       return { ...listing(command.number, before.state.reservations.get(NAME)?.voters?.length), discarded: everListed };
     case 'remove':
-      return { discarded: everListed };
+      return { discarded: everListed, tickets: [] };
+    case 'await':
+      return before.state.listings.has(NAME) ? {} : { tickets: [...before.tickets, command.ticket] };
+    case 'withdraw':
+      return { tickets: before.tickets.filter((ticket) => ticket !== command.ticket) };
     case 'recover':
       return { discarded: everListed, dropped: command.lost };
     case 'move':

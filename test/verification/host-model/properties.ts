@@ -5,6 +5,7 @@ export const INVARIANTS = {
   voterKept: "a voter's copy is never deleted",
   writeKept: 'no acknowledged write is lost',
   databaseKept: 'a corrupt log does not cost the database',
+  awaited: 'a name that awaits its restore is not created',
   readable: 'a committed restore is readable',
   replicated: 'a committed restore is on a majority',
   withheld: 'a restore serves nothing before it commits',

@@ -1,5 +1,6 @@
 import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.js';
 import { checkCommittedRestore, checkPlannedChange } from './invariants.js';
+import { INVARIANTS } from './properties.js';
 import { foundGroup, outcomesOfStep } from './raft.js';
 import { HOSTS, holdsForMajority, NAME, required } from './state.js';
 import type { World } from './world.js';
@@ -45,6 +46,7 @@ export function commitCommand(world: World, command: CatalogueCommand): boolean 
   world.reach(`${command.op} ${after === undefined ? 'refused' : 'applied'}`);
   if (after === undefined) return false;
   const listing = world.catalogue.state.listings.get(NAME);
+  if (command.op === 'create' && world.catalogue.tickets.length > 0) world.violation ??= INVARIANTS.awaited;
   world.append(after);
   if (command.op === 'place') checkPlannedChange(world, required(listing));
   if (command.op === 'commit') checkCommittedRestore(world, listing);
