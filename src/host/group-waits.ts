@@ -60,7 +60,7 @@ export class GroupWaits extends PlacementRules {
     if (!facts.isUpgraded) return wait('upgrade', 'it reports its members once all hosts run release 0.4');
     const target = targetOf(facts, listing);
     const filling = targetVoters(target).filter((id) => !voters.includes(id) && isReachable(facts, id));
-    if (filling.length > 0) return wait('filling', `its copy on ${filling.join(', ')} has to catch up`);
+    if (filling.length > 0) return wait('filling', this.#fillingText(listing, filling));
     const replacement = copies === undefined ? undefined : this.#replacement(listing);
     if (replacement !== undefined) return replacement;
     if (refilling !== undefined) return wait('refilling', `its copy on ${refilling} is being replaced`);
@@ -68,6 +68,16 @@ export class GroupWaits extends PlacementRules {
     if (silent !== '') return wait('hostSilent', `no answer from ${silent}, and only groups with copies are repaired`);
     if (!this.isAtTarget(listing)) return wait('changing', 'its leader has to change or report its members');
     return policy && wait('voterRemoved', 'one of its hosts was removed: give it another with graft groups move');
+  }
+
+  /** Only the catalogue's leader times the moves, but every host can tell that a copy is not even a member. */
+  #fillingText({ number, report }: Listing, filling: readonly NodeId[]): string {
+    const stalled = filling.filter((id) => this.#timing.planner?.stalls?.moves[number]?.stalled.includes(id));
+    if (stalled.length > 0) return `its copy on ${stalled.join(', ')} has stalled: look at the errors of that host`;
+    const members = (this.facts.viewOf(number) ?? report)?.members ?? [];
+    const absent = filling.filter((id) => members.every((member) => member.id !== id));
+    if (absent.length > 0) return `its copy on ${absent.join(', ')} has not joined the group yet`;
+    return `its copy on ${filling.join(', ')} has to catch up`;
   }
 
   /** Explains why a group with `copies` has not been given the host that it needs, if it needs one. */
@@ -103,7 +113,7 @@ export class GroupWaits extends PlacementRules {
       return wait('noRoom', `${need}, and no other host has room: add a host, or check maxGroups, disk and heap`);
     }
     if (!isRepair) return undefined;
-    if (loads.sharingZone(to, others) > loads.sharingZone(from, others)) {
+    if (!loads.keepsZones(others, from, to)) {
       return wait(
         'costsZone',
         `${need}, and replacing it would cost a zone: add a host in zone ${loads.zoneOf(from)}, or remove ${from}`,

@@ -34,6 +34,12 @@ export class HostLoads {
     return others.reduce((count, other) => count + Number(this.zoneOf(other) === zone), 0);
   }
 
+  /** Whether replacing one of a group's hosts spreads it over the zones at least as well as before. */
+  keepsZones(voters: readonly NodeId[], from: NodeId, to: NodeId): boolean {
+    const others = voters.filter((id) => id !== from);
+    return this.sharingZone(to, others) <= this.sharingZone(from, others);
+  }
+
   copiesOn(id: NodeId): number {
     return this.#onAllHosts + (this.#copies.get(id) ?? 0);
   }

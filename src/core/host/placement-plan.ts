@@ -149,7 +149,9 @@ export class PlacementPlan {
     this.#sortCandidates();
     for (const group of this.#unchanged(settled)) this.#spread(group);
     for (const group of this.#unchanged(settled)) this.#level(group, mean);
-    if (this.#changes.size > 0 || !hosts.every((id) => this.hasSlot(id))) return;
+    // The slots of a host on which moves have stalled may never become free.
+    const stalled = Object.values(this.#input.stalls?.moves ?? {}).flatMap((move) => move.stalled);
+    if (this.#changes.size > 0 || !hosts.every((id) => this.hasSlot(id) || stalled.includes(id))) return;
     for (const group of this.#unchanged(settled)) this.#level(group, undefined);
     // Moves take preferred leaders along, so earlier changes would cause needless transfers.
     if (this.#changes.size === 0) this.#levelLeaders();
@@ -256,8 +258,7 @@ export class PlacementPlan {
 
   /** Rules G22 and G25: otherwise the outage of one zone could take the group's quorum. */
   protected keepsZones({ voters }: PlacedListing, from: NodeId, to: NodeId): boolean {
-    const others = voters.filter((id) => id !== from);
-    return this.loads.sharingZone(to, others) <= this.loads.sharingZone(from, others);
+    return this.loads.keepsZones(voters, from, to);
   }
 
   /** Rule G22: a move across a gap of one would only reverse it, and be followed by a move back. */

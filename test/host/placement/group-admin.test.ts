@@ -61,6 +61,16 @@ test.each([
   expect((await ask(hosts, 'show')).group).toMatchObject({ target, waiting: { reason } });
 });
 
+test('a copy that cannot start is shown as not joined, and later as stalled', async () => {
+  const hosts = await withGroup('a', { copies: 1 });
+  await hosts.fill(1, { copies: 1 });
+  await hosts.start('b', { start: () => Promise.reject(new Error('no database')) });
+  await eventually(hosts, () => hosts.any.status().moving === 1);
+  expect((await waitOf(hosts)).text).toMatch(/on b has not joined/);
+  await hosts.clock.advance(62_000);
+  expect((await waitOf(hosts)).text).toMatch(/on b has stalled/);
+});
+
 test('bad moves are refused; without a quorum, a group is shown as stale and is not moved', async () => {
   const hosts = await withGroup('a b c', { voters: ['a', 'b', 'c'] });
   for (const args of [

@@ -36,6 +36,19 @@ test.each([
   expect([planner.moves, planner.hasTimer]).toEqual([moves, false]);
 });
 
+test('leaderships are balanced although stalled moves take all slots of a host', () => {
+  const planner = new Planner('a b c').create(100).join('d');
+  follow(planner, 2, 'd');
+  const changes = planner.listings
+    .filter(({ voters }) => !voters.includes('d'))
+    .map(({ name, number, revision }) => ({ name, number, revision, leader: 'a' }));
+  planner.apply({ op: 'place', changes, seenIndex: planner.catalogue.index });
+  follow(planner, 1, 'd');
+  const leaders = planner.leaders.slice(0, 3);
+  expect(Math.max(...leaders) - Math.min(...leaders)).toBeLessThanOrEqual(1);
+  expect([planner.moves, planner.hasTimer]).toEqual([16, false]);
+});
+
 test('a group that starts nowhere tries each host once', () => {
   const planner = new Planner('a b c').create(1).join('d e f').lose('c');
   follow(planner, 10, 'd e f');
