@@ -43,9 +43,8 @@ export async function forceNewCluster(
 export function checkDropped(lost: readonly Listing[], consent: string): void {
   if (lost.every(({ copies }) => copies === undefined)) return;
   const names = nameSome(lost.map(({ name }) => name).sort());
-  const text = `nothing was changed: the recovery would drop ${lost.length} of the groups (${names}), which this host lacks`;
-  const advice =
-    'First call host.backup(directory, { stale: true }) on the other survivors, and keep their directories';
+  const text = `nothing was changed: the recovery would drop ${lost.length} of the groups (${names}), which this host lacks or had not finished copying`;
+  const advice = 'First call host.backup(directory, { stale: true }) on the survivors, and keep their directories';
   throw new GraftError('UNSAFE_CHANGE', `${text}. ${advice}. Then repeat this with ${consent}`);
 }
 

@@ -2,7 +2,7 @@ import { GraftError } from '../base/errors.js';
 import type { GroupNumber, NodeId } from '../base/names.js';
 import type { CatalogueCommand, Listing } from '../core/host/catalogue-records.js';
 import { isPinnedToOthers } from '../core/host/catalogue-state.js';
-import { memberAt } from '../core/membership/configuration.js';
+import { judgeSurvivingCopy, type RecoveryOutcome, type SurvivingCopy } from '../core/host/surviving-copies.js';
 import { isRecoveryEntry } from '../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import { jsonCodec } from '../replica/json-codec.js';
@@ -20,8 +20,6 @@ import { CatalogueMachine } from './catalogue-machine.js';
 
 /** The copies that are recovered together share a sync. */
 const COPIES_AT_ONCE = 128;
-
-type CopyOutcome = 'recovered' | 'incomplete' | 'lost';
 
 export interface HostRecoveryOptions extends Pick<RecoveryTarget, 'clock' | 'rng'> {
   /** Gets the groups that would be dropped, before anything is written. It throws to prevent the recovery. */
@@ -52,19 +50,19 @@ export async function recoverHost(
   };
   try {
     const listings = await withLog(0, (log) => readListings(log, clock));
-    const outcomes = new Map<Listing, CopyOutcome>();
-    const visitCopies = (action: (log: RecoveringLog) => Promise<unknown>): Promise<void> =>
+    const outcomes = new Map<Listing, RecoveryOutcome>();
+    const visitCopies = (action?: (log: RecoveringLog) => Promise<unknown>): Promise<void> =>
       forEachAtOnce(listings, COPIES_AT_ONCE, async (listing) => {
-        const visit = async (log: RecoveringLog): Promise<CopyOutcome> => {
-          const outcome = judgeCopy(log, owner.id);
-          if (outcome !== 'lost') await action(log);
+        const visit = async (log: RecoveringLog): Promise<RecoveryOutcome> => {
+          const outcome = judgeSurvivingCopy(listing, await readCopy(log, owner.id));
+          if (outcome !== 'lost') await action?.(log);
           return outcome;
         };
         const { number } = listing;
         outcomes.set(listing, shared.has(number) ? await withLog(number, visit).catch(lostIfDamaged) : 'lost');
       });
     if (review !== undefined) {
-      await visitCopies((log) => log.readContent());
+      await visitCopies();
       review(listings.filter((listing) => outcomes.get(listing) === 'lost'));
     }
     const { lastIndex, formerMembers } = await withLog(0, (log) => log.force());
@@ -106,16 +104,15 @@ async function readListings(log: RecoveringLog, clock: Clock): Promise<readonly 
   return [...machine.listings.values()];
 }
 
-/** A copy without entries is lost even if it has a seat, since the others may have committed without it. */
-function judgeCopy(log: RecoveringLog, id: NodeId): CopyOutcome {
+async function readCopy(log: RecoveringLog, id: NodeId): Promise<SurvivingCopy> {
   const { storageId, nextIndex, snapshot, voters } = log.stored;
-  if (nextIndex === 1 && snapshot === undefined) return 'lost';
-  const role = voters && memberAt(voters, { voter: id, storageId })?.role;
-  return role === 'voter' || role === 'learner' ? 'recovered' : 'incomplete';
+  const { votersInLog, snapshotVoters } = await log.readContent();
+  const lists = [voters, votersInLog.at(-1)?.voters ?? snapshotVoters];
+  return { own: { voter: id, storageId }, isEmpty: nextIndex === 1 && snapshot === undefined, lists };
 }
 
 /** Any other error may pass, and must not cost a group. */
-function lostIfDamaged(error: unknown): CopyOutcome {
+function lostIfDamaged(error: unknown): RecoveryOutcome {
   if (error instanceof GraftError && error.code === 'LOG_CORRUPT') return 'lost';
   throw error;
 }

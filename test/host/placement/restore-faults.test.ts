@@ -1,6 +1,7 @@
 // Backups and restores that meet a second fault, databases or calls (docs/internals/groups.md, rules G27, G29 and G30).
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Catalogue } from '../../../src/host/catalogue.js';
+import { checkDropped } from '../../../src/host/force-new-cluster.js';
 import { recoverHost } from '../../../src/host/host-recovery.js';
 import { Replica } from '../../../src/host/index.js';
 import { fileIn, Ledger } from '../../replica/persistent/ledger.js';
@@ -105,6 +106,26 @@ test('the groups of two stopped survivors are united by recovering each of them'
   await expect(hosts.settle(hosts.host('x').call(lost[0], 'early'))).rejects.toThrow(/awaits its restore/);
   expect((await restoreAll(hosts, 'a', directory)).restored).toEqual(lost);
   expect(await hosts.settle(callAll(null))).toEqual(ledgersOf('saved'));
+});
+
+test('a recovery drops a half-filled copy only with consent, and the group then comes from its backup', async () => {
+  const hosts = await ZonedHosts.start('a b c');
+  await hosts.fill(1);
+  const { directory } = await backUp(hosts, 'a');
+  void hosts.any.refill('g0');
+  await hosts.until(() => hosts.any.peek('g0') === undefined);
+  await hosts.until(() => hosts.any.peek('g0')?.replica.election.status().replica.appliedIndex > 0);
+  for (const id of hosts.ids) hosts.kill(id);
+  const recover = (review) =>
+    hosts.settle(recoverHost(hosts.disks.get('a'), { cluster: 'shop', id: 'a' }, { clock: hosts.clock, review }));
+  await expect(recover((lost) => checkDropped(lost, 'force'))).rejects.toMatchObject(
+    errorWith('UNSAFE_CHANGE', /"g0"/),
+  );
+  for (const _ of [1, 2]) expect((await recover()).groups).toMatchObject({ recovered: 0, lost: ['g0'] });
+  await hosts.start('a');
+  await expect(hosts.settle(hosts.any.open('g0'))).rejects.toThrow(/awaits its restore/);
+  expect((await restoreAll(hosts, 'a', directory, { copies: 1 })).restored).toEqual(['g0']);
+  await hosts.expectData();
 });
 
 test('a stale backup has the writes that the copy of the calling host lacks', async () => {
