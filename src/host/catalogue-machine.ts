@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import {
   CATALOGUE_VERSION,
   type CatalogueCommand,
@@ -21,6 +22,16 @@ export class CatalogueMachine extends CatalogueState implements StateMachine<Cat
     const result = super.apply(command, entry);
     this.onChange(command);
     return result;
+  }
+
+  /**
+   * Covers the loads from which hosts are chosen, so a host that chooses differently shows at that entry (rule G22, choosing).
+   * Release 0.3 sends no checksum of the state, and is not compared. Another formula needs a new version of the machine.
+   */
+  stateChecksum(): number {
+    const { listings, reservations, retirements, profiles, loads } = this;
+    const hosts = [...profiles.keys()].sort().map((id) => [id, loads.copiesOn(id), loads.leadersOn(id)]);
+    return crc32(JSON.stringify([listings.size, reservations.size, retirements.size, hosts]));
   }
 
   snapshot(): readonly Uint8Array[] {

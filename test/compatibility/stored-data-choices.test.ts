@@ -29,6 +29,7 @@ test.each([
     expect(outcomeOf(machine, step), line).toEqual(step.outcome);
     machine = afterCommand(machine);
   }
+  expect(machine.stateChecksum()).toBe(1_586_616_041);
   // The order of a listing's fields depends on when the host has restarted.
   const chunks = machine.snapshot().map((chunk) => JSON.parse(new TextDecoder().decode(chunk)));
   expect(chunks).toEqual(linesOf('snapshot.jsonl').map((line) => JSON.parse(line)));

@@ -1,5 +1,6 @@
 // docs/internals/groups.md, rule G22, choosing.
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { CatalogueMachine } from '../../../src/host/catalogue-machine.js';
 import { ReplicatedMap } from '../../../src/host/index.js';
 import { FAILOVER_MS, problemsOf } from '../operations/scenarios.js';
 import { ZonedHosts, zonesOf } from './clusters.js';
@@ -109,6 +110,21 @@ test('too few hosts and full hosts are refused, and more hosts hold more groups 
 
 test.each([{ copies: 2 }, { copies: '3' }, { zone: '' }, { repairAfterMs: 5 }])('%o is refused', async (options) => {
   await expect(ZonedHosts.start('a', options)).rejects.toMatchObject({ code: 'INVALID_OPTION' });
+});
+
+test('a host whose catalogue chooses other hosts for a group closes as diverged', async () => {
+  const hosts = await ZonedHosts.start('a b c', { copies: 1 });
+  await hosts.fill(3);
+  const { apply } = CatalogueMachine.prototype;
+  let creations = 0;
+  const spy = vi.spyOn(CatalogueMachine.prototype, 'apply').mockImplementation(function (command, entry) {
+    if (command.op !== 'create') return apply.call(this, command, entry);
+    return apply.call(this, { ...command, choice: { ...command.choice, hosts: [++creations < 3 ? 'a' : 'b'] } }, entry);
+  });
+  onTestFinished(() => spy.mockRestore());
+  hosts.place('tenant').catch(() => undefined);
+  await hosts.clock.advance(5_000);
+  expect(hosts.errors.filter(({ code }) => code === 'REPLICA_DIVERGED')).toHaveLength(1);
 });
 
 test('voters and copies exclude each other', async () => {
