@@ -104,8 +104,9 @@ export class BackupTransfers {
     const response = decodeAdminResponse(outcome.payload);
     if (response === undefined) throw malformed(`the response of host ${to}`);
     const { code, message } = response.fields;
-    if (typeof code === 'string') throw new GraftError(code as GraftErrorCode, `on host ${to}: ${message}`);
-    return response;
+    if (code === undefined) return response;
+    if (typeof code !== 'string' || typeof message !== 'string') throw malformed(`the response of host ${to}`);
+    throw new GraftError(code as GraftErrorCode, `on host ${to}: ${message}`);
   }
 
   // ---------------------------------------------------------------- the serving host
@@ -125,6 +126,7 @@ export class BackupTransfers {
 
   async #serve(from: NodeId, number: GroupId['number'], args: JsonObject): Promise<Uint8Array> {
     const { op, stream, name, stale } = args;
+    if (typeof stream !== 'number') throw malformed(`the request of host ${from}`);
     const key = `${from} ${stream}`;
     assertOpen(this.#host, 'backup');
     switch (op) {
@@ -144,6 +146,8 @@ export class BackupTransfers {
   }
 
   async #open(key: string, group: GroupId, stale: boolean): Promise<Uint8Array> {
+    // It would replace a stream without closing it.
+    if (this.#uploads.has(key)) throw malformed('the number of a new stream');
     if (this.#uploads.size >= MAX_UPLOADS) {
       throw new GraftError('BUSY', `${MAX_UPLOADS} backups of groups are being sent to other hosts: try again later`);
     }

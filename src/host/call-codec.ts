@@ -1,6 +1,7 @@
 import { causeText, GraftError, isError } from '../base/errors.js';
 import { describe, type NodeId } from '../base/names.js';
 import { JsonCheck } from '../replica/json-codec.js';
+import { INVALID, matching, objectWith, parseJsonObject } from '../transport/json.js';
 
 /** The kind of the requests that carry a call. */
 export const CALL_KIND = 'call';
@@ -15,6 +16,13 @@ interface ErrorFields {
 type CallAnswer = { readonly response?: unknown } | { readonly error: ErrorFields; readonly hasReturned: boolean };
 
 const MAX_FIELD_LENGTH = 2_000;
+const readText = matching((value): value is string => typeof value === 'string');
+const readError = objectWith<ErrorFields>({
+  name: readText,
+  message: readText,
+  // JSON turns a code that is not finite into null.
+  code: (value) => (typeof value === 'string' || typeof value === 'number' ? value : undefined),
+});
 
 /**
  * The JSON of calls and their answers (docs/reference/formats.md). Local calls pass through it too, so that a program behaves
@@ -23,7 +31,6 @@ const MAX_FIELD_LENGTH = 2_000;
 export class CallCodec {
   readonly #limits: { readonly maxPayloadBytes: number };
   readonly #checks = { request: new JsonCheck('request'), response: new JsonCheck('response') };
-  readonly #decoder = new TextDecoder();
 
   constructor(limits: { readonly maxPayloadBytes: number }) {
     this.#limits = limits;
@@ -34,8 +41,10 @@ export class CallCodec {
     return this.#encode('request', request, [`"name":${JSON.stringify(name)}`]);
   }
 
-  decodeRequest(payload: Uint8Array): { readonly name: string; readonly request?: unknown } {
-    return JSON.parse(this.#decoder.decode(payload));
+  /** `name` is undefined if the payload is malformed. */
+  decodeRequest(payload: Uint8Array): { readonly name: string | undefined; readonly request: unknown } {
+    const { name, request } = parseJsonObject(payload) ?? {};
+    return { name: typeof name === 'string' ? name : undefined, request };
   }
 
   /** A response that cannot be sent becomes an error. */
@@ -60,12 +69,16 @@ export class CallCodec {
 
   /**
    * The error of `serve` is never thrown as it is: a `BUSY` from its second write would invite a retry of the first.
-   * @throws GraftError `CALL_FAILED`.
+   * @throws GraftError `CALL_FAILED`; `OUTCOME_UNKNOWN` if the payload is malformed.
    */
   decodeResponse(payload: Uint8Array, { name, host }: { readonly name: string; readonly host: NodeId }): unknown {
-    const answer: CallAnswer = JSON.parse(this.#decoder.decode(payload));
-    if (!('error' in answer)) return answer.response;
-    const { error, hasReturned } = answer;
+    const { response, error: fields, hasReturned } = parseJsonObject(payload) ?? { error: null };
+    if (fields === undefined) return response;
+    const error = readError(fields);
+    if (error === INVALID) {
+      const text = `the call to group ${describe(name)} may have run, but the response of host ${host} is malformed`;
+      throw new GraftError('OUTCOME_UNKNOWN', `${text}: repeat it only if it is idempotent`);
+    }
     const how = hasReturned ? 'but its response cannot be delivered' : 'and serve threw';
     const text = `the call to group ${describe(name)} ran on host ${host}, ${how}: ${error.message}`;
     throw new GraftError('CALL_FAILED', text, { cause: Object.assign(new Error(error.message), error) });

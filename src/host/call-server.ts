@@ -65,9 +65,11 @@ export class CallServer<Group> {
   async #onDrain({ group, payload }: SessionRequest): Promise<RequestOutcome> {
     const { groups, clock, reconciler, settings } = this.#host;
     const { timeoutMs } = settings.catalogue;
+    const asked = Number(Buffer.from(payload).toString());
+    if (!Number.isSafeInteger(asked)) return notRun('has received a malformed request to drain');
     const copy = groups.copies.get(group);
     if (copy !== undefined) {
-      const version = Math.max(Number(Buffer.from(payload).toString()), this.#leaving.get(copy)?.version ?? 0);
+      const version = Math.max(asked, this.#leaving.get(copy)?.version ?? 0);
       this.#leaving.set(copy, { version, untilMs: clock.nowMs() + 2 * timeoutMs });
       await reconciler.until(copy.name, () => !this.running.has(copy.name), { timeoutMs });
     }
@@ -80,6 +82,7 @@ export class CallServer<Group> {
     if (serve === undefined) return notRun('was started without the option serve');
     if (reconciler.isStopped) return notRun('is closing');
     const { name, request } = this.#codec.decodeRequest(payload);
+    if (name === undefined) return notRun('has received a malformed call');
     const copy = groups.get(name);
     if (copy === undefined || !this.isMeant(copy, group)) return notRun('has no copy');
     const { handle, failure } = copy;

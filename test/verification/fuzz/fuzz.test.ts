@@ -6,6 +6,7 @@ import { codecTarget } from './codec-target.js';
 import { fuzz } from './fuzzer.js';
 import { logTarget } from './log-target.js';
 import { poolTarget } from './pool-target.js';
+import { requestsTarget } from './requests-target.js';
 import { Source } from './source.js';
 
 const SURROUNDINGS = { fixtures: fileURLToPath(new URL('../../fixtures/go-graft', import.meta.url)), natsUrl: '' };
@@ -20,6 +21,13 @@ test('whatever the bytes, a host reads a bundle that it would read again, or say
   const { finding, outcomes } = await fuzz(bundleTarget, SURROUNDINGS, { seed: 1, cases: 2_000 });
   expect(finding).toBeUndefined();
   expect(Object.keys(outcomes).sort()).toEqual(['MALFORMED_MESSAGE', 'taken']);
+});
+
+test('a host takes or refuses any request or response of another host, and leaves no stream open', async () => {
+  const { finding, outcomes } = await fuzz(requestsTarget, SURROUNDINGS, { seed: 1, cases: 1_000 });
+  expect(finding).toBeUndefined();
+  const kinds = ['call', 'download', 'response', 'session', 'upload'];
+  expect(Object.keys(outcomes).sort()).toEqual(kinds.flatMap((kind) => [`${kind} refused`, `${kind} taken`]));
 });
 
 test('whatever the file, a log reads a state that it would read again, or refuses with a code and leaves it be', async () => {

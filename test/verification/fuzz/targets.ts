@@ -6,6 +6,7 @@ import { kvTarget } from './kv-target.js';
 import { logTarget } from './log-target.js';
 import { poolTarget } from './pool-target.js';
 import { replicaTarget } from './replica-target.js';
+import { requestsTarget } from './requests-target.js';
 import { subjectsTarget } from './subjects-target.js';
 import type { Target } from './target.js';
 
@@ -17,6 +18,7 @@ export const TARGETS: readonly Target[] = [
   httpTarget,
   replicaTarget,
   bundleTarget,
+  requestsTarget,
   kvTarget,
   subjectsTarget,
 ];
