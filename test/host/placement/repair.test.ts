@@ -130,6 +130,19 @@ test('nats-server#4396, pd#7584: all hosts are replaced in turn, and no group ev
   await untilHealthy(hosts);
 });
 
+test('scylladb#21969, redpanda#1656: calls work after the largest zone has taken the quorum of the catalogue', async () => {
+  const hosts = await ZonedHosts.start('e1 e2 e3 n1 w1', { serve: (map) => map.get('name') });
+  await hosts.fill(3);
+  await hosts.untilResting();
+  const callAll = () => hosts.settle(Promise.all(hosts.names.map((name) => hosts.any.call(name, null))));
+  for (const id of ['e1', 'e2', 'e3']) hosts.kill(id);
+  await hosts.clock.advance(3_000);
+  expect(await callAll()).toEqual(hosts.names);
+  for (const id of hosts.ids) hosts.kill(id);
+  for (const id of ['n1', 'w1']) await hosts.start(id);
+  expect([await callAll(), hosts.any.election.leader]).toEqual([hosts.names, undefined]);
+});
+
 test('cockroach#12768: a group waits for a zone that fails with two of its four voters, and then ends its move', async () => {
   const hosts = await ZonedHosts.start('e1 e2 n1 w1 w2', { start: startKeepingDriver });
   await hosts.fill(1, { voters: ['e1', 'n1', 'w1'] });
