@@ -15,7 +15,7 @@ import {
 import { ForeignCopies } from './foreign-copies.js';
 import { byName, FILES_AT_ONCE, failureOf } from './group-backups.js';
 import type { GroupCalls } from './group-calls.js';
-import { assertOpen, type HostParts, lastingRefusal, settlingMs } from './host-parts.js';
+import { assertOpen, confirmReachability, type HostParts, lastingRefusal, settlingMs } from './host-parts.js';
 import type { RestoreAllOptions } from './options.js';
 import { MAX_SLOTS } from './pace.js';
 
@@ -144,6 +144,8 @@ export class ClusterRestore<Group> {
     const wanted = groups.filter((group) => !this.#isSkipped(group)).map((group) => this.#placed(group));
     if (wanted.every(({ copies }) => copies === undefined)) return;
     await calls.untilRegistered(signal);
+    // A call is often repeated because its host has died. A group that is placed on that host could not be committed.
+    await confirmReachability(this.#host, { signal });
     const refusal = await lastingRefusal(this.#host, () => capacityRefusal(facts, wanted), { signal });
     if (refusal !== undefined) throw refusal;
   }
