@@ -109,7 +109,7 @@ test('a move and a removal print their progress, and the list outlasts the quoru
   );
   await until('status', { stdout: expect.stringContaining('; 1 moving') });
   expect(await graft(move, held)).toMatchObject({
-    ...failing(0, /^moving "tenant": its copy on w2 has to catch up\n/),
+    ...failing(0, /^moving "tenant": its copy on w2 has not joined the group yet\n/),
     ...printing(0, /at its target.*target +e1, n1, w2/s),
   });
   expect(await graft('groups move tenant --copies 3')).toMatchObject({ code: 0 });
