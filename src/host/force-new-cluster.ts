@@ -36,16 +36,15 @@ export async function forceNewCluster(
 }
 
 /**
- * Rule G30: a survivor lacks most groups with `copies`, which may be intact on other hosts. Other groups need no consent, as in
+ * Rule G19: a survivor lacks most groups with `copies`, which may be intact on other hosts. Other groups need no consent, as in
  * release 0.3.
  * @param consent the option or flag that overrides this check.
  */
 export function checkDropped(lost: readonly Listing[], consent: string): void {
   if (lost.every(({ copies }) => copies === undefined)) return;
   const names = nameSome(lost.map(({ name }) => name).sort());
-  const text = `nothing was changed: the recovery would drop ${lost.length} of the groups (${names}), which this host lacks`;
-  const advice =
-    'First call host.backup(directory, { stale: true }) on the other survivors, and keep their directories';
+  const text = `nothing was changed: the recovery would drop ${lost.length} of the groups (${names}), which this host lacks or had not finished copying`;
+  const advice = 'First call host.backup(directory, { stale: true }) on the survivors, and keep their directories';
   throw new GraftError('UNSAFE_CHANGE', `${text}. ${advice}. Then repeat this with ${consent}`);
 }
 

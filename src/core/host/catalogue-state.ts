@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import { AwaitedGroups } from './awaited-groups.js';
+import { AwaitedGroups, isBarrierName } from './awaited-groups.js';
 import {
   type CatalogueCommand,
   type CatalogueEntry,
@@ -92,6 +92,11 @@ export class CatalogueState {
     return reservation?.isPending ? reservation : undefined;
   }
 
+  /** Rule G29: whether a backup has, or may have, the data for this name. A new group would take its place. */
+  isCreationBlocked(name: string): boolean {
+    return this.awaited.has(name) || [...this.reservations.keys()].some(isBarrierName);
+  }
+
   /** Rises whenever a host leaves the group's target. */
   revisionOf({ revision = 0, voters }: Listing): number {
     return voters === undefined ? Math.max(revision, this.#removals.hostsRevision ?? 0) : revision;
@@ -155,6 +160,8 @@ export class CatalogueState {
         return this.#commit(command);
       case 'stage':
         return this.#stage(command, entry);
+      case 'stopped':
+        return this.#stopped(command);
       case 'commit':
         return this.#commit(command);
       case 'cancel':
@@ -193,7 +200,7 @@ export class CatalogueState {
 
   #create(command: Command<'create'>, entry: CatalogueEntry): Listing | undefined {
     const { name, seats, choice, limit, seenIndex } = command;
-    if (this.awaited.has(name)) return undefined;
+    if (this.isCreationBlocked(name)) return undefined;
     this.#checkLimit(name, choice === undefined ? limit : MAX_LISTED_GROUPS);
     const voters = this.#checkedHosts({ name, number: entry.index }, command);
     const staying = seats.filter(({ voter }) => (choice ? voters?.includes(voter) : !this.isRetired(voter, seenIndex)));
@@ -299,8 +306,16 @@ export class CatalogueState {
     this.#checkNotRetiring([reservation.by], seenIndex);
     const voters = this.#checkedHosts(restored, restored);
     const leader = hasReports(entry) ? this.#leaderAmong(voters, reservation) : undefined;
-    this.reservations.set(name, { ...reservation, firstTerm, voters, copies: choice?.copies, leader, isPending: true });
+    const stoppedOn = restored.awaitsStop && this.listings.get(name)?.copies !== undefined ? [] : undefined;
+    const placement = { voters, copies: choice?.copies, leader };
+    this.reservations.set(name, { ...reservation, firstTerm, ...placement, isPending: true, stoppedOn });
     return reservation;
+  }
+
+  #stopped({ name, number, id }: Command<'stopped'>): undefined {
+    const pending = this.pendingOf(name);
+    if (pending?.number !== number || pending.stoppedOn?.includes(id) !== false) return;
+    this.reservations.set(name, { ...pending, stoppedOn: [...pending.stoppedOn, id].sort() });
   }
 
   #commit({ name, number }: GroupId): Listing | undefined {
@@ -359,7 +374,7 @@ export class CatalogueState {
   }
 
   #checkLimit(name: string, limit: number): void {
-    const count = this.listings.size + this.reservations.size;
+    const count = this.listings.size + [...this.reservations.keys()].filter((each) => !isBarrierName(each)).length;
     if (count < limit) return;
     const text = `group ${describe(name)} was not created: there are ${count} groups`;
     const advice =

@@ -453,6 +453,86 @@ export const HOST_BUGS: readonly HostBug[] = [
       },
     },
   },
+  {
+    name: 'commits-beside-old-group',
+    rule: 'G27',
+    configuration: 'hosts-restore-cut-off',
+    breaks: INVARIANTS.oldStopped,
+    mutation: {
+      RestoreRules: class extends RestoreRules {
+        protected override hasOldGroupStopped(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'confirms-while-stopping',
+    rule: 'G27',
+    configuration: 'hosts-restore-cut-off',
+    breaks: INVARIANTS.oldStopped,
+    mutation: {
+      RestoreRules: class extends RestoreRules {
+        protected override runsOldReplica(): boolean {
+          return false;
+        }
+      },
+    },
+  },
+  {
+    name: 'deletes-last-database',
+    rule: 'G24',
+    configuration: 'hosts-corrupt-log',
+    breaks: INVARIANTS.databaseKept,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        override mayDeleteDatabase(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'creates-awaited-group',
+    rule: 'G29',
+    configuration: 'hosts-awaited',
+    breaks: INVARIANTS.awaited,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        override isCreationBlocked(): boolean {
+          return false;
+        }
+      },
+    },
+  },
+  {
+    name: 'withdraws-any-mark',
+    rule: 'G29',
+    configuration: 'hosts-awaited',
+    breaks: INVARIANTS.awaited,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        override apply(command: CatalogueCommand, entry: CatalogueEntry): CatalogueResult {
+          if (command.op === 'withdraw') this.awaited.delete(NAME);
+          return super.apply(command, entry);
+        }
+      },
+    },
+  },
+  {
+    name: 'abandoned-restore-unmarks',
+    rule: 'G29',
+    configuration: 'hosts-awaited',
+    breaks: INVARIANTS.awaited,
+    mutation: {
+      CatalogueState: class extends CatalogueState {
+        override apply(command: CatalogueCommand, entry: CatalogueEntry): CatalogueResult {
+          if (command.op === 'cancel') this.awaited.delete(NAME);
+          return super.apply(command, entry);
+        }
+      },
+    },
+  },
 ];
 
 export function findHostBug({ configuration, breaks, mutation }: HostBug) {

@@ -23,9 +23,14 @@ export interface Operation {
     | 'refill'
     | 'preempt'
     | 'restore'
+    /** The marks of `restoreAll`. Each host has a ticket of its own. */
+    | 'await'
+    | 'withdraw'
     | 'retire'
     | 'stay'
     | 'upgrade'
+    /** The only host stops with a corrupt log of the group, and is recovered. */
+    | 'recover'
     | 'kill';
   /** The voters, or the hosts that it concerns, one letter each. Default: a placement on all hosts. */
   readonly hosts?: string;
@@ -69,6 +74,10 @@ export function commandOf({ kind, hosts, copies }: Operation, facts: HostFacts):
     case 'restore':
       if ((listing && upgradeRefusal(facts, kind)) || restoreRefusal(facts, name, { voters })) return undefined;
       return { op: 'reserve', name, by: id, replace: true, limit: MAX_GROUPS };
+    case 'await':
+      return { op: kind, names: [name], ticket: 1 + all.indexOf(id) };
+    case 'withdraw':
+      return { op: kind, ticket: 1 + all.indexOf(id) };
     case 'retire':
       return removalRefusal(facts, required(voters)) ? undefined : { op: kind, ids: required(voters), voters: all };
     case 'stay':
@@ -132,6 +141,7 @@ function writeBackup(world: World, host: Host): void {
     seenIndex: call.seenIndex,
     voters: hosts === undefined ? undefined : idsOf(hosts),
     replace: isUpgraded,
+    awaitsStop: true,
   };
   host.call = { ...call, stage: 'staging' };
   world.send(host, 'call', { kind: 'propose', command: { op: isUpgraded ? 'stage' : 'publish', ...restored } });

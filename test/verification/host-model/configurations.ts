@@ -473,6 +473,41 @@ const ROWS: readonly (Omit<HostConfiguration, keyof typeof DEFAULTS> & Partial<H
     slow: ['call'],
     sometimes: ['place applied', 'host removed'],
   },
+  {
+    name: 'hosts-restore-cut-off',
+    purpose: 'the host of a group with copies learns late of the restore that replaces it',
+    setup: copiesOn('c'),
+    script: [{ kind: 'restore', hosts: 'a', on: 'a' }],
+    slow: ['apply c', 'stop c'],
+    faults: ['timeout'],
+    sometimes: ['stopped applied', 'commit applied', 'cancel applied'],
+  },
+  {
+    name: 'hosts-corrupt-log',
+    purpose: 'a recovery drops a group with a corrupt log, and its name is used again',
+    hosts: 1,
+    setup: groupOn('a'),
+    script: [{ kind: 'recover' }, { kind: 'create' }, { kind: 'remove' }],
+    slow: ['disk'],
+    faults: ['crash'],
+    sometimes: ['database kept', 'database deleted'],
+  },
+  {
+    name: 'hosts-awaited',
+    purpose: 'two calls mark a name, one withdraws and one restores, while a request creates it',
+    hosts: 2,
+    setup: [{ kind: 'upgrade' }],
+    script: [
+      { kind: 'await', on: 'a' },
+      { kind: 'await', on: 'b' },
+      { kind: 'withdraw', on: 'b' },
+      { kind: 'create', hosts: 'b', on: 'b' },
+      { kind: 'restore', hosts: 'a', on: 'a' },
+    ],
+    slow: ['call'],
+    faults: ['timeout'],
+    sometimes: ['withdraw applied', 'create applied', 'commit applied', 'cancel applied'],
+  },
 ];
 
 export const HOST_CONFIGURATIONS: readonly HostConfiguration[] = ROWS.map((row) => ({ ...DEFAULTS, ...row }));

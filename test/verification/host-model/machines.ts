@@ -46,8 +46,12 @@ export interface Catalogue {
   /** The fewest voters that the user has ever asked the listed group to have. */
   readonly fewestAsked: number;
   readonly everListed: readonly GroupNumber[];
-  /** The groups that a removal or a committed restore has discarded. */
+  /** The groups that a removal, a committed restore or a recovery has discarded. */
   readonly discarded: readonly GroupNumber[];
+  /** Those that a recovery has discarded. Nobody has asked to delete their data. */
+  readonly dropped?: readonly GroupNumber[];
+  /** The tickets of the calls that rely on the name staying free for their restore. */
+  readonly tickets: readonly number[];
   readonly refilled: readonly NodeId[];
   /** The hosts whose refill has neither ended nor been superseded by a new target. */
   readonly unemptied: readonly NodeId[];
@@ -105,6 +109,7 @@ export class Machines {
       fewestAsked: 0,
       everListed: [],
       discarded: [],
+      tickets: [],
       refilled: [],
       unemptied: [],
       retiredIn: undefined,
@@ -190,7 +195,8 @@ export class Machines {
       if (error instanceof GraftError) return undefined;
       throw error;
     }
-    if (contentOf(state) === contentOf(before.state)) return id;
+    // A call relies on its mark even if the catalogue has ignored it.
+    if (command.op !== 'await' && contentOf(state) === contentOf(before.state)) return id;
     return this.catalogueId({ ...before, state, ...historyAfter(before, command, index) });
   }
 }
@@ -206,6 +212,7 @@ function historyAfter(before: Catalogue, command: CatalogueCommand, index: numbe
       asked,
       fewestAsked: asked ?? hosts.length,
       everListed: [...everListed, number],
+      tickets: [],
       refilled: [],
       unemptied: [],
     };
@@ -218,7 +225,13 @@ function historyAfter(before: Catalogue, command: CatalogueCommand, index: numbe
     case 'commit':
       return { ...listing(command.number, before.state.reservations.get(NAME)?.voters?.length), discarded: everListed };
     case 'remove':
-      return { discarded: everListed };
+      return { discarded: everListed, tickets: [] };
+    case 'await':
+      return before.state.listings.has(NAME) ? {} : { tickets: [...before.tickets, command.ticket] };
+    case 'withdraw':
+      return { tickets: before.tickets.filter((ticket) => ticket !== command.ticket) };
+    case 'recover':
+      return { discarded: everListed, dropped: command.lost };
     case 'move':
       return {
         unemptied: [],

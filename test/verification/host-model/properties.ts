@@ -4,9 +4,12 @@ import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.
 export const INVARIANTS = {
   voterKept: "a voter's copy is never deleted",
   writeKept: 'no acknowledged write is lost',
+  databaseKept: 'a corrupt log does not cost the database',
+  awaited: 'a name that awaits its restore is not created',
   readable: 'a committed restore is readable',
   replicated: 'a committed restore is on a majority',
   withheld: 'a restore serves nothing before it commits',
+  oldStopped: 'a group with copies has stopped when it is replaced',
   moveKeepsVoters: 'a move keeps the number of voters',
   plannedChange: 'a plan replaces one host of a group with copies',
   refillKeepsVoters: 'a refill leaves two voters',
@@ -25,6 +28,7 @@ export type Situation =
   | 'call refused'
   | 'plan ignored'
   | 'copy deleted'
+  | `database ${'deleted' | 'kept'}`
   | 'diverged copy deleted'
   | 'member rejoined'
   | 'member replaced'
