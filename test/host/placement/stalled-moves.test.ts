@@ -46,7 +46,7 @@ test('leaderships are balanced although stalled moves take all slots of a host',
   follow(planner, 1, 'd');
   const leaders = planner.leaders.slice(0, 3);
   expect(Math.max(...leaders) - Math.min(...leaders)).toBeLessThanOrEqual(1);
-  expect([planner.moves, planner.hasTimer]).toEqual([16, false]);
+  expect([planner.moves, planner.hasTimer]).toEqual([4, false]);
 });
 
 test('a group that starts nowhere tries each host once', () => {
