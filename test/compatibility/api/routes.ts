@@ -1,6 +1,6 @@
 import { request } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
-import { freePort } from '../../../scripts/free-port.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import type { ConsumerProject } from '../consumer-project.js';
 import { captures, type Surface } from './surface.js';
 
