@@ -1,6 +1,8 @@
 /**
  * Leader election for Node.js services: RAFT's election, with a lease, over a transport of one's choice.
  * Drivers are in `graft-election/nats`, `graft-election/http` and, for tests, `graft-election/testing`.
+ *
+ * @packageDocumentation
  */
 
 export { GraftError, type GraftErrorCode } from './base/errors.js';

@@ -48,6 +48,7 @@ export const TIMINGS_GROUP: OptionGroup = {
   } satisfies OptionTable<Timings>,
 };
 
+/** The timings of a node that is given none. docs/operations/timings.md explains when to choose others. */
 export const DEFAULT_TIMINGS: Omit<Timings, 'requestIntervalMs'> = Object.freeze({
   electionTimeoutMinMs: 500,
   electionTimeoutMaxMs: 1000,

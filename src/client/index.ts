@@ -2,6 +2,8 @@
  * Queries a cluster and sends it commands from outside (`graft-election/client`). The transport is a
  * `NatsInquirer` of `graft-election/nats`, an `HttpInquirer` of `graft-election/http`, or a `GrpcInquirer` of
  * `graft-election/grpc`. `KvClient` reads and writes the map of `graft kv`.
+ *
+ * @packageDocumentation
  */
 
 export type { BackupProgress, SnapshotStream } from '../base/backups.js';

@@ -7,6 +7,8 @@
  * - `ReplicaHost` runs thousands of either in one process, each with its own log.
  *
  * docs/guide/replicas.md is for users, and docs/internals/replication.md has the rules.
+ *
+ * @packageDocumentation
  */
 
 export type { BackupProgress, SnapshotStream } from '../base/backups.js';

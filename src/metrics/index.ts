@@ -1,4 +1,8 @@
-/** Prometheus metrics of nodes and pools (`graft-election/metrics`). Needs `@prometheus-io/client` or `prom-client`. */
+/**
+ * Prometheus metrics of nodes and pools (`graft-election/metrics`). Needs `@prometheus-io/client` or `prom-client`.
+ *
+ * @packageDocumentation
+ */
 export { NodeMetrics, type NodeMetricsOptions, type Watched, type WatchedMap } from './node-metrics.js';
 export { PoolMetrics, type WatchedMember, type WatchedVoter } from './pool-metrics.js';
 export type {

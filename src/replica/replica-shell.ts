@@ -48,8 +48,8 @@ interface HardStateWrite {
 }
 
 /**
- * The shell of a `Replica`: runs a {@link RaftGroup}, and performs its effects. The election's side of that is in {@link
- * Shell}.
+ * The shell of a `Replica`: runs a {@link RaftGroup}, and performs its effects. The election's side of that is in
+ * {@link Shell}.
  *
  * ```text
  * Proposals, ReplicaChannel, ReplicaLog --> StepLoop --> step() --> RaftGroup

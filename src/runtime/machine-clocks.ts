@@ -7,8 +7,8 @@ export interface MachineClocks {
   /** Wall time. It advances while the machine is suspended, but operators and time services adjust it. */
   wallMs(): number;
   /**
-   * Time since boot. It advances while the machine is suspended and cannot be set, but its resolution is {@link
-   * UPTIME_STEP_MS}, and it is a hundred times slower to read than the others. Only available on Linux.
+   * Time since boot. It advances while the machine is suspended and cannot be set, but its resolution is
+   * `UPTIME_STEP_MS`, and it is a hundred times slower to read than the others. Only available on Linux.
    */
   uptimeMs(): number | undefined;
 }

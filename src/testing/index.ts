@@ -1,12 +1,15 @@
 /**
- * `graft-election/testing`: tools for tests.
+ * `graft-election/testing`: simulated clocks, networks and clusters, and conformance tests for drivers and log storage.
+ * See docs/guide/testing.md.
  *
- * - `engine/` is the deterministic simulator. `nodes/` (`World`), `pools/` (`PoolWorld`) and `replicas/`
- *   (`simulateStateMachine`) are its scenarios.
- * - `clock/`, `network/` and `disk/` simulate the environment. Clocks and network can be used on their own.
- * - `linearizability.ts` checks the history that clients have observed.
- * - `driver-suite/` and `log-storage-suite/` are the conformance tests for an `RpcDriver` and a `LogStorage`.
+ * @packageDocumentation
  */
+
+// - `engine/` is the deterministic simulator. `nodes/` (`World`), `pools/` (`PoolWorld`) and `replicas/`
+//   (`simulateStateMachine`) are its scenarios.
+// - `clock/`, `network/` and `disk/` simulate the environment. Clocks and network can be used on their own.
+// - `linearizability.ts` checks the history that clients have observed.
+// - `driver-suite/` and `log-storage-suite/` are the conformance tests for an `RpcDriver` and a `LogStorage`.
 
 export type { Rng } from '../base/random.js';
 export { type Clock, systemClock, type Timer } from '../runtime/clock.js';

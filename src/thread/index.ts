@@ -1,10 +1,12 @@
 /**
  * `graft-election/thread`: a node in its own worker thread. It keeps leading while the main thread is busy.
  *
- * - `user/` is the user's thread. Begin with `ThreadedNode`, and `MainThreadSide` beneath it.
- * - `worker/` is the worker thread. Its `WorkerSide` runs an ordinary node.
- * - `between/` has the messages that the two exchange, and the memory that they share.
+ * @packageDocumentation
  */
+
+// - `user/` is the user's thread. Begin with `ThreadedNode`, and `MainThreadSide` beneath it.
+// - `worker/` is the worker thread. Its `WorkerSide` runs an ordinary node.
+// - `between/` has the messages that the two exchange, and the memory that they share.
 export type {
   GrpcDescription,
   HttpDescription,

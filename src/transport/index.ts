@@ -1,6 +1,8 @@
 /**
  * For authors of drivers (`graft-election/driver`): the interfaces to implement, the messages that they carry, and
  * their codec. The conformance tests are in `graft-election/testing`.
+ *
+ * @packageDocumentation
  */
 export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type {

@@ -17,7 +17,7 @@ export interface Frame {
   readonly number: FrameNumber;
   /** The latest epoch that each voter has reported. A voter accepts claims only if its own entry is current. */
   readonly epochs: readonly VoterEpoch[];
-  /** The claims that some voter has not acknowledged, at most {@link MAX_CLAIMS}. Usually empty. */
+  /** The claims that some voter has not acknowledged, at most `MAX_CLAIMS`. Usually empty. */
   readonly claims: readonly Claim[];
   /**
    * All shard groups in which the session wants a share (rule P12, fair share). Each heartbeat replaces the previous

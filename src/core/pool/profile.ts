@@ -11,7 +11,7 @@ export interface MemberProfile {
   /** {@link MemberMetadata} as JSON; empty if there is none. */
   readonly metadata: string;
   readonly isDraining: boolean;
-  /** At most {@link MAX_FAILURES}, the newest first. */
+  /** At most `MAX_FAILURES`, the newest first. */
   readonly failures: readonly WorkFailure[];
 }
 

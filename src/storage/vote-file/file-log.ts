@@ -22,7 +22,7 @@ interface OpenLog {
  * Keeps term and vote in a file that Go graft can also read and write (docs/internals/election.md, section 5). It needs
  * a POSIX file system: atomic rename, fsync, symbolic links and sockets. The directory must exist.
  *
- * While the file is open, `<file>.lock` and a socket `.graft-lock-…` exist next to it (see {@link FileLock}), as does
+ * While the file is open, `<file>.lock` and a socket `.graft-lock-…` exist next to it (docs/internals/storage.md), as does
  * `<file>.tmp` during the first save.
  */
 export class FileLog implements TermLog {
@@ -45,7 +45,7 @@ export class FileLog implements TermLog {
     this.#fs = options?.fs ?? nodeFileSystem(process.platform);
   }
 
-  /** {@inheritDoc TermLog.open} Removes the remains of an unfinished save. */
+  /** See {@link TermLog.open}. Removes the remains of an unfinished save. */
   async open(): Promise<DurableState> {
     if (this.#open !== undefined) {
       throw new GraftError('LOG_LOCKED', `log ${this.#path} is already open in this process, pid ${process.pid}`);
@@ -77,7 +77,7 @@ export class FileLog implements TermLog {
   }
 
   /**
-   * {@inheritDoc TermLog.close} Waits for a save in flight, which must not land in a file that another process owns by
+   * See {@link TermLog.close}. Waits for a save in flight, which must not land in a file that another process owns by
    * then.
    */
   close(): Promise<void> {

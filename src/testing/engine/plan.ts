@@ -59,7 +59,7 @@ export type CommonFault =
    */
   | { readonly kind: 'crash'; readonly whom: Whom; readonly how: Death; readonly forMs: number }
   /**
-   * Like `crash`, but at this step of the next write. 0 is before it begins, {@link WRITE_STEPS} after it has ended.
+   * Like `crash`, but at this step of the next write. 0 is before it begins, `WRITE_STEPS` after it has ended.
    */
   | {
       readonly kind: 'crashAtWrite';

@@ -59,6 +59,7 @@ interface ControlledNode {
 /** The fields of every response. The node's status or an error is added to them. */
 type ControlResponse = { readonly v: number; readonly id: NodeId; readonly cluster: ClusterName };
 
+/** Encodes the body of a control request as UTF-8 JSON, with the version of the control protocol. */
 export function encodeQuestion({ to }: QuestionBody): Uint8Array {
   return new TextEncoder().encode(JSON.stringify({ v: CONTROL_VERSION, to }));
 }

@@ -157,12 +157,12 @@ export class GrpcRpcDriver implements RpcDriver, PeerChannelDriver {
     decodeFrame(encode(message).frame);
   }
 
-  /** {@inheritDoc PeerChannelDriver.openPeerChannel} A message has at most 1 MiB, and 127 KiB if it goes to an address. */
+  /** See {@link PeerChannelDriver.openPeerChannel}. A message has at most 1 MiB, and 127 KiB if it goes to an address. */
   openPeerChannel(receive: PeerReceiver, name?: string): PeerChannel {
     return this.#node.openChannel(receive, name);
   }
 
-  /** {@inheritDoc RpcDriver.setPeers} The nodes in the option `peers` always get broadcasts too. */
+  /** See {@link RpcDriver.setPeers}. The nodes in the option `peers` always get broadcasts too. */
   setPeers(peers: readonly DriverPeer[]): void {
     this.#node.table.setMembers(peers);
     this.#node.links?.listenToMembers();

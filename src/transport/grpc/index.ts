@@ -1,4 +1,8 @@
-/** The gRPC driver (`graft-election/grpc`). Nodes know each other's addresses and talk directly, without a broker. */
+/**
+ * The gRPC driver (`graft-election/grpc`). Nodes know each other's addresses and talk directly, without a broker.
+ *
+ * @packageDocumentation
+ */
 
 export type { CredentialOptions, HttpTlsOptions } from '../peers/credentials.js';
 export type { HttpListenOptions } from '../peers/options.js';

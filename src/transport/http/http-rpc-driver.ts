@@ -92,7 +92,7 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
     return this.#node.table.address;
   }
 
-  /** {@inheritDoc RpcDriver.setPeers} The nodes in the option `peers` always get broadcasts too. */
+  /** See {@link RpcDriver.setPeers}. The nodes in the option `peers` always get broadcasts too. */
   setPeers(peers: readonly DriverPeer[]): void {
     this.#node.table.setMembers(peers);
   }
@@ -115,7 +115,7 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
     this.#node.links?.send(to, this.#encode(message));
   }
 
-  /** {@inheritDoc PeerChannelDriver.openPeerChannel} A message has at most 1 MiB. */
+  /** See {@link PeerChannelDriver.openPeerChannel}. A message has at most 1 MiB. */
   openPeerChannel(receive: PeerReceiver, name?: string): PeerChannel {
     return this.#node.openChannel(receive, name);
   }

@@ -1,4 +1,8 @@
-/** The HTTP driver (`graft-election/http`). Nodes know each other's addresses and talk directly, without a broker. */
+/**
+ * The HTTP driver (`graft-election/http`). Nodes know each other's addresses and talk directly, without a broker.
+ *
+ * @packageDocumentation
+ */
 
 export type { CredentialOptions, HttpTlsOptions } from '../peers/credentials.js';
 export type { HttpListenOptions } from '../peers/options.js';

@@ -1,4 +1,8 @@
-/** The NATS driver (`graft-election/nats`), for connections of `nats` 2.x and `@nats-io/transport-node` 3.x. */
+/**
+ * The NATS driver (`graft-election/nats`), for connections of `nats` 2.x and `@nats-io/transport-node` 3.x.
+ *
+ * @packageDocumentation
+ */
 export {
   type NatsConnectionLike,
   type NatsConnectOptions,

@@ -135,7 +135,7 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
   }
 
   /**
-   * {@inheritDoc ChannelDriver.openChannel} All channels of a driver share its connection. The driver's own connection
+   * See {@link ChannelDriver.openChannel}. All channels of a driver share its connection. The driver's own connection
    * is closed with the last of them.
    * @throws GraftError `DRIVER_FAILED` with advice, as {@link init}.
    */

@@ -121,7 +121,7 @@ export class PeerInquirer implements Inquirer {
     }
   }
 
-  /** {@inheritDoc Inquirer.audience} It is empty while an endpoint is being asked, and grows as replicas name members. */
+  /** See {@link Inquirer.audience}. It is empty while an endpoint is being asked, and grows as replicas name members. */
   get audience(): readonly NodeId[] {
     return this.#pendingEndpoints.size > 0 ? [] : [...(this.#asked ?? this.#peers.keys())];
   }
@@ -142,7 +142,7 @@ export class PeerInquirer implements Inquirer {
     return reasons.join('; ') + (lacksCertificate ? '; no certificate was shown' : '');
   }
 
-  /** {@inheritDoc Inquirer.open} Rereads credential files, and rejects with `DRIVER_FAILED` if they are unusable. */
+  /** See {@link Inquirer.open}. Rereads credential files, and rejects with `DRIVER_FAILED` if they are unusable. */
   async open(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
     await this.#credentials.renew();

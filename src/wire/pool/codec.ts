@@ -25,7 +25,7 @@ export interface PoolQuestion {
   readonly member?: NodeId | undefined;
   /** Set by a member that wants a {@link LeadersReport} about {@link elections}, and no {@link Report}. */
   readonly lookUp?: number | undefined;
-  /** At most {@link MAX_LOOKED_UP}. */
+  /** At most `MAX_LOOKED_UP`. */
   readonly elections?: readonly ElectionName[] | undefined;
   /** A member's response, which the voter passes on to {@link asker}. */
   readonly triggerResponse?: PoolTriggerResponse | undefined;
@@ -104,10 +104,10 @@ export interface PoolReport {
   readonly electionCount: number;
   /** The number of elections that have a leader. */
   readonly ledCount: number;
-  /** At most {@link MAX_REPORTED} elections. Empty if the query was about all pools. */
+  /** At most `MAX_REPORTED` elections. Empty if the query was about all pools. */
   readonly elections: readonly ElectionReport[];
   /**
-   * The distribution of each shard group, over at most {@link MAX_REPORTED} members. Empty for a query about all pools.
+   * The distribution of each shard group, over at most `MAX_REPORTED` members. Empty for a query about all pools.
    */
   readonly spreads: readonly ShardSpread[];
   /** As many as fit. `undefined` if there are none, for a query about all pools, and from release 03c27d7. */

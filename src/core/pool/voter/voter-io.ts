@@ -34,8 +34,8 @@ export type VoterInput = { readonly nowMs: number } & (
  * An effect with `after` waits until that write and all earlier ones are durable. Nothing else waits: the runtime keeps
  * processing inputs during a write, and batches their records into the next one (rule P1, votes).
  *
- * To the voter, a failed write only takes longer. The runtime retries until one succeeds, possibly by writing {@link
- * VoterDurableState.records} to a new file. While the disk is full, this voter casts no new votes, and current leaders
+ * To the voter, a failed write only takes longer. The runtime retries until one succeeds, possibly by writing
+ * {@link VoterDurableState.records} to a new file. While the disk is full, this voter casts no new votes, and current leaders
  * keep their leases.
  */
 export type VoterEffect =

@@ -27,7 +27,7 @@ export class JetstreamBucketDriver implements BucketDriver {
   }
 
   /**
-   * {@inheritDoc BucketDriver.openBucket}
+   * See {@link BucketDriver.openBucket}.
    * @throws GraftError `BUCKET_UNFIT` if its settings could produce two leaders; `DRIVER_FAILED` with advice.
    */
   async openBucket(context: BucketContext, signal?: AbortSignal): Promise<OpenBucket> {
