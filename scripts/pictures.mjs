@@ -1,0 +1,36 @@
+// `npm run pictures`: regenerates the README's pictures from real runs.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ensureDependencies } from './ensure-dependencies.mjs';
+import { comparisonPlot } from './pictures/comparison.mjs';
+
+const USAGE = `npm run pictures -- failover
+    Starts three nodes and the dashboard, kills the leader, and takes a screenshot.
+
+npm run pictures -- kv [FILE]
+    Plots the JSON that \`npm run bench -- kv\` wrote (default .cache/bench/latest.json).`;
+
+const project = join(import.meta.dirname, '..');
+
+function save(name, content) {
+  writeFileSync(join(project, 'docs/images', name), content);
+  console.log(`Wrote docs/images/${name}`);
+}
+
+const [picture, ...args] = process.argv.slice(2);
+try {
+  if (picture === 'failover' && args.length === 0) {
+    ensureDependencies();
+    const { failoverScreenshot } = await import('./pictures/failover.mjs');
+    save('failover.png', await failoverScreenshot());
+  } else if (picture === 'kv' && args.length <= 1) {
+    const file = args[0] ?? join(project, '.cache/bench/latest.json');
+    save('kv-etcd.svg', comparisonPlot(JSON.parse(readFileSync(file, 'utf8'))));
+  } else {
+    console.log(USAGE);
+    process.exitCode = picture === '--help' ? 0 : 2;
+  }
+} catch (error) {
+  console.error(error.message);
+  process.exitCode = 1;
+}

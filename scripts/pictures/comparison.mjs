@@ -1,0 +1,88 @@
+// Plots `graft kv` against etcd. Bars start at parity on a logarithmic axis, so that half as fast is as long as twice as fast.
+
+const CASES = ['writes', 'reads'].flatMap((operation) =>
+  [1, 16, 256].map((count) => `${operation}, ${count} outstanding`),
+);
+const TRANSPORTS = [
+  { name: 'over NATS', color: '#0b5cad' },
+  { name: 'over HTTP', color: '#e69f00' },
+];
+/** `direction` puts the better side on the right in both panels. */
+const PANELS = [
+  { title: 'Throughput ÷ etcd’s', suffix: '', direction: 1, center: 320 },
+  { title: 'p99 latency ÷ etcd’s', suffix: ': p99', direction: -1, center: 620 },
+];
+const [WIDTH, TOP, ROW, BAR, LONGEST_BAR] = [780, 112, 40, 14, 98];
+const BOTTOM = TOP + ROW * CASES.length;
+
+/** Returns an SVG of a run of `npm run bench -- kv`. It has its own background, to be readable on light and dark pages. */
+export function comparisonPlot(run) {
+  if (run.tiny) throw new Error('The run was made with --tiny, so its figures mean nothing. Run the full benchmark.');
+  const rowOf = (figure) => {
+    const row = run.results?.kv?.rows.find((each) => each.figure === figure);
+    if (row?.value > 0 && row.beside?.value > 0) return row;
+    throw new Error(`The run does not compare "${figure}" with etcd. Run \`npm run bench -- kv\` with Go installed.`);
+  };
+  const bars = PANELS.flatMap((panel) =>
+    CASES.flatMap((title, line) =>
+      TRANSPORTS.map(({ name, color }, index) => {
+        const { value, beside } = rowOf(`${title}, ${name}${panel.suffix}`);
+        return { panel, color, ratio: value / beside.value, y: TOP + line * ROW + 5 + index * (BAR + 2) };
+      }),
+    ),
+  );
+  const scale = LONGEST_BAR / Math.max(1, ...bars.map(({ ratio }) => Math.abs(Math.log2(ratio))));
+  const etcd = rowOf(`${CASES[0]}, ${TRANSPORTS[0].name}`).beside.name;
+  const { cpu, node } = run.machine;
+  const height = BOTTOM + 40;
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" font-family="Helvetica, Arial, sans-serif" font-size="13" fill="#1f2328">`,
+    '<title>Throughput and p99 latency of graft kv, relative to etcd</title>',
+    rect({ x: 0, y: 0, width: WIDTH, height, fill: '#fff', rx: 8 }),
+    text(`graft kv beside ${etcd}, three nodes each`, { x: 18, y: 34, 'font-size': 17, 'font-weight': 'bold' }),
+    ...TRANSPORTS.flatMap(({ name, color }, index) => [
+      rect({ x: 490 + index * 142, y: 22, width: BAR, height: BAR, fill: color }),
+      text(`peers ${name}`, { x: 510 + index * 142, y: 34 }),
+    ]),
+    ...CASES.flatMap((title, line) => [
+      rect({ x: 18, y: TOP + line * ROW, width: WIDTH - 36, height: 1, fill: '#d8dee4' }),
+      text(title, { x: 18, y: TOP + line * ROW + 25 }),
+    ]),
+    ...bars.flatMap((bar) => drawBar(bar, scale)),
+    ...PANELS.flatMap(drawAxis),
+    text(`Logarithmic scale. Reads are linearizable. ${cpu}, Node.js ${node}.`, {
+      x: 18,
+      y: BOTTOM + 25,
+      'font-size': 12,
+      fill: '#59636e',
+    }),
+    '</svg>\n',
+  ].join('\n');
+}
+
+function drawAxis({ title, center }) {
+  return [
+    text(title, { x: center, y: TOP - 36, 'text-anchor': 'middle', 'font-size': 14, 'font-weight': 'bold' }),
+    text('← graft is slower', { x: center - 20, y: TOP - 10, 'text-anchor': 'end' }),
+    text('1×', { x: center, y: TOP - 10, 'text-anchor': 'middle' }),
+    text('graft is faster →', { x: center + 20, y: TOP - 10 }),
+    rect({ x: center - 0.5, y: TOP - 4, width: 1, height: BOTTOM - TOP + 4 }),
+  ];
+}
+
+function drawBar({ panel: { center, direction }, color, ratio, y }, scale) {
+  const length = Math.round(Math.log2(ratio) * direction * scale);
+  const [gap, anchor] = length < 0 ? [-5, 'end'] : [5, 'start'];
+  return [
+    rect({ x: center + Math.min(0, length), y, width: Math.abs(length), height: BAR, fill: color }),
+    text(`${ratio.toFixed(2)}×`, { x: center + length + gap, y: y + BAR - 2, 'text-anchor': anchor }),
+  ];
+}
+
+const attributesOf = (values) =>
+  Object.entries(values)
+    .map(([name, value]) => `${name}="${value}"`)
+    .join(' ');
+const rect = (attributes) => `<rect ${attributesOf(attributes)}/>`;
+const text = (content, attributes) =>
+  `<text ${attributesOf(attributes)}>${content.replaceAll('&', '&amp;').replaceAll('<', '&lt;')}</text>`;
