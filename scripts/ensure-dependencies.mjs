@@ -7,15 +7,15 @@ import { fileURLToPath } from 'node:url';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 
-/** Installs the development dependencies if they are missing or have other versions. Throws if that fails. */
-export function ensureDependencies() {
-  const reason = whyInstall(project);
+/** Installs the development dependencies of `folder` if they are missing or have other versions. Throws if that fails. */
+export function ensureDependencies(folder = project) {
+  const reason = whyInstall(folder);
   if (reason === undefined) return;
   console.error(`Installing the dependencies (${reason}) ...`);
   // With NODE_ENV=production, npm would leave out the tools that are needed here, were it not for `--include=dev`.
-  if (npm('ci', '--include=dev')) return;
+  if (npm(folder, 'ci', '--include=dev')) return;
   console.error('`npm ci` failed; trying `npm install`, without the lock file ...');
-  if (npm('install', '--include=dev', '--no-package-lock')) return;
+  if (npm(folder, 'install', '--include=dev', '--no-package-lock')) return;
   throw new Error('The dependencies could not be installed: see npm above. Is the registry reachable? Try `npm ci`.');
 }
 
@@ -45,7 +45,7 @@ function readPackages(path) {
   }
 }
 
-function npm(...args) {
+function npm(folder, ...args) {
   // Under `npm test`, this is the npm that runs the script. Another one may be first on the PATH.
   const own = process.env.npm_execpath;
   const [command, before] = own?.endsWith('npm-cli.js') ? [process.execPath, [own]] : ['npm', []];
@@ -54,7 +54,7 @@ function npm(...args) {
   const settings = ['--global=false', '--location=project', '--dry-run=false', '--include=optional'];
   // npm's output goes to stderr, since stdout belongs to the program that starts next.
   const { status } = spawnSync(command, [...before, ...args, ...settings, '--no-audit', '--no-fund'], {
-    cwd: project,
+    cwd: folder,
     stdio: ['ignore', process.stderr, process.stderr],
     shell: process.platform === 'win32' && command === 'npm',
   });

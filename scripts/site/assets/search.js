@@ -1,0 +1,12 @@
+// Puts Pagefind into TypeDoc's search dialog, which keeps its button and its shortcuts (/ and Ctrl-K).
+window.addEventListener('DOMContentLoaded', () => {
+  const element = document.createElement('div');
+  document.getElementById('tsd-search').replaceChildren(element);
+  document.getElementById('tsd-search-trigger').append('Search');
+  if (location.protocol === 'file:') {
+    element.textContent = 'The search needs a web server. Run: npm run docs -- --serve';
+    return;
+  }
+  // By default, short API pages that mention an error code outrank the long page that explains it.
+  new PagefindUI({ element, ranking: { pageLength: 0.1 }, showSubResults: true, showImages: false, pageSize: 8 });
+});

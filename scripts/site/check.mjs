@@ -1,0 +1,108 @@
+// `npm run docs -- --check`. These are not vitest tests, because `npm test` must not need the site's tools.
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { chromium } from 'playwright-core';
+import { ensureChromium } from '../ensure-chromium.mjs';
+import { serveSite } from './build.mjs';
+
+/** Uses the search, the sidebar and a link to source code, as a reader would. */
+export async function checkInBrowser(output) {
+  const browser = await chromium.launch({ executablePath: (await ensureChromium()).path });
+  const { server, url } = await serveSite(output);
+  try {
+    const page = await browser.newPage();
+    const errors = [];
+    page.on('pageerror', (error) => errors.push(error.message));
+    page.on('response', (response) => response.status() >= 400 && errors.push(`${response.url()} is missing`));
+    const follow = async (area, path) => {
+      await page.locator(`${area} a[href$="${path}"]`).first().click();
+      await page.waitForURL(({ pathname }) => pathname.endsWith(path));
+    };
+    const search = async (words, path) => {
+      await page.getByRole('button', { name: 'Search' }).click();
+      await page.keyboard.insertText(words);
+      await follow('dialog', path);
+    };
+
+    await page.goto(url);
+    await search('ReplicatedMap', '.ReplicatedMap.html');
+    await page.locator('.imports').getByText("import { ReplicatedMap } from 'graft-election/replica';").waitFor();
+    await follow('.site-menu', 'examples/index.html');
+    await follow('.col-content', 'election/service.mjs.html');
+    await page.locator('pre').getByText('Node.start(').waitFor();
+
+    await page.setViewportSize({ width: 390, height: 800 });
+    await search('--kill-before', 'docs/reference/cli.html');
+    await search('LOG_LOCKED', 'docs/reference/errors.html');
+    await page.getByRole('table').first().waitFor();
+    assert.equal(
+      await page.evaluate(() => document.documentElement.scrollWidth),
+      390,
+      'the page is wider than a phone',
+    );
+    assert.deepEqual(errors, []);
+  } finally {
+    await browser.close();
+    server.close();
+  }
+}
+
+const BROKEN_PROJECT = {
+  'package.json': '{ "name": "broken", "version": "1.0.0", "exports": { ".": { "types": "./dist/index.d.ts" } } }',
+  'tsconfig.build.json': JSON.stringify({
+    compilerOptions: { lib: ['es5'], types: [], rootDir: 'src', declaration: true },
+    include: ['src'],
+  }),
+  'README.md': '# Home\n[a](no-page.md) [b](docs/README.md#no-heading) ![c](no-image.png) [d](src/no-source.ts)',
+  'docs/README.md': '# Valid: `--links`\n[a](../README.md#home) [b](#valid---links) [c](../src) [d](../src/index.ts)',
+  'src/index.ts': `
+    /** {@link noName}, {@link hidden}, docs/no-guide.md and docs/README.md#no-section. */
+    export const broken = 1;
+    /** {@link broken} and docs/README.md. */
+    export const valid = 2;
+    export function noComment() {}
+    /** {@link valid.noMember} */
+    const hidden = 3;`,
+};
+const FAULTS = [
+  'no-page',
+  'no-heading',
+  'no-image',
+  'no-source',
+  'noName',
+  'hidden',
+  'no-guide',
+  'no-section',
+  'noComment',
+  'noMember',
+];
+
+/** Builds a small project with one fault of each kind. The build must report these, and nothing else. */
+export function checkBrokenProject() {
+  const root = mkdtempSync(join(tmpdir(), 'graft-site-'));
+  try {
+    for (const [path, text] of Object.entries(BROKEN_PROJECT)) {
+      mkdirSync(dirname(join(root, path)), { recursive: true });
+      writeFileSync(join(root, path), text);
+    }
+    execFileSync('git', ['init', '--quiet'], { cwd: root });
+    const command = join(import.meta.dirname, '../site.mjs');
+    const { status, stderr } = spawnSync(process.execPath, [command], { cwd: root, encoding: 'utf8' });
+    assert.equal(status, 1, stderr);
+    const problems = stderr.split('\n').filter((line) => line.startsWith('- '));
+    for (const fault of FAULTS)
+      assert.ok(
+        problems.some((line) => line.includes(fault)),
+        `${fault} is not reported:\n${stderr}`,
+      );
+    assert.deepEqual(
+      problems.filter((line) => !FAULTS.some((fault) => line.includes(fault))),
+      [],
+    );
+  } finally {
+    rmSync(root, { recursive: true });
+  }
+}
