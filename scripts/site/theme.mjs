@@ -108,6 +108,7 @@ function rewriteLinks(app, pages, documents) {
     beforeMarkdownIt,
   );
   app.options.setValue('markdownItLoader', (parser) => {
+    parser.core.ruler.push('code-in-headings', exposeInlineCode);
     parser.core.ruler.push('site-links', ({ tokens }) => {
       for (const { token, attribute, href } of linksIn(tokens)) {
         const { path, anchor } = resolveLink(href, documents.get(current.model)?.source ?? '');
@@ -117,4 +118,11 @@ function rewriteLinks(app, pages, documents) {
       }
     });
   });
+}
+
+/** TypeDoc reads only a heading's text tokens, and would leave its inline code out of the anchor and the table of contents. */
+function exposeInlineCode({ tokens }) {
+  for (const token of tokens.flatMap(({ children }) => children ?? [])) {
+    if (token.type === 'code_inline') token.children = [{ type: 'text', content: token.content }];
+  }
 }
