@@ -59,10 +59,15 @@ function cellsOf({ local, leading, resting, queued, problems, diskBytes }: Group
   return [...[local, leading, resting, queued, unhealthy].map(String), `${Math.ceil(diskBytes / 1_048_576)} MiB`];
 }
 
+/** The invisible characters of a name were escaped when its report was read, and `describe` doubles those backslashes. */
+function quoteName(name: string): string {
+  return describe(name).replace(/\\(\\u[0-9a-f]{4})/g, '$1');
+}
+
 function problemText({ problems, unhealthy }: GroupsStatus, problem: GroupProblem): string {
   const names = unhealthy
     .filter((group) => group.problem === problem)
-    .map(({ name, code }) => (code === undefined ? describe(name) : `${describe(name)} (${code})`));
+    .map(({ name, code }) => (code === undefined ? quoteName(name) : `${quoteName(name)} (${code})`));
   const counted = `${problems[problem]} ${PROBLEM_TEXT[problem]}`;
   if (names.length === 0) return counted;
   return `${counted}: ${names.join(', ')}${problems[problem] > names.length ? ', …' : ''}`;

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { parseClusterName } from '../../../src/base/names.js';
+import { summariseGroups } from '../../../src/cli/text/groups-text.js';
 import { Round } from '../../../src/client/cluster-status.js';
 import { isRefusal, MAX_ANSWER_BYTES, readArrival } from '../../../src/transport/control/node-report.js';
 import { decodeQuestion, encodeQuestion, MAX_QUESTION_BYTES } from '../../../src/transport/control/protocol.js';
@@ -42,6 +43,10 @@ describe('a response', () => {
       ...groups,
       unhealthy: [{ ...failed, name: 'x\\u202e' }],
     });
+    // `graft status` quotes the name, and must not escape it again.
+    expect(summariseGroups([read({ ...LEADER, groups })])?.unhealthy).toEqual([
+      'a: 1 failed: "x\\u202e" (LOG_CORRUPT)',
+    ]);
     expect(read({ ...LEADER, groups: { ...groups, listed: -1 } })).toEqual(read(LEADER));
   });
 
