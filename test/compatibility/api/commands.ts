@@ -11,18 +11,24 @@ export function isOfVariant(subject: string): boolean {
 
 /**
  * Reads the flags, environment variables and exit codes of every command from its `--help`.
- * @param hints text that names the variants to try.
+ * @param hints text that names the variants to try. If it is empty, no variant is read.
  */
 export async function readCommands(project: ConsumerProject, hints: string): Promise<Surface> {
+  const overview = await project.outputOf('graft', ['--help']);
   // The longest name, force-new-cluster, is followed by a single space.
-  const commands = captures(await project.outputOf('graft', ['--help']), /^ {2}([a-z-]+) /gm);
+  const commands = captures(overview, /^ {2}([a-z-]+) /gm);
   const variant = new RegExp(`(?:\`|^command )graft ((?:${commands.join('|')}) (?:--pool|[a-z][a-z-]*))[ \`,]`, 'gm');
-  const surface = new Map<string, string[]>();
+  const withPool = captures(/^.* with --pool:/m.exec(overview)?.[0] ?? '', /([a-z-]+)/g);
+  const poolForms = commands.filter((name) => withPool.includes(name)).map((name) => `${name} --pool`);
+  const variants = hints === '' ? [] : new Set([...captures(hints, variant), ...poolForms]);
+  const surface = new Map([['command graft, flags', ['--help', ...captures(overview, /\bgraft (--[a-z-]+)/g)]]]);
 
-  for (const command of [...commands, ...captures(hints, variant)].sort()) {
+  for (const command of [...commands, ...variants].sort()) {
     const { stdout: help } = await project.start('graft', [...command.split(' '), '--help']).ended;
+    // A placeholder may precede the flag, as in `graft trigger SCHEDULE --pool NAME`.
+    const usage = `${/^Usage: .*/m.exec(help)?.[0]} `.replace(/[[\]]| [A-Z]+(?= --pool)/g, '');
     // For a variant that does not exist, graft prints the help of the plain command.
-    if (!`${/^Usage: .*/m.exec(help)?.[0]} `.replace(/[[\]]/g, '').startsWith(`Usage: graft ${command} `)) continue;
+    if (!usage.startsWith(`Usage: graft ${command} `)) continue;
     const flags = [...help.matchAll(FLAG_LINE)].flatMap(([, short, long, value]) =>
       [short, long].flatMap((flag) => (flag === undefined ? [] : `${flag}${value === undefined ? '' : '='}`)),
     );
