@@ -21,7 +21,4 @@ const BY_ORIGIN = {
     reigns rejects replica.map show stay transport ttl yes`,
 };
 
-/** These flags exist, but the API report covers neither `graft` itself nor the form of `graft trigger` for pools. */
-const UNREPORTED_FLAGS = ['graft --version', 'graft trigger --pool', 'graft trigger report --pool'];
-
-export const EXCEPTIONS: readonly string[] = [...Object.values(BY_ORIGIN).join(' ').split(/\s+/), ...UNREPORTED_FLAGS];
+export const EXCEPTIONS: readonly string[] = Object.values(BY_ORIGIN).join(' ').split(/\s+/);
