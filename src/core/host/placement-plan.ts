@@ -81,7 +81,9 @@ export class PlacementPlan {
 
   #countMove(group: PlacedListing, destinations: readonly NodeId[]): void {
     for (const id of destinations) this.#incoming.set(id, (this.#incoming.get(id) ?? 0) + 1);
+    // Such moves cause no load, and may never end.
     if (this.#input.stalls?.moves[group.number]?.stalled.length) return;
+    if (!destinations.some((id) => isReachable(this.facts, id))) return;
     for (const id of reportedVoters(group)) this.#moving.set(id, (this.#moving.get(id) ?? 0) + 1);
   }
 

@@ -5,7 +5,7 @@ import { decodeBundle } from '../../../src/wire/host/codec.js';
 import { decodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { eventually } from '../operations/scenarios.js';
 import { ZonedHosts } from './clusters.js';
-import { Planner } from './planner.js';
+import { Planner, REPAIR_AFTER_MS } from './planner.js';
 
 /** Counts the hellos that each host gets from `sender`. */
 function countHellos(hosts, sender) {
@@ -55,4 +55,13 @@ test('when many hosts join at once, balancing involves each of the old ones in a
   const planner = new Planner('a b c').create(100).join('d e f g h i j k');
   for (const { name } of planner.listings) planner.stuck.add(name);
   expect(planner.run(5_000).moves).toBe(16);
+});
+
+test('groups that wait for a lost host cause no load, and do not hold up balancing', () => {
+  const planner = new Planner('a b c').create(40).join('d e').lose('e');
+  for (const { name, number, report } of planner.listings.slice(0, 16)) {
+    const { revision } = planner.apply({ op: 'move', name, voters: ['a', 'b', 'e'] });
+    planner.apply({ op: 'report', name, number, report: { ...report, revision } });
+  }
+  expect(planner.run(2 * REPAIR_AFTER_MS).copies[3]).toBe(24);
 });
