@@ -12,14 +12,15 @@ import { FileLock } from '../storage/lock/lock.js';
 import { inspectLog, LOCKED_NAME } from '../storage/segments/directory-log-storage.js';
 import type { LogOwner } from '../storage/segments/log-storage.js';
 import { DirectoryHostStorage, readHostOwner } from '../storage/shared/directory-host-storage.js';
-import { type HostRecoveryOptions, recoverHost } from './host-recovery.js';
+import { type HostRecoveryOptions, type RecoveryGaps, recoverHost } from './host-recovery.js';
 
 /**
  * Makes a surviving directory a new cluster whose only member is its replica. It keeps the whole log, since acknowledged
  * writes can lie beyond what is known to be committed. Start the replica as usual, and let the others join it with empty
  * directories. After a crash, call it again. In the directory of a `ReplicaHost`, it recovers the catalogue and all groups.
  * @throws GraftError `LOG_LOCKED` while the replica runs; `LOG_READ_FAILED` if the directory has no entries; `LOG_*`;
- *   `UNSAFE_CHANGE`, before anything has changed, if the host lacks groups with `copies`. Give `force: true` to drop them.
+ *   `UNSAFE_CHANGE`, before anything has changed, if the host lacks groups with `copies` or had not finished copying them.
+ *   Give `force: true` to drop the former, and to continue the latter from what the host has.
  */
 export async function forceNewCluster(
   options: ForceNewClusterOptions & { readonly force?: boolean | undefined },
@@ -29,21 +30,24 @@ export async function forceNewCluster(
     prefix: '',
     names: { ...FORCE_OPTIONS, force: oneOf(true, false) },
   });
-  return await recoverSurvivor(
-    options,
-    options.force === true ? undefined : (lost) => checkDropped(lost, 'force: true'),
-  );
+  return await recoverSurvivor(options, options.force === true ? undefined : (gaps) => checkGaps(gaps, 'force: true'));
 }
 
 /**
- * Rule G19: a survivor lacks most groups with `copies`, which may be intact on other hosts. Other groups need no consent, as in
- * release 0.3.
+ * Rule G19: the groups with `copies` that a survivor lacks, or has only a part of, may be intact on other hosts. Other groups
+ * need no consent, as in release 0.3.
  * @param consent the option or flag that overrides this check.
  */
-export function checkDropped(lost: readonly Listing[], consent: string): void {
-  if (lost.every(({ copies }) => copies === undefined)) return;
-  const names = nameSome(lost.map(({ name }) => name).sort());
-  const text = `nothing was changed: the recovery would drop ${lost.length} of the groups (${names}), which this host lacks or had not finished copying`;
+export function checkGaps({ lost, incomplete }: RecoveryGaps, consent: string): void {
+  if ([...lost, ...incomplete].every(({ copies }) => copies === undefined)) return;
+  const some = (groups: readonly Listing[]): string =>
+    `${groups.length} of the groups (${nameSome(groups.map(({ name }) => name).sort())})`;
+  const effects = [
+    lost.length > 0 && `drop ${some(lost)}, which this host lacks`,
+    incomplete.length > 0 &&
+      `continue ${some(incomplete)} from what may be a very old state, since this host was still copying them`,
+  ];
+  const text = `nothing was changed: the recovery would ${effects.filter(Boolean).join(', and ')}`;
   const advice = 'First call host.backup(directory, { stale: true }) on the survivors, and keep their directories';
   throw new GraftError('UNSAFE_CHANGE', `${text}. ${advice}. Then repeat this with ${consent}`);
 }

@@ -2,7 +2,8 @@ import { GraftError } from '../base/errors.js';
 import type { GroupNumber, NodeId } from '../base/names.js';
 import type { CatalogueCommand, Listing } from '../core/host/catalogue-records.js';
 import { isPinnedToOthers } from '../core/host/catalogue-state.js';
-import { judgeSurvivingCopy, type RecoveryOutcome, type SurvivingCopy } from '../core/host/surviving-copies.js';
+import { type RecoveryOutcome, SurvivingCopy } from '../core/host/surviving-copies.js';
+import type { SeatList } from '../core/membership/seats.js';
 import { isRecoveryEntry } from '../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import { jsonCodec } from '../replica/json-codec.js';
@@ -21,9 +22,12 @@ import { CatalogueMachine } from './catalogue-machine.js';
 /** The copies that are recovered together share a sync. */
 const COPIES_AT_ONCE = 128;
 
+/** The groups that a recovery would drop, and those that it would continue from a replica that was still catching up. */
+export type RecoveryGaps = Readonly<Record<'lost' | 'incomplete', readonly Listing[]>>;
+
 export interface HostRecoveryOptions extends Pick<RecoveryTarget, 'clock' | 'rng'> {
-  /** Gets the groups that would be dropped, before anything is written. It throws to prevent the recovery. */
-  readonly review?: ((lost: readonly Listing[]) => void) | undefined;
+  /** Is called before anything is written. It throws to prevent the recovery. */
+  readonly review?: ((gaps: RecoveryGaps) => void) | undefined;
 }
 
 /**
@@ -54,27 +58,29 @@ export async function recoverHost(
     const visitCopies = (action?: (log: RecoveringLog) => Promise<unknown>): Promise<void> =>
       forEachAtOnce(listings, COPIES_AT_ONCE, async (listing) => {
         const visit = async (log: RecoveringLog): Promise<RecoveryOutcome> => {
-          const outcome = judgeSurvivingCopy(listing, await readCopy(log, owner.id));
+          const outcome = (await readCopy(log, owner.id)).judge();
           if (outcome !== 'lost') await action?.(log);
           return outcome;
         };
         const { number } = listing;
         outcomes.set(listing, shared.has(number) ? await withLog(number, visit).catch(lostIfDamaged) : 'lost');
       });
+    const withOutcome = (outcome: RecoveryOutcome): readonly Listing[] =>
+      listings.filter((listing) => outcomes.get(listing) === outcome);
     if (review !== undefined) {
       await visitCopies();
-      review(listings.filter((listing) => outcomes.get(listing) === 'lost'));
+      review({ lost: withOutcome('lost'), incomplete: withOutcome('incomplete') });
     }
     const { lastIndex, formerMembers } = await withLog(0, (log) => log.force());
     await visitCopies((log) => log.force());
-    const lost = listings.filter((listing) => outcomes.get(listing) === 'lost');
+    const lost = withOutcome('lost');
     const kept = listings.filter((listing) => outcomes.get(listing) !== 'lost');
     const command = { op: 'recover', id: owner.id, lost: lost.map(({ number }) => number) } as const;
     const recovery = await withLog(0, (log) => log.force((index) => payloadOf(command, drawStorageId(rng), index)));
     const groups = {
       recovered: kept.length,
       lost: namesOf(lost),
-      incomplete: namesOf(kept.filter((listing) => outcomes.get(listing) === 'incomplete')),
+      incomplete: namesOf(withOutcome('incomplete')),
       unpinned: namesOf(kept.filter((listing) => isPinnedToOthers(listing, owner.id))),
     };
     return { ...recovery, lastIndex, formerMembers, groups };
@@ -105,10 +111,17 @@ async function readListings(log: RecoveringLog, clock: Clock): Promise<readonly 
 }
 
 async function readCopy(log: RecoveringLog, id: NodeId): Promise<SurvivingCopy> {
-  const { storageId, nextIndex, snapshot, voters } = log.stored;
-  const { votersInLog, snapshotVoters } = await log.readContent();
-  const lists = [voters, votersInLog.at(-1)?.voters ?? snapshotVoters];
-  return { own: { voter: id, storageId }, isEmpty: nextIndex === 1 && snapshot === undefined, lists };
+  const { storageId, log: view, voters, votersInLog, snapshotVoters } = await log.readContent();
+  const lastIndex = (view.positions.at(-1) ?? view.base).index;
+  let earlierRecovery: SeatList | undefined;
+  for (const [distance, { index }] of votersInLog.toReversed().entries()) {
+    if (index !== lastIndex - distance) break;
+    const [entry] = await log.stored.read({ from: index, maxBytes: READ_BYTES });
+    if (entry === undefined || !isRecoveryEntry(entry)) break;
+    earlierRecovery = entry.voters;
+  }
+  const lists = [voters, snapshotVoters, votersInLog.at(-1)?.voters];
+  return new SurvivingCopy({ own: { voter: id, storageId }, lastIndex, lists, earlierRecovery });
 }
 
 /** Any other error may pass, and must not cost a group. */

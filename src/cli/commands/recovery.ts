@@ -3,7 +3,7 @@ import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { SNAPSHOT_LIMIT_MS } from '../../client/backups.js';
 import type { BackupProgress } from '../../client/index.js';
-import { checkDropped, recoverSurvivor } from '../../host/force-new-cluster.js';
+import { checkGaps, recoverSurvivor } from '../../host/force-new-cluster.js';
 import type { RecoveredGroups, Recovery } from '../../host/index.js';
 import { parseGroupName } from '../../host/options.js';
 import { type BackupInput, inspectBackup, openBackup } from '../../replica/backup-reader.js';
@@ -229,8 +229,8 @@ export const forceNewClusterCommand: Command = {
     'Makes the directory of a stopped replica a new cluster of one, with its whole log. Writes that only the lost',
     'replicas had are gone. Of several survivors take the one whose last entry has the highest term, and then the',
     'highest index (graft log DIR). The others join with empty directories. Fencing tokens and versions keep rising.',
-    'In the directory of a host, it first lists the groups that it would drop, since that host has no copy.',
-    'If any of them was placed with copies, it changes nothing without --yes.',
+    'In the directory of a host, it first lists the groups that it would drop, since that host has no copy,',
+    'and those that it was still copying. If any of them was placed with copies, it changes nothing without --yes.',
     'It cannot be undone. If it is interrupted, run it again. See docs/operations/recovery.md.',
   ],
   examples: ['graft force-new-cluster --dir /var/lib/flags'],
@@ -239,19 +239,23 @@ export const forceNewClusterCommand: Command = {
       title: 'The survivor',
       flags: {
         dir: { value: 'DIR', help: 'its directory' },
-        yes: { help: 'drop the groups with copies that this host lacks' },
+        yes: { help: 'drop the groups with copies that this host lacks, and keep incomplete ones' },
       },
     },
   ],
   exits: ['refused', 'log'],
   async run({ flags, terminal }) {
     const directory = flags.required('dir');
-    const recovery = await recoverSurvivor({ directory }, (lost) => {
-      for (const { name, voters: hosts } of lost) {
+    const recovery = await recoverSurvivor({ directory }, (gaps) => {
+      for (const { name, voters: hosts } of gaps.lost) {
         const text = `to be dropped: ${describe(name)}, placed on ${hosts?.join(', ') ?? 'all hosts'}`;
         terminal.note(terminal.json ? JSON.stringify({ drops: name, hosts }) : text);
       }
-      if (!flags.switch('yes')) checkDropped(lost, '--yes');
+      for (const { name, voters: hosts } of gaps.incomplete) {
+        const text = `to be kept, but incomplete: ${describe(name)}, placed on ${hosts?.join(', ') ?? 'all hosts'}`;
+        terminal.note(terminal.json ? JSON.stringify({ incomplete: name, hosts }) : text);
+      }
+      if (!flags.switch('yes')) checkGaps(gaps, '--yes');
     });
     showRecovery(terminal, directory, recovery);
     return EXIT.done;
@@ -271,7 +275,10 @@ function showRecovery(terminal: Terminal, directory: string, recovery: Recovery)
 function groupWarnings({ lost, incomplete, unpinned }: RecoveredGroups): readonly string[] {
   const warnings = [
     [lost, 'lost and removed, since this host has no usable copy. Restore them before anything opens their names'],
-    [incomplete, 'recovered from a copy that was still being filled. A backup may be newer'],
+    [
+      incomplete,
+      'recovered from a copy that was still being filled. If a backup is newer, restore them with replace before any use',
+    ],
     [unpinned, 'placed on all hosts, since their voters named others. Move them again'],
   ] as const;
   return warnings.flatMap(([names, text]) => (names.length === 0 ? [] : `${text}: ${groupNames(names)}`));

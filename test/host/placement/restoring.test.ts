@@ -7,7 +7,7 @@ import { MAX_LISTED_GROUPS } from '../../../src/core/host/catalogue-records.js';
 import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
 import { LeaderRules } from '../../../src/core/host/leader-rules.js';
 import { BackupDirectory } from '../../../src/host/backup-directory.js';
-import { checkDropped } from '../../../src/host/force-new-cluster.js';
+import { checkGaps } from '../../../src/host/force-new-cluster.js';
 import { recoverHost } from '../../../src/host/host-recovery.js';
 import { ReplicatedMap } from '../../../src/host/index.js';
 import { LiveFacts } from '../../../src/host/live-facts.js';
@@ -297,7 +297,7 @@ describe('a lost majority', () => {
         ),
       );
     hosts.kill('a');
-    await expect(recover((lost) => checkDropped(lost, 'force'))).rejects.toMatchObject(
+    await expect(recover((gaps) => checkGaps(gaps, 'force'))).rejects.toMatchObject(
       errorWith('UNSAFE_CHANGE', lacking.join('", "')),
     );
     await hosts.start('a');

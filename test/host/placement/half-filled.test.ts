@@ -1,0 +1,88 @@
+// A recovery from a host whose replica was still catching up (docs/internals/groups.md, rule G19).
+import { afterEach, expect, test, vi } from 'vitest';
+import { SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
+import { checkGaps } from '../../../src/host/force-new-cluster.js';
+import { recoverHost } from '../../../src/host/host-recovery.js';
+import { RecoveringLog } from '../../../src/replica/recovering-log.js';
+import { backUp, errorWith, restoreAll } from './backups.js';
+import { ZonedHosts } from './clusters.js';
+
+afterEach(() => vi.restoreAllMocks());
+
+const INCOMPLETE = { recovered: 1, lost: [], incomplete: ['g0'], unpinned: [] };
+
+async function startWithGroup(options = {}) {
+  const hosts = await ZonedHosts.start('a b c', options);
+  await hosts.fill(1);
+  return hosts;
+}
+
+/** Stops all hosts as soon as a new replica on `a` has applied something. */
+async function crashDuringRefill(hosts) {
+  void hosts.any.refill('g0');
+  await hosts.until(() => hosts.any.peek('g0') === undefined);
+  await hosts.until(() => hosts.any.peek('g0')?.peek('name') !== undefined);
+  for (const id of hosts.ids) hosts.kill(id);
+}
+
+async function recover(hosts, review = undefined) {
+  const options = { clock: hosts.clock, review };
+  return (await hosts.settle(recoverHost(hosts.disks.get('a'), { cluster: 'shop', id: 'a' }, options))).groups;
+}
+
+test.each([
+  ['the last data of a group survives', false, 'g0'],
+  ['a mutant that drops a half-filled replica destroys it', true, 'UNKNOWN_GROUP'],
+])('%s', async (_title, isMutant, value) => {
+  if (isMutant) {
+    vi.spyOn(SurvivingCopy.prototype, 'mayDrop').mockImplementation(function () {
+      return !this.hasCaughtUp();
+    });
+  }
+  const hosts = await startWithGroup();
+  await crashDuringRefill(hosts);
+  await recover(hosts);
+  await hosts.start('a');
+  await hosts.settle(hosts.any.names());
+  expect(await hosts.get('a', 'g0', 'name').catch(({ code }) => code)).toBe(value);
+});
+
+test('it needs consent, and a backup can take its place afterwards', async () => {
+  const hosts = await startWithGroup();
+  const { directory } = await backUp(hosts, 'a');
+  await crashDuringRefill(hosts);
+  await expect(recover(hosts, (gaps) => checkGaps(gaps, '--yes'))).rejects.toMatchObject(
+    errorWith('UNSAFE_CHANGE', /nothing was changed.*"g0".*old state.*--yes/),
+  );
+  expect(await recover(hosts)).toEqual(INCOMPLETE);
+  await hosts.start('a');
+  expect((await restoreAll(hosts, 'a', directory, { copies: 1, replace: true })).restored).toEqual(['g0']);
+  await hosts.expectData();
+  hosts.kill('a');
+  for (const _ of [1, 2]) expect((await recover(hosts)).incomplete).toEqual([]);
+});
+
+test('a replica that has only received a snapshot keeps the older writes', async () => {
+  const hosts = await startWithGroup();
+  for (let key = 0; key < 12; key++) await hosts.settle(hosts.mapOf('g0').set(`k${key}`, 'x'.repeat(200_000)));
+  await crashDuringRefill(hosts);
+  const groups = await recover(hosts);
+  await hosts.start('a');
+  expect([await hosts.get('a', 'g0', 'name'), (await hosts.get('a', 'g0', 'k11'))?.length]).toEqual(['g0', undefined]);
+  expect(groups).toEqual(INCOMPLETE);
+});
+
+test.each([
+  { copies: 3, snapshotAfterBytes: undefined },
+  { copies: undefined, snapshotAfterBytes: 1 },
+])('an interrupted or repeated recovery names it again: %o', async (options) => {
+  const hosts = await startWithGroup(options);
+  await crashDuringRefill(hosts);
+  const { force } = RecoveringLog.prototype;
+  const interruption = vi.spyOn(RecoveringLog.prototype, 'force').mockImplementation(function (lastCommand) {
+    return lastCommand === undefined ? force.call(this) : Promise.reject(new Error('interrupted'));
+  });
+  await expect(recover(hosts)).rejects.toThrow('interrupted');
+  interruption.mockRestore();
+  for (const _ of [1, 2]) expect(await recover(hosts)).toEqual(INCOMPLETE);
+});
