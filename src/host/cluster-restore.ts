@@ -4,6 +4,7 @@ import { barrierNameOf } from '../core/host/awaited-groups.js';
 import { capacityRefusal } from '../core/host/restore-refusals.js';
 import { drawStorageId } from '../replica/replica-log.js';
 import { forEachAtOnce } from '../runtime/concurrency.js';
+import { untilAborted } from '../runtime/timeouts.js';
 import { warn } from '../runtime/warnings.js';
 import {
   BackupDirectory,
@@ -89,7 +90,8 @@ export class ClusterRestore<Group> {
     const name = barrierNameOf(id);
     reconciler.post({ kind: 'restoreBegun', name });
     try {
-      const [backup] = await Promise.all([this.#directory.read(), this.#reserveBarrier(name)]);
+      const reading = untilAborted(this.#directory.read(), this.#options.signal);
+      const [backup] = await Promise.all([reading, this.#reserveBarrier(name)]);
       await this.#protect(this.#namesIn(backup));
       return backup;
     } finally {
@@ -193,7 +195,7 @@ export class ClusterRestore<Group> {
     return { restored, existing, failed: failed.sort(byName), unpinned };
   }
 
-  /** The barrier is cancelled if this host seems dead for a while. A group without a first configuration was restored. */
+  /** The barrier is cancelled if this host seems dead for a while, or is too slow. A group without a first configuration was restored. */
   #wasCreatedMeanwhile(name: string): boolean {
     const listing = this.#host.catalogue.machine.listings.get(name);
     return listing !== undefined && listing.seats.length > 0 && listing.number > (this.#barrierIndex ?? Infinity);

@@ -133,7 +133,7 @@ export class GroupCalls<Group> {
     };
     const isInTime = await reconciler.until(name, hasEnded, { signal, timeoutMs: settings.catalogue.timeoutMs });
     assertOpen(this.#host, 'open');
-    if (!isInTime) throw awaitsRestore(name);
+    if (!isInTime) throw awaited.has(name) ? awaitsRestore(name) : blockedByRestore(name);
     if (wasAwaited && !listings.has(name)) {
       const text = `the restore of group ${describe(name)} was given up while this request waited for it`;
       throw new GraftError('BUSY', `${text}. Restore it, or repeat the request to create it empty`);
@@ -295,6 +295,11 @@ export function awaitsRestore(name: string): GraftError {
   const text = `group ${describe(name)} awaits its restore from a backup: try again later`;
   const advice = `If no restore is running, call restoreAll() or restore(). To do without its data, call remove(${describe(name)})`;
   return new GraftError('BUSY', `${text}. ${advice}`);
+}
+
+function blockedByRestore(name: string): GraftError {
+  const text = `group ${describe(name)} was not created: restoreAll() is running, and its backup may have that group`;
+  return new GraftError('BUSY', `${text}. Try again later`);
 }
 
 function refillCancelled(name: string): GraftError {

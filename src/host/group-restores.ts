@@ -9,7 +9,7 @@ import {
 } from '../core/host/catalogue-records.js';
 import { restoreOvertaken } from '../core/host/catalogue-state.js';
 import { placementRefusal, restoreRefusal, upgradeRefusal } from '../core/host/refusals.js';
-import { discardRefusal } from '../core/host/restore-refusals.js';
+import { unconfirmedStopRefusal } from '../core/host/restore-refusals.js';
 import { choiceOf, targetVoters, votersAmong } from '../core/host/target.js';
 import { type OpenBackup, openBackup } from '../replica/backup-reader.js';
 import { restoreBackup, restoreSnapshot } from '../replica/recovery.js';
@@ -206,7 +206,7 @@ export class GroupRestores<Group> {
     // A catalogue that catches up may skip the time in which the restored group was listed. Only an older group disproves that.
     if (hasProposedCommit && (listed === undefined || listed > number)) throw superseded(name);
     if (listed !== replaced || reservations.has(name)) throw restoreOvertaken(name);
-    const needsForce = restored.awaitsStop ? discardRefusal(this.#host.facts, name, 'replaced') : undefined;
+    const needsForce = restored.awaitsStop ? unconfirmedStopRefusal(this.#host.facts, name) : undefined;
     return copy?.failure ?? needsForce ?? abandoned(name);
   }
 

@@ -91,7 +91,7 @@ export class HostCore {
     copies.reconcile(state, step);
     const request = isCurrent ? (restores.nextRequest(state, step) ?? copies.nextRequest(state)) : undefined;
     pursue(state, request ?? leader.nextRequest(state, step), step);
-    if (state.copies.length > 0 || state.restoreCalls > 0 || state.attempt !== undefined)
+    if (state.copies.length > 0 || state.restoreCalls > 0 || state.attempt !== undefined || state.barrier !== undefined)
       this.names.set(state.name, state);
     else this.names.delete(state.name);
     return step;

@@ -148,6 +148,8 @@ export interface NameState extends Requester {
   /** The number of local calls that are restoring this name. */
   restoreCalls: number;
   restore: AwaitedRestore | undefined;
+  /** Set while this name is reserved as a barrier. Every host keeps the time, so a new leader does not extend it. */
+  barrier?: { readonly number: GroupNumber; readonly expiresAtMs: number } | undefined;
   /** When this host hands the leadership to a preferred one. */
   balanceAtMs: number | undefined;
 }

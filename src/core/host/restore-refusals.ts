@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
+import { describe, type NodeId } from '../../base/names.js';
 import type { Listing } from './catalogue-records.js';
 import type { HostFacts } from './host-io.js';
 import { knownVoters, placementRefusal } from './refusals.js';
@@ -11,7 +11,22 @@ import { availableHosts, hasReachableQuorum, silentAmong } from './target.js';
 export function discardRefusal(facts: HostFacts, name: string, action: 'removed' | 'replaced'): GraftError | undefined {
   const listing = facts.catalogue.listings.get(name);
   if (listing?.copies === undefined) return undefined;
-  const voters = knownVoters(facts, listing);
+  return silenceRefusal(facts, name, action, knownVoters(facts, listing));
+}
+
+/** Rule G27: a restore also waits for the hosts to which the old group was moving, since they may have become its voters. */
+export function unconfirmedStopRefusal(facts: HostFacts, name: string): GraftError | undefined {
+  const { copies, voters } = facts.catalogue.listings.get(name) ?? {};
+  if (copies === undefined || voters === undefined) return undefined;
+  return discardRefusal(facts, name, 'replaced') ?? silenceRefusal(facts, name, 'replaced', voters);
+}
+
+function silenceRefusal(
+  facts: HostFacts,
+  name: string,
+  action: string,
+  voters: readonly NodeId[],
+): GraftError | undefined {
   if (hasReachableQuorum(facts, voters)) return undefined;
   const silent = silentAmong(facts, voters).join(', ');
   const text = `group ${describe(name)} was not ${action}: there is no answer from ${silent}, which may still be serving it`;

@@ -9,6 +9,9 @@ import { isReachable, targetOf, targetVoters, votersAmong } from './target.js';
 
 type Verdict = 'commit' | 'cancel' | undefined;
 
+/** How long the barrier of one `restoreAll` may block the creation of groups. */
+const MAX_BARRIER_MS = 30_000;
+
 /**
  * Decides whether a restore replaces the old group or is abandoned (docs/internals/groups.md, rule G27, restoring). Both are
  * commands of the catalogue, so if two hosts decide differently, the first one counts.
@@ -25,8 +28,15 @@ export class RestoreRules {
   nextRequest(state: NameState, step: HostStep): HostRequest | undefined {
     const { catalogue, id } = this.facts;
     const reservation = catalogue.reservations.get(state.name);
+    if (state.barrier !== undefined && state.barrier.number !== reservation?.number) state.barrier = undefined;
     if (reservation === undefined) return undefined;
     const { name, number, by } = reservation;
+    if (isBarrierName(name)) {
+      // A host that cannot write its log is not silent, and never applies the reservation that it would have to cancel.
+      state.barrier ??= { number, expiresAtMs: step.nowMs + MAX_BARRIER_MS };
+      if (this.facts.leadsCatalogue && step.isDue(state.barrier.expiresAtMs))
+        return { kind: 'propose', command: { op: 'cancel', name, number } };
+    }
     const op = by === id ? this.#judgeOwn(state, reservation, step) : this.#judgeForeign(reservation, step);
     if (op !== undefined) return { kind: 'propose', command: { op, name, number } };
     const isAsked = reservation.stoppedOn?.includes(id) === false && this.#oldVoterSets(name).flat().includes(id);

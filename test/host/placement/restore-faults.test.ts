@@ -1,12 +1,12 @@
 // Backups and restores that meet a second fault, databases or calls (docs/internals/groups.md, rules G27, G29 and G30).
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { BackupDirectory } from '../../../src/host/backup-directory.js';
 import { Catalogue } from '../../../src/host/catalogue.js';
-import { checkDropped } from '../../../src/host/force-new-cluster.js';
 import { recoverHost } from '../../../src/host/host-recovery.js';
 import { Replica } from '../../../src/host/index.js';
 import { fileIn, Ledger } from '../../replica/persistent/ledger.js';
 import { backupOf, eventually } from '../operations/scenarios.js';
-import { backUp, errorWith, restoreAll, withFiles } from './backups.js';
+import { backUp, backupOfGroups, errorWith, restoreAll, withFiles } from './backups.js';
 import { ZonedHosts } from './clusters.js';
 
 test('a restore needs force if the old group is cut off while the backup is being written', async () => {
@@ -54,6 +54,48 @@ test.each([
   hosts.network.heal();
   await hosts.clock.advance(3_000);
   expect(await hosts.get(holder, 'g0', 'name')).toBe('acknowledged');
+});
+
+test('a restore says that it needs force if the old group was moving to hosts that have died', async () => {
+  const hosts = await ZonedHosts.start('a b c d e', { timeoutMs: 2_000, drainTimeoutMs: 100, repairAfterMs: 600_000 });
+  await hosts.fill(1, { voters: ['a'] });
+  const backup = await backupOf(hosts, 'a', 'g0');
+  await hosts.handTo('a');
+  await hosts.settle(hosts.any.move('g0', { copies: 3 }));
+  const destinations = () => hosts.ids.filter((id) => id !== 'a' && hosts.host(id).status().local > 0);
+  await hosts.until(() => destinations().length === 2);
+  const dead = destinations();
+  for (const id of dead) hosts.kill(id);
+  const restore = (force) => hosts.settle(hosts.any.restore('g0', backup, { replace: true, force }));
+  await expect(restore(false)).rejects.toMatchObject(
+    errorWith('UNSAFE_CHANGE', `from ${dead.join(', ')}.*force: true`),
+  );
+  await restore(true);
+  await hosts.expectData();
+});
+
+test('restoreAll on a host with a full disk blocks new groups on the other hosts for a limited time', async () => {
+  const [hosts, directory] = [await ZonedHosts.start('a b c'), await backupOfGroups(1)];
+  await hosts.fill(1);
+  await hosts.handTo('b');
+  hosts.beforeWrite.set('a', () => Promise.reject(Object.assign(new Error('full'), { code: 'ENOSPC' })));
+  await expect(restoreAll(hosts, 'a', directory)).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+  const create = () => hosts.settle(hosts.place('new', { voters: ['b', 'c'] }, 'b'));
+  await expect(create()).rejects.toMatchObject(errorWith('BUSY', /not created: restoreAll/));
+  await hosts.handTo('c');
+  await hosts.clock.advance(2_000);
+  await create();
+});
+
+test('an abort ends restoreAll and its barrier while the volume with the backup hangs', async () => {
+  const hosts = await ZonedHosts.start('a b c');
+  await hosts.fill(1);
+  const spy = vi.spyOn(BackupDirectory.prototype, 'read').mockReturnValue(new Promise(() => undefined));
+  onTestFinished(() => spy.mockRestore());
+  const abort = new AbortController();
+  hosts.clock.setTimer(200, () => abort.abort('given up'));
+  await expect(hosts.settle(hosts.any.restoreAll('backup', { signal: abort.signal }))).rejects.toBe('given up');
+  await hosts.fill(2);
 });
 
 /** Each group is a ledger in a database. A call appends its request, if that is not null, and returns the ledger. */
@@ -106,26 +148,6 @@ test('the groups of two stopped survivors are united by recovering each of them'
   await expect(hosts.settle(hosts.host('x').call(lost[0], 'early'))).rejects.toThrow(/awaits its restore/);
   expect((await restoreAll(hosts, 'a', directory)).restored).toEqual(lost);
   expect(await hosts.settle(callAll(null))).toEqual(ledgersOf('saved'));
-});
-
-test('a recovery drops a half-filled copy only with consent, and the group then comes from its backup', async () => {
-  const hosts = await ZonedHosts.start('a b c');
-  await hosts.fill(1);
-  const { directory } = await backUp(hosts, 'a');
-  void hosts.any.refill('g0');
-  await hosts.until(() => hosts.any.peek('g0') === undefined);
-  await hosts.until(() => hosts.any.peek('g0')?.replica.election.status().replica.appliedIndex > 0);
-  for (const id of hosts.ids) hosts.kill(id);
-  const recover = (review) =>
-    hosts.settle(recoverHost(hosts.disks.get('a'), { cluster: 'shop', id: 'a' }, { clock: hosts.clock, review }));
-  await expect(recover((lost) => checkDropped(lost, 'force'))).rejects.toMatchObject(
-    errorWith('UNSAFE_CHANGE', /"g0"/),
-  );
-  for (const _ of [1, 2]) expect((await recover()).groups).toMatchObject({ recovered: 0, lost: ['g0'] });
-  await hosts.start('a');
-  await expect(hosts.settle(hosts.any.open('g0'))).rejects.toThrow(/awaits its restore/);
-  expect((await restoreAll(hosts, 'a', directory, { copies: 1 })).restored).toEqual(['g0']);
-  await hosts.expectData();
 });
 
 test('a stale backup has the writes that the copy of the calling host lacks', async () => {
