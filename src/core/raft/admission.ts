@@ -32,6 +32,8 @@ export type AdmissionEffect =
 /** The interval between the hellos of a replica that is not listed, and between those of any other. */
 const UNLISTED_HELLO_MS = 100;
 const LISTED_HELLO_MS = 1_000;
+/** An undisturbed join needs a few hellos, so the backoff begins only after this many. */
+const PROMPT_HELLOS = 4;
 /** A leader probes an idle follower every second. One that gets nothing for this long asks whether it is a member. */
 const UNSERVED_MS = 3_000;
 
@@ -63,7 +65,8 @@ export class Admission {
   #servedAtMs = Number.NEGATIVE_INFINITY;
   #servedInTerm: Term = 0;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
-  #unlistedHelloMs = UNLISTED_HELLO_MS;
+  /** Counted only with `backsOff`. */
+  #hellos = 0;
   /** When {@link tick} has work, unless something else happens before. */
   nextDeadlineMs = Number.POSITIVE_INFINITY;
 
@@ -115,8 +118,9 @@ export class Admission {
     const isSettled = member !== undefined && this.#admittedVersion > 0 && (this.#isAddressListed || !hasRoles);
     this.nextDeadlineMs = isSettled ? Math.max(this.#notBeforeMs, this.#servedAtMs + UNSERVED_MS) : this.#notBeforeMs;
     if (nowMs < this.nextDeadlineMs) return undefined;
-    this.#notBeforeMs = nowMs + (member === undefined ? this.#unlistedHelloMs : LISTED_HELLO_MS);
-    if (this.#options.backsOff) this.#unlistedHelloMs = Math.min(LISTED_HELLO_MS, 2 * this.#unlistedHelloMs);
+    if (this.#options.backsOff) this.#hellos += 1;
+    const backoffMs = Math.min(LISTED_HELLO_MS, UNLISTED_HELLO_MS * 2 ** Math.max(0, this.#hellos - PROMPT_HELLOS));
+    this.#notBeforeMs = nowMs + (member === undefined ? backoffMs : LISTED_HELLO_MS);
     this.nextDeadlineMs = this.#notBeforeMs;
     return { kind: 'hello', message: this.helloOf(log) };
   }
