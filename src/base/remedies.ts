@@ -23,6 +23,8 @@ const SENTENCES = Object.freeze({
     'To keep the other cluster, move this directory away and join that with an empty one. To replace it and lose its newer ' +
     'writes, stop all its members and this replica, and run graft force-new-cluster --dir DIR, or forceNewCluster(), on ' +
     'this directory (docs/operations/recovery.md#a-recovered-node-is-held)',
+  /** The caller's own timeout has ended the download of a backup. */
+  extendBackupTimeout: 'For a large state or a slow link, raise limitMs',
   // The event loop was blocked for a good part of a lease.
   unblockNode:
     "Break long work up, set timings: 'relaxed' on all nodes if a new leader may take 3 s, or start the node in a thread " +

@@ -2,6 +2,7 @@ import { GraftError, type GraftErrorCode } from '../base/errors.js';
 import { type ClusterName, describe, type NodeId, parseNodeId } from '../base/names.js';
 import { checkValue, milliseconds } from '../base/options.js';
 import { sanitizeRemoteText } from '../base/printable.js';
+import { diagnose, type Remedy } from '../base/remedies.js';
 import { Attempt } from '../runtime/timeouts.js';
 import { type AdminMessage, adminOff, decodeAdminResponse, encodeAdminRequest } from '../transport/control/admin.js';
 import type { Inquirer } from '../transport/control/inquirer.js';
@@ -23,6 +24,8 @@ export interface AdminCall {
     | undefined;
   /** For the reply, and then for each part of its stream. */
   readonly limitMs: number;
+  /** Applies when `limitMs` passes. The member's own timeouts have the same code, but not this remedy. */
+  readonly timeoutRemedy?: Remedy;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -60,7 +63,7 @@ export class AdminClient {
     checkValue('limitMs', limitMs, milliseconds(1));
     const id = await this.#choose(call);
     const peer: StreamPeer = {
-      exchange: (...request) => this.#exchange(id, ...request),
+      exchange: (...request) => this.#exchange(id, request, call.timeoutRemedy),
       unwrap: (payload) => this.#unwrap(id, payload),
     };
     const { result, stream, window } = peer.unwrap(await peer.exchange(op, args, limitMs, signal)).fields;
@@ -87,7 +90,7 @@ export class AdminClient {
     return best.id;
   }
 
-  async #exchange(to: NodeId, op: string, args: object, limitMs: number, signal: AbortSignal | undefined) {
+  async #exchange(to: NodeId, [op, args, limitMs, signal]: Parameters<StreamPeer['exchange']>, remedy?: Remedy) {
     const inquirer = this.#inquirer;
     if (inquirer.exchange === undefined) {
       throw new GraftError(
@@ -96,7 +99,7 @@ export class AdminClient {
       );
     }
     const text = `${to} has not answered ${op} within ${limitMs} ms, and may still perform it`;
-    const attempt = new Attempt({ limitMs, signal, expired: () => new GraftError('NO_ANSWER', text) });
+    const attempt = new Attempt({ limitMs, signal, expired: () => diagnose('NO_ANSWER', { text, remedy }) });
     try {
       attempt.check();
       const request = { cluster: this.#cluster, to, payload: encodeAdminRequest(op, args) };

@@ -69,6 +69,7 @@ export async function downloadSnapshot(admin: AdminClient, request: SnapshotRequ
     from,
     choose,
     limitMs,
+    timeoutRemedy: 'extendBackupTimeout',
     signal,
   });
   const numberIn = (field: string): number => {

@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
+import { type Advice, advise } from '../../base/remedies.js';
 import { SNAPSHOT_LIMIT_MS } from '../../client/backups.js';
 import type { BackupProgress } from '../../client/index.js';
 import { checkDropped, recoverSurvivor } from '../../host/force-new-cluster.js';
@@ -27,6 +28,7 @@ import { recoverySteps } from '../text/recovery-steps.js';
 
 const PROGRESS_EVERY_MS = 1_000;
 const MAX_NAMED_GROUPS = 20;
+const SAVE_ADVICE: Advice = Object.freeze({ extendBackupTimeout: 'For a large state or a slow link, raise --timeout' });
 const INPUT_HELP = 'FILE may be gzipped. It may be a pipe, or - for the standard input.';
 
 export const snapshotCommand: Command = {
@@ -82,11 +84,7 @@ export const saveSnapshotCommand: Command = {
       if (error instanceof GraftError && error.code === 'NOT_HERE') {
         throw new GraftError('NOT_HERE', `${error.message}. To ask that host, give --from`);
       }
-      // The member's own timeouts have the same code, and the flag does not change those.
-      if (error instanceof GraftError && /has not answered (snapshot|stream\.read) within/.test(error.message)) {
-        throw new GraftError('NO_ANSWER', `${error.message}. For a large state or a slow link, raise --timeout`);
-      }
-      return failInterrupted(call, `${file} was not written`)(error);
+      return failInterrupted(call, `${file} was not written`)(advise(error, SAVE_ADVICE));
     });
     const { id, index, term, bytes, unappliedEntries } = backup;
     if (unappliedEntries > 0) {

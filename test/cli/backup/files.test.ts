@@ -39,9 +39,9 @@ test('a timeout names --timeout, unless it is one of the member', async () => {
   using create = vi.spyOn(Backups.prototype, 'create');
   create.mockReturnValue(new Promise(() => undefined));
   expect(await save('x', ['--timeout', '300ms'])).toMatchObject(ended(10, /within 300 ms.*raise --timeout/));
-  create.mockRejectedValue(new GraftError('NO_ANSWER', 'the member lags'));
+  create.mockRejectedValue(new GraftError('NO_ANSWER', 'b has not answered snapshot within 5000 ms'));
   const { stderr } = await save('x');
-  expect([stderr.includes('the member lags'), stderr.includes('--timeout')]).toEqual([true, false]);
+  expect([stderr.includes('within 5000 ms'), stderr.includes('--timeout')]).toEqual([true, false]);
 });
 
 test('a target that cannot hold a backup is refused, and a doubtful one gets a warning', async () => {
