@@ -78,7 +78,7 @@ const expensive = [
   'test/verification/processes/{handover,outage,pause,thread}.test.ts',
   'test/verification/processes/replicas/kills.test.ts',
   'test/replica/nats/{message-size,subscriptions}.test.ts',
-  'test/replica/slow-link.test.ts',
+  'test/replica/slow-{joins,link}.test.ts',
   'test/transport/suite.test.ts',
   'test/verification/simulation/bugs/caught.test.ts',
   'test/verification/simulation/timings.test.ts',

@@ -189,12 +189,16 @@ export class SnapshotSender implements CatchingUp {
     outgoing.timer?.cancel();
     await snapshot.measure().catch((cause) => isCurrent() && this.#report(cause));
     if (!isCurrent() || this.#endIfObsolete(outgoing)) return;
-    // What was committed in a later term may be unknown to the follower's leader, so it must not travel under this one.
-    const mayBeOfLaterTerm = outgoing.term !== group.elector.term && snapshot.index > commitIndex;
-    if (snapshot.phase !== 'measured' || mayBeOfLaterTerm) return this.#finish(outgoing.to, undefined);
+    const isUsable = snapshot.phase === 'measured' && !this.mayBeOfLaterTerm(outgoing, commitIndex);
+    if (!isUsable) return this.#finish(outgoing.to, undefined);
     outgoing.transfer = this.#createTransfer(snapshot);
     outgoing.respondedAtMs = this.#deps.clock.nowMs();
     this.#probe(outgoing);
+  }
+
+  /** What was committed in a later term may be unknown to the follower's leader, so it must not travel under this one. */
+  protected mayBeOfLaterTerm({ term, snapshot }: OutgoingSnapshot, committedInTerm: LogIndex): boolean {
+    return term !== this.#deps.group.elector.term && snapshot.index > committedInTerm;
   }
 
   /** A group does not know its host's transport, and the entries of other groups queue behind its parts on any. */
@@ -352,8 +356,11 @@ export class SnapshotSender implements CatchingUp {
   }
 
   #report(cause: unknown): undefined {
+    const error = toGraftError(cause, 'the snapshot could not be read');
+    // A former leader that installs a snapshot itself closes the views of its database. Nothing has failed.
+    if (error.code === 'BUSY' && this.#deps.group.elector.state !== 'LEADER') return undefined;
     this.#notBeforeMs = this.#deps.clock.nowMs() + BACKOFF_MS;
-    if (!this.#isClosed) this.#onUnreadable(toGraftError(cause, 'the snapshot could not be read'));
+    if (!this.#isClosed) this.#onUnreadable(error);
     return undefined;
   }
 }

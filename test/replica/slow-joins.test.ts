@@ -1,6 +1,7 @@
 // Rule 28, snapshots: a join that makes progress needs one snapshot, however slow it is and whoever leads meanwhile.
 import { describe, expect, test } from 'vitest';
 import { Persistence } from '../../src/replica/persistent/persistence.js';
+import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { Cluster } from './members/cluster.js';
 import { inMemory, Ledger, memberWith, mutate } from './persistent/ledger.js';
@@ -105,6 +106,26 @@ describe.each([
     expect(ledgerOf(members[0]).openSnapshots).toBe(0);
   });
 
+  test.each(['restarts', 'loses its disk', 'outlives the sender'])(
+    'a member that %s after an election gets the snapshot of the new leader',
+    async (fault) => {
+      const { cluster, members, join, slowDown, untilUnderway } = await compacted('abc', machine);
+      slowDown();
+      let z = await join();
+      await untilUnderway();
+      await cluster.elect(members[1]);
+      if (fault === 'restarts') z = await cluster.restart(z, memberWith(new Ledger(ledgerOf(z).file)));
+      else if (fault === 'outlives the sender') await cluster.settled(members[1].members.remove('a'));
+      else {
+        z.kill();
+        z = await join();
+      }
+      await cluster.until(() => z.role === 'voter');
+      expect([ledgerOf(z).rows, z.codes]).toEqual([ledgerOf(cluster.leader).rows, []]);
+      await cluster.until(() => members.every((member) => ledgerOf(member).openSnapshots === 0));
+    },
+  );
+
   test('a re-elected leader starts over for a member that ignores the earlier term, as release 0.3 does', async () => {
     const { cluster, members, join, sendersTo, slowDown, untilUnderway } = await compacted('a', machine);
     cluster.drop(({ from, message }) => message.kind === 'snapshotPart' && message.term < from.status.term);
@@ -114,6 +135,60 @@ describe.each([
     await cluster.settled(members[0].map.replica.election.stepDown());
     expect(await sendersTo(z)).toEqual(['a', 'a']);
   });
+});
+
+test("a former leader's snapshot does not undo what the new leader has replicated meanwhile", async () => {
+  const cluster = new Cluster();
+  const [a, b] = await cluster.found('abc', (id) => ({
+    ...memberWith(new Ledger()),
+    ...(id !== 'a' && { snapshotAfterBytes: 100_000_000 }),
+  }));
+  for (let round = 0; round < 4; round++) {
+    await cluster.write('x'.repeat(50_000));
+    await cluster.settled(a.map.replica.takeSnapshot());
+  }
+  const { expectSnapshot } = Persistence.prototype;
+  let install: () => void;
+  mutate(Persistence, 'expectSnapshot', async function (last) {
+    await new Promise((resolve) => {
+      install = resolve;
+    });
+    await expectSnapshot.call(this, last);
+  });
+  const z = await cluster.start('z', { ...memberWith(new Ledger()), join: true });
+  await cluster.until(() => install !== undefined);
+  await cluster.elect(b);
+  await cluster.write('later');
+  await cluster.until(() => z.role === 'voter' && ledgerOf(z).commands.includes('later'));
+  cluster.cutOff(z);
+  install();
+  await cluster.run(100);
+  expect([z.role, ledgerOf(z).rows, z.codes]).toEqual(['voter', ledgerOf(b).rows, []]);
+  cluster.drop(() => true);
+  const restarted = await cluster.restart(z, memberWith(new Ledger(ledgerOf(z).file)));
+  expect([restarted.role, ledgerOf(restarted).rows]).toEqual(['voter', ledgerOf(b).rows]);
+});
+
+test('a former leader that needs a snapshot itself reports no failure of its own transfer', async () => {
+  const { cluster, members, compact, join, untilUnderway } = await compacted('abc', () => new Ledger());
+  // The sender reads ahead, and must not have reached the end.
+  for (let round = 0; round < 6; round++) await compact(50_000);
+  const [a, b] = members;
+  cluster.delay(({ from, message }) => from === a && message.kind === 'snapshotPart', 1_500);
+  const z = await join();
+  await untilUnderway();
+  await cluster.elect(b);
+  const heal = cluster.drop(({ to, message }) => to === a && message.kind === 'appendRequest');
+  for (let round = 0; round < 4; round++) {
+    await cluster.write('x'.repeat(5_000));
+    await cluster.run(20);
+    await cluster.settled(b.map.replica.takeSnapshot());
+  }
+  heal();
+  await cluster.until(() => ledgerOf(a).count('restore') === 1);
+  await cluster.until(() => z.role === 'voter');
+  expect([ledgerOf(a).rows, ledgerOf(z).rows]).toEqual([ledgerOf(b).rows, ledgerOf(b).rows]);
+  expect([a.codes, z.codes]).toEqual([[], []]);
 });
 
 test('a leader that is re-elected while it measures its database does not read it again', async () => {
@@ -126,7 +201,11 @@ test('a leader that is re-elected while it measures its database does not read i
   expect([await sendersTo(z), ledger.count('snapshot')]).toEqual([['a'], 1]);
 });
 
-test('a database that is captured after an election is not sent under the earlier term', async () => {
+test.each([
+  ['a database that is captured after an election is not sent under the earlier term', false],
+  ['mutant: otherwise its parts claim a term whose leader lacked those entries', true],
+])('%s', async (_claim, isMutant) => {
+  if (isMutant) mutate(SnapshotSender, 'mayBeOfLaterTerm', () => false);
   const { cluster, members, join, sendersTo } = await compacted('a', () => new Ledger());
   const { capture } = Persistence.prototype;
   let captures = 0;
@@ -138,5 +217,5 @@ test('a database that is captured after an election is not sent under the earlie
   const z = await join();
   await cluster.until(() => captures === 1);
   await cluster.settled(members[0].map.replica.election.stepDown());
-  expect([await sendersTo(z), captures, mislabelled.length]).toEqual([['a'], 2, 0]);
+  expect([await sendersTo(z), captures, mislabelled.length > 0]).toEqual([['a'], 2, isMutant]);
 });
