@@ -10,7 +10,7 @@ import { NatsServer } from '../harness/nats-server.mjs';
 import { Subprocess } from '../harness/subprocess.mjs';
 
 const VOTERS = ['a', 'b', 'c'];
-/** Wide enough that the table of nodes does not wrap. */
+/** Wide enough that the table of nodes is beside the ring. */
 const VIEWPORT = { width: 1_200, height: 900 };
 /** How long each leader is in office, so that both are visible on the timeline. */
 const TERM_MS = 6_000;
@@ -34,7 +34,7 @@ export async function failoverScreenshot() {
     };
     const work = ['sh', '-c', 'echo WORKING; exec sleep 600'];
     const nodes = VOTERS.map((id) =>
-      graft('run', '--voters', VOTERS.join(), '--id', id, '--first-term', '1', '--log', `${id}.json`, '--', ...work),
+      graft('run', '--voters', VOTERS.join(), '--id', id, '--log', `${id}.json`, '--', ...work),
     );
     await Promise.any(nodes.map((node) => node.prints(/^WORKING/m)));
     const [url] = await graft('dashboard', '--listen', '0', '--interval', '100ms', '--timeout', '150ms').prints(

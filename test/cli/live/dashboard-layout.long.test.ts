@@ -13,7 +13,7 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(() => browser?.[Symbol.asyncDispose]());
 
-async function serve(page: 'cluster' | 'pool'): Promise<DashboardServer> {
+async function serve(page: 'cluster' | 'pool', options = {}): Promise<DashboardServer> {
   const listen = { host: '127.0.0.1', port: 0 };
   return DashboardServer.start({
     listen,
@@ -21,6 +21,7 @@ async function serve(page: 'cluster' | 'pool'): Promise<DashboardServer> {
     names: [],
     cluster: 'jobs',
     patienceMs: 600_000,
+    ...options,
   });
 }
 
@@ -57,6 +58,36 @@ test.each([1_280, 320])('at %i px, no link crosses a label of the ring, whoever 
       expect(await visit.page.evaluate(obscuredTexts), leader).toEqual([]);
     }
   }
+});
+
+/** Runs in the browser, and returns the words of the node table that span several lines or leave their card. */
+function brokenWords(): string[] {
+  const card = document.querySelector('.nodes-card').getBoundingClientRect();
+  const texts = [...document.querySelectorAll('#nodes :is(th, td, button)')].map((cell) => cell.firstChild);
+  return texts.flatMap((text) =>
+    [...(text?.nodeValue ?? '').matchAll(/\S+/g)].flatMap(({ 0: word, index }) => {
+      const range = new Range();
+      range.setStart(text, index);
+      range.setEnd(text, index + word.length);
+      return range.getClientRects().length > 1 || range.getBoundingClientRect().right > card.right ? word : [];
+    }),
+  );
+}
+
+test('a term of 13 digits is readable in the ring, and breaks no word of the node table', async () => {
+  const term = 1_798_462_613_042;
+  const snapshot = snapshotOf(replicasOf([...'abc']));
+  // The buttons make the table wider. Nobody presses them, so the client is never called.
+  await using server = await serve('cluster', { stepDownClient: {} });
+  await using visit = await browser.visit(server.url);
+  server.publish({ ...snapshot, term, nodes: snapshot.nodes.map((node) => ({ ...node, term, replica: null })) });
+  await visit.page.getByRole('button', { name: 'Make leader: b' }).waitFor();
+  for (const width of [768, 1_000, 1_160, 1_280]) {
+    await visit.page.setViewportSize({ width, height: 900 });
+    expect.soft([await visit.page.evaluate(brokenWords), await visit.overflowPx()], `${width} px`).toEqual([[], 0]);
+  }
+  expect(await visit.page.locator('.node-term').allTextContents()).toEqual(['…042', '…042', '…042']);
+  expect(await visit.page.locator('.caption').textContent()).toBe(`term ${term}`);
 });
 
 test.each(['cluster', 'pool'])('the page of a %s shows a schedule and its error, also on a phone', async (page) => {

@@ -70,9 +70,9 @@ function nodeAt(at: Point, radius: number, member: ClusterMember, count: number)
     svg('circle', { r: radius }),
   );
   if (!hasNames(count)) return mark;
-  const inside = node === undefined ? '✕' : String(node.term);
+  const inside = node === undefined ? '✕' : shortTerm(node.term);
   // A long term gets smaller digits, so that it fits into its circle.
-  const size = Math.min(24, (2.6 * radius) / Math.max(2, inside.length));
+  const size = Math.min(24, (2.1 * radius) / Math.max(2, inside.length));
   const below = isNamedAbove(at) ? -radius - 34 : radius + 28;
   const anchor = { 'text-anchor': anchorOf(at, count) };
   mark.append(
@@ -81,6 +81,12 @@ function nodeAt(at: Point, radius: number, member: ClusterMember, count: number)
     svg('text', { class: 'node-role', y: below + 18, ...anchor }, roleText(member)),
   );
   return mark;
+}
+
+/** Terms start at the time in milliseconds. Their last digits are enough to see which node is behind. */
+function shortTerm(term: number): string {
+  const digits = String(term);
+  return digits.length > 4 ? `…${digits.slice(-3)}` : digits;
 }
 
 /** Describes the drawing for screen readers. */
