@@ -1,5 +1,6 @@
 // `npm run docs`: builds the documentation site. TypeDoc renders the Markdown pages and the API reference, and Pagefind
 // indexes the result. They are installed into scripts/site on first use, so that no other command has to fetch them.
+import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensureDependencies } from './ensure-dependencies.mjs';
@@ -20,6 +21,14 @@ async function main() {
   if (values.help) {
     console.log(USAGE);
     return 0;
+  }
+  const git = spawnSync('git', ['rev-parse', '--git-dir'], { encoding: 'utf8' });
+  if (git.status !== 0) {
+    const reason = git.error?.message ?? git.stderr.trim();
+    console.error(
+      `The site is built from the files that git lists. Run this in a clone, or after \`git init\`.\n${reason}`,
+    );
+    return 2;
   }
   ensureDependencies();
   ensureDependencies(join(import.meta.dirname, 'site'));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { chromium } from 'playwright-core';
 import { ensureChromium } from '../ensure-chromium.mjs';
 import { serveSite } from './build.mjs';
@@ -11,7 +11,8 @@ import { serveSite } from './build.mjs';
 /** Uses the search, the sidebar and a link to source code, as a reader would. */
 export async function checkInBrowser(output) {
   const browser = await chromium.launch({ executablePath: (await ensureChromium()).path });
-  const { server, url } = await serveSite(output);
+  // Below a path, as on GitHub Pages, where a link that starts at the server's root would break.
+  const { server, url } = await serveSite(dirname(output));
   try {
     const page = await browser.newPage();
     const errors = [];
@@ -27,7 +28,7 @@ export async function checkInBrowser(output) {
       await follow('dialog', path);
     };
 
-    await page.goto(url);
+    await page.goto(`${url}${basename(output)}/`);
     await search('ReplicatedMap', '.ReplicatedMap.html');
     await page.locator('.imports').getByText("import { ReplicatedMap } from 'graft-election/replica';").waitFor();
     await follow('.site-menu', 'examples/index.html');
@@ -56,7 +57,8 @@ const BROKEN_PROJECT = {
     compilerOptions: { lib: ['es5'], types: [], rootDir: 'src', declaration: true },
     include: ['src'],
   }),
-  'README.md': '# Home\n[a](no-page.md) [b](docs/README.md#no-heading) ![c](no-image.png) [d](src/no-source.ts)',
+  'README.md':
+    '# Home\n[a](no-page.md) [b](docs/README.md#no-heading) ![c](no-image.png) [d](src/no-source.ts) [e](#no-escape-50%faster)',
   'docs/README.md': '# Valid: `--links`\n[a](../README.md#home) [b](#valid---links) [c](../src) [d](../src/index.ts)',
   'src/index.ts': `
     /** {@link noName}, {@link hidden}, docs/no-guide.md and docs/README.md#no-section. */
@@ -72,6 +74,7 @@ const FAULTS = [
   'no-heading',
   'no-image',
   'no-source',
+  'no-escape',
   'noName',
   'hidden',
   'no-guide',
@@ -88,9 +91,12 @@ export function checkBrokenProject() {
       mkdirSync(dirname(join(root, path)), { recursive: true });
       writeFileSync(join(root, path), text);
     }
-    execFileSync('git', ['init', '--quiet'], { cwd: root });
     const command = join(import.meta.dirname, '../site.mjs');
-    const { status, stderr } = spawnSync(process.execPath, [command], { cwd: root, encoding: 'utf8' });
+    const env = { ...process.env, GIT_CEILING_DIRECTORIES: dirname(root) };
+    const build = () => spawnSync(process.execPath, [command], { cwd: root, env, encoding: 'utf8' });
+    assert.match(build().stderr, /Run this in a clone/);
+    execFileSync('git', ['init', '--quiet'], { cwd: root });
+    const { status, stderr } = build();
     assert.equal(status, 1, stderr);
     const problems = stderr.split('\n').filter((line) => line.startsWith('- '));
     for (const fault of FAULTS)

@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import { unescape as decodeLeniently } from 'node:querystring';
 import MarkdownIt from 'markdown-it';
 
 /** Other files are included only if a page links to them. They are neither searchable nor highlighted, which is slow. */
@@ -30,8 +31,8 @@ export const isExternal = (href) => /^([a-z][a-z\d+.-]*:|\/\/)/i.test(href);
 /** Resolves a relative link in the file `from` to a path from the root and an anchor. */
 export function resolveLink(href, from) {
   const [, target, anchor] = /^([^?#]*)[^#]*#?(.*)$/s.exec(href);
-  const path = target === '' ? from : posix.join(posix.dirname(from), decodeURI(target)).replace(/\/$/, '');
-  return { path, anchor: decodeURIComponent(anchor) };
+  const path = target === '' ? from : posix.join(posix.dirname(from), decodeLeniently(target)).replace(/\/$/, '');
+  return { path, anchor: decodeLeniently(anchor) };
 }
 
 /** Returns the relative links and images among markdown-it's tokens. */
