@@ -12,8 +12,8 @@ export function recoverySteps(recovery: Recovery, directory: string): readonly s
   const stop = `1. Stop all members of the old cluster${listed}, unless it has another name. If ${id} finds it working, ${id} is held and does not lead.`;
   const moveAway = '3. Move the directories of the other nodes away, and keep them until the cluster works.';
   const addresses = new Map(Object.entries(formerAddresses));
+  const join = addresses.has(id) ? `join: ['${addresses.get(id)}']` : `join (true over NATS, or the URL of ${id})`;
   if (groups !== undefined) {
-    const join = addresses.has(id) ? `join: ['${addresses.get(id)}']` : `join (true, or the address of ${id})`;
     return [
       stop,
       `2. Start ${id} on this directory.`,
@@ -36,7 +36,9 @@ export function recoverySteps(recovery: Recovery, directory: string): readonly s
     addresses.size > 0
       ? joinAll(urlOf(id))
       : ['   Over NATS:', ...joinAll('nats'), '   With --peers:', ...joinAll(urlOf(id))];
+  const options = formerMembers.includes(id) ? 'its usual options' : `cluster.voters: ['${id}']`;
   return [
+    'The flags and commands in steps 2 and 3 are for graft kv. If the data is from your own program, see below.',
     stop,
     // Its usual flags tell a former member where to look for the old cluster.
     ...(formerMembers.includes(id)
@@ -47,6 +49,9 @@ export function recoverySteps(recovery: Recovery, directory: string): readonly s
       : [`${moveAway} Start them without --voters or GRAFT_VOTERS:`, ...joins]),
     '4. Run graft status until it lists all nodes and exits with 0.',
     "Fill in the words in capitals, and keep each node's other flags, such as --serve, --server, --peers and credentials.",
-    'In a program, the options are cluster.voters and join.',
+    '',
+    'If the data is from your own program, start that program instead of graft kv:',
+    `- In step 2, start ${id} on this directory, with cluster.name: '${name}' and ${options}.`,
+    `- In step 3, start the others on empty directories, with ${join}, and without cluster.voters.`,
   ];
 }

@@ -56,6 +56,18 @@ test('a snapshot file from a directory is verified, and restored under another n
   expect(await map.get('life-1/2')).toEqual(SAMPLES.map.values['life-1/2']);
 });
 
+test.each([
+  ['a', 'its usual options'],
+  ['z', "cluster.voters: ['z']"],
+])('a restore as %s tells a program to start with %s, and the others to join', async (id, options) => {
+  await using sample = await UnpackedSample.of(SAMPLES.map);
+  const [file] = await snapshotsIn(sample.path('a'));
+  const { stdout } = await graftHere(['snapshot', 'restore', file, '--dir', sample.path('new'), '--id', id]);
+  expect(stdout).toContain('steps 2 and 3 are for graft kv');
+  expect(stdout).toContain(`start ${id} on this directory, with cluster.name: 'owners' and ${options}.`);
+  expect(stdout).toContain(`with join (true over NATS, or the URL of ${id}), and without cluster.voters.`);
+});
+
 test('bad input is refused with its reason, and creates nothing', async () => {
   await using sample = await UnpackedSample.of(SAMPLES.map);
   const [file] = await snapshotsIn(sample.path('a'));
