@@ -123,7 +123,7 @@ export interface HeartbeatResponse extends FromCluster {
    * 7). A replica sets it while it is a learner, and the leader then ignores the response (rule 22).
    */
   readonly newLog: boolean;
-  /** A replica's storage id (rule 22, lost disk). Absent from other nodes, and from replicas of release 03c27d7. */
+  /** A replica's storage id (rule 22, lost disk). Absent from other nodes, and from replicas of release 0.2. */
   readonly storageId?: number | undefined;
 }
 

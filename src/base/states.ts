@@ -86,7 +86,7 @@ export interface ReplicaMember {
   readonly snapshot?: TransferProgress | undefined;
 }
 
-/** The state of a replica's log. Indexes start at 1. The optional properties are absent from release 03c27d7. */
+/** The state of a replica's log. Indexes start at 1. The optional properties are absent from release 0.2. */
 export interface ReplicaStatus {
   /**
    * Whether this replica is a voter and counts toward a quorum. False until all replicas have met at the first start,
@@ -105,11 +105,11 @@ export interface ReplicaStatus {
   readonly members?: readonly ReplicaMember[] | undefined;
   /** Tells apart clusters of the same name. 0 until it is known, and in a cluster that began in format 1. */
   readonly clusterId?: number | undefined;
-  /** The stored format. A cluster of format 1 can be rolled back to release 03c27d7, until its members change. */
+  /** The stored format. A cluster of format 1 can be rolled back to release 0.2, until its members change. */
   readonly format?: 1 | 2 | undefined;
-  /** The version of the state machine that is in effect at that entry. Release 03c27d7 does not report it. */
+  /** The version of the state machine that is in effect at that entry. Release 0.2 does not report it. */
   readonly machineVersion?: number | undefined;
-  /** The last entry at which its checksums agreed with those of a majority. Release 03c27d7 does not report it. */
+  /** The last entry at which its checksums agreed with those of a majority. Release 0.2 does not report it. */
   readonly verifiedIndex?: number | undefined;
   /** An entry at which it differs from another replica, while no majority agrees with it. Otherwise absent. */
   readonly divergedAtIndex?: number | undefined;
@@ -124,21 +124,25 @@ export interface ReplicaStatus {
   readonly map?: { readonly keys: number; readonly bytes: number } | undefined;
 }
 
-/** Why a group on a host is not healthy. With several reasons, the earliest in this list is reported. */
+/** In order of precedence. */
 export const GROUP_PROBLEMS = [
-  /** Its replica has closed with an error, or could not start. */
   'failed',
-  /** It has not started yet, or is being restored. */
   'starting',
   'noLeader',
-  /** This copy is not a full member yet, or lacks committed entries. */
   'catchingUp',
-  /** This host leads it, and one of its voters does not answer. */
   'voterSilent',
-  /** This host leads it, and it has fewer voters than it was placed on, for example after the removal of a host. */
   'underReplicated',
 ] as const;
 
+/**
+ * Why a group on a host is not healthy. With several reasons, the earliest in this list is reported.
+ * - `failed`: Its replica has closed with an error, or could not start.
+ * - `starting`: It has not started yet, or is being restored.
+ * - `noLeader`
+ * - `catchingUp`: This copy is not a full member yet, or lacks committed entries.
+ * - `voterSilent`: This host leads it, and one of its voters does not answer.
+ * - `underReplicated`: This host leads it, and it has fewer voters than it was placed on, for example after the removal of a host.
+ */
 export type GroupProblem = (typeof GROUP_PROBLEMS)[number];
 
 export interface UnhealthyGroup {
@@ -185,21 +189,17 @@ export interface GroupsStatus {
   readonly diskUsage?: number | undefined;
 }
 
-/** The states of the work under `lead()`. With several `lead()` calls, the earliest state in this list is reported. */
-export const WORK_STATES = [
-  /** It threw. The node leaves leadership to healthy ones until `lead()` is called again. */
-  'failed',
-  /** Its `signal` has aborted, and it has not returned. Until it has, the node leaves leadership to healthy ones. */
-  'stopping',
-  /** It is running but reports that it makes no progress; see `Leadership.setFailing`. */
-  'failing',
-  'running',
-  /** It has returned on its own and is done for this term. The node keeps leading. */
-  'done',
-  /** It will run when this node leads. */
-  'waiting',
-  /** No `lead()` is pending, so a leader does only what its listeners do. */
-  'none',
-] as const;
+/** In order of precedence. */
+export const WORK_STATES = ['failed', 'stopping', 'failing', 'running', 'done', 'waiting', 'none'] as const;
 
+/**
+ * The state of the work under `lead()`. With several `lead()` calls, the earliest in this list is reported.
+ * - `failed`: It threw. The node leaves leadership to healthy ones until `lead()` is called again.
+ * - `stopping`: Its `signal` has aborted, and it has not returned. Until it has, the node leaves leadership to healthy ones.
+ * - `failing`: It is running but reports that it makes no progress; see `Leadership.setFailing`.
+ * - `running`
+ * - `done`: It has returned on its own and is done for this term. The node keeps leading.
+ * - `waiting`: It will run when this node leads.
+ * - `none`: No `lead()` is pending, so a leader does only what its listeners do.
+ */
 export type WorkState = (typeof WORK_STATES)[number];

@@ -38,7 +38,7 @@ const OPTIONS = {
 export interface ClusterMembers {
   /**
    * Resolves with the leader's list. It needs no `allowAdmin`.
-   * @throws GraftError `NO_LEADER`; `UPGRADE_NEEDED` if the leader is not a replica, or is of release 03c27d7.
+   * @throws GraftError `NO_LEADER`; `UPGRADE_NEEDED` if the leader is not a replica, or is of release 0.2.
    */
   list(options?: ChangeLimit): Promise<readonly ReplicaMember[]>;
   /** Reserves an id, or lets a removed one come back. A new node needs only `join`. */

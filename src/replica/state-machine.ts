@@ -33,7 +33,7 @@ export interface StateMachine<Command, Result> {
   readonly machineVersion?: number | undefined;
 
   /**
-   * While this is true on the leader, a cluster that could still be rolled back to release 03c27d7 keeps its version.
+   * While this is true on the leader, a cluster that could still be rolled back to release 0.2 keeps its version.
    * Default false.
    */
   readonly defersVersion?: boolean | undefined;

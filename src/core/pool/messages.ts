@@ -24,7 +24,7 @@ export interface Frame {
    * value, so it needs no acknowledgement.
    */
   readonly groups?: readonly ShardOffer[] | undefined;
-  /** The same for groups with named shards. Voters of release 03c27d7 would take them for numbered ones. */
+  /** The same for groups with named shards. Voters of release 0.2 would take them for numbered ones. */
   readonly namedGroups?: readonly ShardOffer[] | undefined;
   /** Replaces the previous one. The runtime adds it to some heartbeats, if there is something to tell. */
   readonly profile?: MemberProfile | undefined;
@@ -83,7 +83,7 @@ export interface Answer {
   readonly shares?: readonly GroupShare[] | undefined;
   /** Set while this voter sees another voter set, whose response may still be in flight (rule P13, voter sets). */
   readonly hearsForeignSet?: true | undefined;
-  /** Set in response to `namedGroups`, which voters of release 03c27d7 ignore. */
+  /** Set in response to `namedGroups`, which voters of release 0.2 ignore. */
   readonly readsNames?: true | undefined;
   /** A group of which this voter does not know the session's list of names. */
   readonly neededNames?: ElectionName | undefined;

@@ -25,9 +25,9 @@ export interface PoolOverview {
   /** Sorted by name. May omit some if there are too many. */
   readonly elections: readonly ElectionOverview[];
   readonly spreads: readonly SpreadOverview[];
-  /** Sorted by name. May omit some if there are too many. Empty if the voters run release 03c27d7. */
+  /** Sorted by name. May omit some if there are too many. Empty if the voters run release 0.2. */
   readonly members: readonly MemberOverview[];
-  /** The members that are known to run release 03c27d7, which reports no failures and cannot drain. JetStream only. */
+  /** The members that are known to run release 0.2, which reports no failures and cannot drain. JetStream only. */
   readonly outdated: readonly string[];
   /** The elections and shards that have no leader or have failed. If the query named an election, only that one. */
   readonly problems: readonly ElectionProblem[];

@@ -207,7 +207,7 @@ export class Pool implements AsyncDisposable {
    * the election has not been asked about for a minute.
    *
    * @throws GraftError `NO_ANSWER` if the voters or the bucket do not respond; `PEER_TOO_OLD` if the voters run release
-   *   03c27d7; `POOL_CLOSED`; `INVALID_OPTION`.
+   *   0.2; `POOL_CLOSED`; `INVALID_OPTION`.
    */
   async leaderOf(election: string, options: LeaderOfOptions = {}): Promise<LeaderHint | undefined> {
     const name = parseGivenElection(election);

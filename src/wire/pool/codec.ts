@@ -110,7 +110,7 @@ export interface PoolReport {
    * The distribution of each shard group, over at most `MAX_REPORTED` members. Empty for a query about all pools.
    */
   readonly spreads: readonly ShardSpread[];
-  /** As many as fit. `undefined` if there are none, for a query about all pools, and from release 03c27d7. */
+  /** As many as fit. `undefined` if there are none, for a query about all pools, and from release 0.2. */
   readonly members?: readonly ReportedMember[] | undefined;
   /** As many as fit, as JSON. Absent before release 0.4. */
   readonly schedules?: string | undefined;
