@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, posix, relative } from 'node:path';
-import { Converter, ReflectionKind } from 'typedoc';
+import { Converter, LiteralType, ReflectionKind, UnionType } from 'typedoc';
 import ts from 'typescript';
 
 /** The module below each entry point with the types that its signatures mention, but that cannot be imported. */
@@ -42,7 +42,12 @@ export function convertApi(app, specifiers) {
     const names = part && reference.symbolReference?.path?.map(({ path }) => path);
     return names && moduleWith(owner.project, names)?.getChildByName(names);
   });
+  const values = new Map();
+  app.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, reflection) => {
+    if (reflection.kindOf(ReflectionKind.TypeAlias)) values.set(reflection, computedValues(context, reflection));
+  });
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
+    for (const [alias, union] of values) alias.type = union ?? alias.type;
     // The plugin for missing exports takes inherited accessors for top-level names.
     for (const accessor of project.getReflectionsByKind(ReflectionKind.Accessor)) {
       if (accessor.parent.name === NOT_EXPORTED) project.removeReflection(accessor);
@@ -53,6 +58,15 @@ export function convertApi(app, specifiers) {
   app.validate(project);
   for (const problem of undocumentedValues(project)) app.logger.warn(problem);
   return project;
+}
+
+/** The values of a type like `(typeof STATES)[number]`. TypeDoc's `@useDeclaredType` fails on `keyof typeof X | 'y'`. */
+function computedValues(context, alias) {
+  const symbol = context.getSymbolFromReflection(alias);
+  if (!symbol?.declarations.some((node) => /\btypeof\b/.test(node.getText()))) return undefined;
+  const { types } = context.checker.getDeclaredTypeOfSymbol(symbol);
+  if (!types?.every((type) => type.isLiteral())) return undefined;
+  return new UnionType(types.map(({ value }) => new LiteralType(value)));
 }
 
 /** Exported names are unique in src/, so a comment may refer to a name of any entry point. */

@@ -22,8 +22,18 @@ export function useTheme(app, project, pages) {
     const isSearchable = documents.get(page.model)?.isSearchable ?? importsOf(page.model).length > 0;
     // The first cell of a table row defines a code, flag or option, and should outrank the pages that only mention it.
     page.contents = page.contents.replaceAll('<tr>\n<td><code>', '<tr>\n<td data-pagefind-weight="5"><code>');
-    if (isSearchable) page.contents = page.contents.replace('class="col-content"', '$& data-pagefind-body');
+    if (isSearchable) page.contents = markForSearch(page);
   });
+}
+
+/** The text of API pages, source files and the changelog counts for less than that of the pages which explain things. */
+function markForSearch({ url, contents }) {
+  const marked = contents.replace('class="col-content"', '$& data-pagefind-body');
+  if (/^docs\/|(^|\/)index\.html$/.test(url)) return marked;
+  // A weight on the body also replaces those of its headings, so the title needs its own for an exact name to rank first.
+  return marked
+    .replace('data-pagefind-body', '$& data-pagefind-weight="0.5"')
+    .replace('<h1', '$& data-pagefind-weight="10"');
 }
 
 const isApiItem = (model) => model.isDeclaration() && !model.kindOf(ReflectionKind.Module);

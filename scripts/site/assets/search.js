@@ -8,5 +8,7 @@ window.addEventListener('DOMContentLoaded', () => {
     return;
   }
   // By default, short API pages that mention an error code outrank the long page that explains it.
-  new PagefindUI({ element, ranking: { pageLength: 0.1 }, showSubResults: true, showImages: false, pageSize: 8 });
+  // `termSimilarity` ranks Replica above the longer names that begin with it.
+  const ranking = { pageLength: 0.1, termSimilarity: 5 };
+  new PagefindUI({ element, ranking, showSubResults: true, showImages: false, pageSize: 8 });
 });
