@@ -56,14 +56,14 @@ export function silentLearners(nodes: readonly NodeReport[]): readonly Finding[]
     });
 }
 
+/** None of these advises starting a host: one that is down has its own finding. */
 const GROUP_ADVICE: Readonly<Record<GroupProblem, string>> = {
   failed: 'has groups that have failed: see its log, and "Hosts" in docs/operations/recovery.md',
-  starting: 'has groups that have not started yet: keep all other hosts running',
-  noLeader: 'has groups without a leader: if that lasts, start the hosts on which they are placed',
+  starting: 'has groups that have not started yet, or are being restored: keep all other hosts running',
+  noLeader: 'has groups without a leader: if that lasts, see graft groups and the logs of their hosts',
   catchingUp: 'has groups that are catching up: keep all other hosts running',
-  voterSilent: 'leads groups in which a voter does not answer: start the other hosts, or see their logs',
-  underReplicated:
-    'leads groups that have too few copies: start their hosts, or give them others with graft groups move',
+  voterSilent: 'leads groups in which a voter does not answer: check the logs and connections of their hosts',
+  underReplicated: 'leads groups that have too few copies: see graft groups, or give them hosts with graft groups move',
 };
 
 /**
@@ -71,36 +71,62 @@ const GROUP_ADVICE: Readonly<Record<GroupProblem, string>> = {
  * @param isHostDown whether another finding names a host that is down.
  */
 export function unhealthyGroups(nodes: readonly NodeReport[], isHostDown: boolean): readonly Finding[] {
-  const isReported = (problem: GroupProblem): boolean => nodes.some(({ groups }) => groups?.problems[problem]);
-  const cutOff = isReported('voterSilent') ? cutOffHosts(nodes) : [];
+  const cutOff = isReported(nodes, 'voterSilent') ? cutOffHosts(nodes) : [];
   const isHostLost = isHostDown || cutOff.length > 0;
   const explained: Partial<Record<GroupProblem, boolean>> = {
-    noLeader: isHostLost || possibleHandovers(nodes).size > 0,
-    voterSilent: isHostLost || isReported('failed') || isReported('starting'),
+    noLeader: isHostLost || possiblyPlanned(nodes, 'noLeader').length > 0,
+    voterSilent: isHostLost || isCopyStopped(nodes) || possiblyPlanned(nodes, 'voterSilent').length > 0,
   };
   const own = nodes.flatMap(({ id, groups }) =>
     GROUP_PROBLEMS.filter((problem) => groups?.problems[problem] && !explained[problem]).map((problem) =>
-      degraded('groupsUnhealthy', id, `${id} ${GROUP_ADVICE[problem]}`),
+      groupFinding(id, problem),
     ),
   );
-  return [...cutOff, ...own];
+  return [...cutOff, ...awaitedRestore(nodes), ...own];
 }
 
 /**
- * The groups without a leader, by host and name, if the moves of an otherwise complete cluster can account for all of them.
- * A leader that leaves its group hands over first, so these count only if they last (see `StallWatch`).
+ * The problems of groups, by host and name, that a leadership transfer or a move can account for. One round cannot tell
+ * them from a fault, so they count only if they last (see `StallWatch`).
  */
 export function possibleHandovers(nodes: readonly NodeReport[]): ReadonlyMap<string, Finding> {
+  const silent = isCopyStopped(nodes) ? [] : possiblyPlanned(nodes, 'voterSilent');
+  return new Map([...possiblyPlanned(nodes, 'noLeader'), ...silent]);
+}
+
+/** Empty if any group lacks a voter, or a host has more groups with this problem than it can name and than are moving. */
+function possiblyPlanned(nodes: readonly NodeReport[], problem: GroupProblem): readonly (readonly [string, Finding])[] {
   const { moving = 0, underReplicated } = nodes.find(({ isLeader }) => isLeader)?.groups ?? {};
-  const found = new Map<string, Finding>();
-  if (underReplicated !== 0 || nodes.some(({ groups }) => (groups?.problems.noLeader ?? 0) > moving)) return found;
+  if (underReplicated !== 0) return [];
+  const found: [string, Finding][] = [];
   for (const { id, groups } of nodes) {
-    for (const { name, problem } of groups?.unhealthy ?? []) {
-      if (problem === 'noLeader')
-        found.set(`${id} group ${name}`, degraded('groupsUnhealthy', id, `${id} ${GROUP_ADVICE.noLeader}`));
-    }
+    const named = groups?.unhealthy.filter((group) => group.problem === problem) ?? [];
+    if ((groups?.problems[problem] ?? 0) > Math.max(moving, named.length)) return [];
+    // The key leaves out the problem, since a group that keeps losing its quorum alternates between the two.
+    for (const { name } of named) found.push([`${id} group ${name}`, groupFinding(id, problem)]);
   }
   return found;
+}
+
+function groupFinding(id: NodeId, problem: GroupProblem): Finding {
+  const code = problem === 'catchingUp' ? 'groupsCatchingUp' : 'groupsUnhealthy';
+  return degraded(code, id, `${id} ${GROUP_ADVICE[problem]}`);
+}
+
+function isReported(nodes: readonly NodeReport[], problem: GroupProblem): boolean {
+  return nodes.some(({ groups }) => groups?.problems[problem]);
+}
+
+function isCopyStopped(nodes: readonly NodeReport[]): boolean {
+  return isReported(nodes, 'failed') || isReported(nodes, 'starting');
+}
+
+function awaitedRestore(nodes: readonly NodeReport[]): readonly Finding[] {
+  const text =
+    'groups await their restore from a backup (graft groups lists them): unless restoreAll() is running, see ' +
+    '"A group awaits its restore" in docs/operations/recovery.md';
+  const isAwaited = nodes.some(({ isLeader, groups }) => isLeader && groups?.awaitingRestore?.length);
+  return isAwaited ? [degraded('awaitingRestore', '', text)] : [];
 }
 
 function cutOffHosts(nodes: readonly NodeReport[]): readonly Finding[] {

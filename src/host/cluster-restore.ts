@@ -157,6 +157,7 @@ export class ClusterRestore<Group> {
     const [restored, existing, unpinned, failed]: [string[], string[], string[], GroupFailure[]] = [[], [], [], []];
     const foreign = new ForeignCopies(this.#host);
     const failures: unknown[] = [];
+    let handled = 0;
     const restore = async (saved: SavedGroup): Promise<void> => {
       const { name, file } = saved;
       const group = { ...this.#placed(saved), file: this.#directory.pathOf(file) };
@@ -179,7 +180,7 @@ export class ClusterRestore<Group> {
         existing.push(name);
       }
       this.#checkRunning();
-      onProgress?.({ name, groups: restored.length + existing.length + failed.length, totalGroups: groups.length });
+      onProgress?.({ name, groups: ++handled, totalGroups: groups.length });
     };
     const hasCopies = (group: SavedGroup): boolean => this.#placed(group).copies !== undefined;
     // Only groups with `copies` can be added to a cluster that has `maxGroups`, and their hosts depend on the load of the others.

@@ -34,7 +34,8 @@ export class GroupAdmin<Group> implements AdministeredGroups {
   async show({ group }: JsonObject, signal: AbortSignal): Promise<AdminReply> {
     const name = parseGroupName(group, 'group');
     const isCurrent = await this.#tryRead(signal);
-    return { result: { isCurrent, group: this.#describe(this.#find(name, isCurrent), this.#waits()) } };
+    const shown = this.#describeAwaited(name) ?? this.#describe(this.#find(name, isCurrent), this.#waits());
+    return { result: { isCurrent, group: shown } };
   }
 
   async move({ group, voters, copies }: JsonObject, signal: AbortSignal): Promise<AdminReply> {
@@ -87,14 +88,17 @@ export class GroupAdmin<Group> implements AdministeredGroups {
   /** A line of JSON for each group, by name. Groups that are created meanwhile are left out. */
   async *#pages(): AsyncGenerator<Uint8Array> {
     const { catalogue, clock } = this.#host;
-    const { listings } = catalogue.machine;
-    const names = [...listings.keys()].sort();
+    const { awaited, listings } = catalogue.machine;
+    const names = [...new Set([...listings.keys(), ...awaited.names])].sort();
     for (let at = 0; at < names.length; at += GROUPS_PER_PAGE) {
       await timePassed(clock, 1);
       assertOpen(this.#host, 'groups.list');
       const waits = this.#waits();
-      const page = names.slice(at, at + GROUPS_PER_PAGE).flatMap((name) => listings.get(name) ?? []);
-      yield Buffer.from(page.map((listing) => `${JSON.stringify(this.#describe(listing, waits))}\n`).join(''));
+      const page = names.slice(at, at + GROUPS_PER_PAGE).flatMap((name) => {
+        const listing = listings.get(name);
+        return listing === undefined ? (this.#describeAwaited(name) ?? []) : this.#describe(listing, waits);
+      });
+      yield Buffer.from(page.map((group) => `${JSON.stringify(group)}\n`).join(''));
     }
   }
 
@@ -102,6 +106,15 @@ export class GroupAdmin<Group> implements AdministeredGroups {
     const { facts, clock, settings, reconciler } = this.#host;
     const { planner } = reconciler.core.cluster;
     return new GroupWaits(facts, { nowMs: clock.nowMs(), repairAfterMs: settings.repairAfterMs, planner });
+  }
+
+  /** The catalogue has only the name of such a group until its restore is committed. */
+  #describeAwaited(name: string): GroupDescription | undefined {
+    const { awaited, listings } = this.#host.catalogue.machine;
+    if (!awaited.has(name) || listings.has(name)) return undefined;
+    const text = 'it awaits its restore from a backup. If no restore is running, call restoreAll() or restore()';
+    const unplaced = { policy: {}, target: [], members: [], preferredLeader: undefined, leader: undefined };
+    return { name, ...unplaced, isAtTarget: false, waiting: { reason: 'restoring', text } };
   }
 
   #describe(listing: Listing, waits: GroupWaits): GroupDescription {

@@ -109,12 +109,13 @@ export class GroupBackups<Group> {
     await this.#untilConnected(names, signal);
     const pending: PendingBackup = { directory, options: { stale, signal }, saved: [], missing: [], incomplete: [] };
     const { saved, missing, incomplete } = pending;
+    let handled = 0;
     await directory.create();
     try {
       await forEachAtOnce(names, FILES_AT_ONCE, async (name, at) => {
         await this.#save(pending, name, at);
         signal?.throwIfAborted();
-        if (this.#host.isOpen) onProgress?.({ name, groups: saved.length + missing.length, totalGroups: names.length });
+        if (this.#host.isOpen) onProgress?.({ name, groups: ++handled, totalGroups: names.length });
       });
       if (saved.length === 0) assertOpen(this.#host, 'backup');
     } catch (error) {

@@ -6,6 +6,9 @@ import type { GroupsSummary } from '../dashboard/page-protocol.js';
 
 const HEADINGS: readonly string[] = ['groups', 'leading', 'resting', 'queued', 'unhealthy', 'log'];
 
+/** The limit of `GroupsStatus.awaitingRestore`. */
+const MAX_REPORTED_NAMES = 20;
+
 const PROBLEM_TEXT: Readonly<Record<GroupProblem, string>> = {
   failed: 'failed',
   starting: 'starting',
@@ -25,10 +28,12 @@ export function summariseGroups(nodes: readonly NodeReport[]): GroupsSummary | u
   const row = (id: string, cells: readonly string[]): readonly string[] =>
     hasZones ? [id, known.find((host) => host.id === id)?.zone ?? '', ...cells] : [id, ...cells];
   const silent = known.filter(({ id }) => !hosts.some((host) => host.id === id));
+  const awaited = counts.awaitingRestore?.length;
   const zoneWarning = dominantZone(nodes)?.text;
   return {
     headline: [
       `${listed} of at most ${maxListed} groups; these hosts lead ${led}`,
+      ...(awaited ? [`${awaited}${awaited < MAX_REPORTED_NAMES ? '' : ' or more'} awaiting restore`] : []),
       ...(moving ? [`${moving} moving`] : []),
       ...(underReplicated ? [`${underReplicated} under-replicated`] : []),
     ].join('; '),

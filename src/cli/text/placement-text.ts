@@ -16,7 +16,7 @@ export function groupListLines(
   const headings = ['group', 'policy', 'voters', 'moving to', 'preferred leader', 'waiting'];
   const rows = groups.map(({ name, policy, members, target, isAtTarget, preferredLeader = '', waiting }) => [
     name,
-    policy.voters === undefined ? policyText(policy) : 'voters',
+    policy.voters === undefined ? knownPolicyText({ policy, target }) : 'voters',
     members.flatMap(({ id, role }) => (role === 'voter' ? id : [])).join(),
     isAtTarget || waiting?.reason === 'upgrade' ? '' : target.join(),
     preferredLeader,
@@ -47,7 +47,7 @@ export function groupDetailLines(group: ShownGroup, terminal: Terminal): readonl
     ...fitLines([`${terminal.paint('bold', name)}: ${state}`], terminal.width),
     '',
     ...table([
-      [dim('policy'), policyText(policy)],
+      [dim('policy'), knownPolicyText({ policy, target })],
       [dim('target'), target.join(', ')],
       [dim('preferred leader'), preferredLeader],
     ]),
@@ -55,6 +55,11 @@ export function groupDetailLines(group: ShownGroup, terminal: Terminal): readonl
     ...table([['host', 'zone', 'role', 'in target', 'answers', 'behind'].map(dim), ...rows]),
     ...staleLines(group, terminal),
   ];
+}
+
+/** A group that awaits its restore has neither a policy nor a target yet. */
+function knownPolicyText({ policy, target }: Pick<GroupDescription, 'policy' | 'target'>): string {
+  return target.length === 0 && (policy.copies ?? policy.voters) === undefined ? '' : policyText(policy);
 }
 
 export function policyText({ copies, voters }: GroupDescription['policy']): string {

@@ -1,0 +1,63 @@
+// What `graft status`, `graft groups` and `onProgress` show of simulated hosts that rebalance or restore.
+import { afterEach, expect, test, vi } from 'vitest';
+import { summariseGroups } from '../../../src/cli/text/groups-text.js';
+import { groupListLines } from '../../../src/cli/text/placement-text.js';
+import { Round } from '../../../src/client/cluster-status.js';
+import { clusterVerdict } from '../../../src/client/cluster-verdict.js';
+import { StallWatch } from '../../../src/client/problems.js';
+import { RemoteGroups } from '../../../src/client/remote-groups.js';
+import { MockRpcDriver } from '../../../src/testing/index.js';
+import { backUp, backupOfGroups, restoreAll } from './backups.js';
+import { ZonedHosts } from './clusters.js';
+
+afterEach(() => vi.restoreAllMocks());
+
+function statusOf(hosts) {
+  const round = new Round('shop', undefined);
+  for (const id of hosts.ids) round.add({ ...hosts.host(id).election.status(), groups: hosts.host(id).status() });
+  return round.end(0);
+}
+
+test('a lost host is an outage at once, and the transfers after its return are none', async () => {
+  const hosts = await ZonedHosts.start('a b c');
+  await hosts.fill(3);
+  await hosts.untilQuiet();
+  const lost = hosts.ids.find((id) => id !== hosts.any.election.leader);
+  hosts.kill(lost);
+  expect(clusterVerdict(statusOf(hosts)).severity).toBe('outage');
+  await hosts.expectData();
+  await hosts.start(lost);
+  await hosts.until(() => clusterVerdict(statusOf(hosts)).severity === 'healthy');
+  const [watch, duringTransfers] = [new StallWatch(), new Set()];
+  await hosts.until(() => {
+    const { severity } = clusterVerdict(watch.take(statusOf(hosts), hosts.clock.nowMs()));
+    if (hosts.counts('leading').reduce((sum, count) => sum + count) < 3) duringTransfers.add(severity);
+    return `${hosts.counts('leading')}` === '1,1,1';
+  });
+  expect(duringTransfers).toContain('healthy');
+  expect(duringTransfers).not.toContain('outage');
+});
+
+test('groups that await their restore show in the status and in the list', async () => {
+  const init = vi.spyOn(MockRpcDriver.prototype, 'init');
+  const hosts = await ZonedHosts.start('a', { copies: 1, start: () => Promise.reject(new Error('no schema')) });
+  const [[{ node }]] = init.mock.calls;
+  await restoreAll(hosts, 'a', await backupOfGroups(2));
+  const status = statusOf(hosts);
+  expect(summariseGroups(status.nodes).headline).toMatch(/; 2 awaiting restore$/);
+  expect(status.troubles).toContainEqual(expect.stringMatching(/^groups await their restore/));
+  const groups = new RemoteGroups({ request: ({ op, args }) => node.admin(op, args, new AbortController().signal) });
+  const lines = groupListLines('shop', await hosts.settle(groups.list({})), { paint: (_style, text) => text });
+  expect(lines.join('\n')).toMatch(/^shop: 2 groups, 2 waiting\n.*\ng0 +restoring\ng1 +restoring$/s);
+  expect((await hosts.settle(groups.show('g1', {}))).waiting.text).toMatch(/awaits its restore/);
+});
+
+test('onProgress counts one by one when groups finish together', async () => {
+  const hosts = await ZonedHosts.start('a b c');
+  const counts = [];
+  const onProgress = ({ groups }) => counts.push(groups);
+  await restoreAll(hosts, 'a', await backupOfGroups(4), { copies: 3, onProgress });
+  for (const id of ['b', 'c']) hosts.kill(id);
+  await backUp(hosts, 'a', { stale: true, onProgress });
+  expect(counts).toEqual([1, 2, 3, 4, 1, 2, 3, 4]);
+});
