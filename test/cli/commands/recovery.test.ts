@@ -59,10 +59,11 @@ test('a snapshot file from a directory is verified, and restored under another n
 test.each([
   ['a', 'its usual options'],
   ['z', "cluster.voters: ['z']"],
-])('a restore as %s tells a program to start with %s, and the others to join', async (id, options) => {
+])('a recovery as %s tells a program to start with %s, and the others to join', async (id, options) => {
   await using sample = await UnpackedSample.of(SAMPLES.map);
   const [file] = await snapshotsIn(sample.path('a'));
-  const { stdout } = await graftHere(['snapshot', 'restore', file, '--dir', sample.path('new'), '--id', id]);
+  const restore = ['snapshot', 'restore', file, '--dir', sample.path('new'), '--id', id];
+  const { stdout } = await graftHere(id === 'a' ? ['force-new-cluster', '--dir', sample.path('a'), '--yes'] : restore);
   expect(stdout).toContain('steps 2 and 3 are for graft kv');
   expect(stdout).toContain(`start ${id} on this directory, with cluster.name: 'owners' and ${options}.`);
   expect(stdout).toContain(`with join (true over NATS, or the URL of ${id}), and without cluster.voters.`);
