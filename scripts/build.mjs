@@ -50,7 +50,7 @@ await writeDeclarations();
 await bundle([...ENTRIES, ...PROGRAMS], {
   dir: dist,
   format: 'esm',
-  plugins: [dropBlanks()],
+  plugins: [shortenPrivateFields(), dropBlanks()],
   codeSplitting: sharedChunks(['thread/user/threaded-node', 'chunks/cli']),
 });
 await bundle([GUARD], { dir: dist, format: 'esm' });
