@@ -1,6 +1,7 @@
 // The names in the pages that no vocabulary has. An entry that no page needs fails the test.
 const BY_ORIGIN = {
-  JavaScript: '#private AsyncIterable Omit Pick await false implements import instanceof keyof null switch toJSON() true using yield',
+  JavaScript:
+    '#private AsyncIterable Omit Pick await false implements import instanceof keyof null switch toJSON() true using yield',
   'Node.js': `AbortError Buffer ERR_MODULE_NOT_FOUND ExperimentalWarning NODE_OPTIONS UV_THREADPOOL_SIZE dns.lookup
     perf_hooks.monitorEventLoopDelay() process.env process.on process.on() requestCert signal.throwIfAborted() vm.measureMemory()`,
   'npm, TypeScript and bundlers': '--external --format -g allowScripts commonjs esnext node16 nodenext prepare',
