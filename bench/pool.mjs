@@ -29,7 +29,9 @@ export const pool = {
             progress(`${done + 1} of ${count}, ${what}, ${name}`);
             // The change comes at a random instant between two heartbeats.
             await sleep(SETTLE_MS + 100 * Math.random());
-            times[what][name].push(await clusters[name][what]());
+            const measured = await clusters[name][what]();
+            // A crash of nodes has two times, and the pool's counts from the kill.
+            times[what][name].push(measured.sinceKillMs ?? measured);
           }
         }
       }
