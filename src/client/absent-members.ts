@@ -86,7 +86,7 @@ export function unhealthyGroups(nodes: readonly NodeReport[], isHostDown: boolea
 }
 
 /**
- * The problems of groups, by host and name, that a leadership transfer or a move can account for. One round cannot tell
+ * The problems of groups, by host and name, that a move can account for. One round cannot tell
  * them from a fault, so they count only if they last (see `StallWatch`).
  */
 export function possibleHandovers(nodes: readonly NodeReport[]): ReadonlyMap<string, Finding> {
@@ -94,14 +94,14 @@ export function possibleHandovers(nodes: readonly NodeReport[]): ReadonlyMap<str
   return new Map([...possiblyPlanned(nodes, 'noLeader'), ...silent]);
 }
 
-/** Empty if any group lacks a voter, or a host has more groups with this problem than it can name and than are moving. */
+/** Empty if any group lacks a voter, or a host has more groups with this problem than are moving. */
 function possiblyPlanned(nodes: readonly NodeReport[], problem: GroupProblem): readonly (readonly [string, Finding])[] {
   const { moving = 0, underReplicated } = nodes.find(({ isLeader }) => isLeader)?.groups ?? {};
   if (underReplicated !== 0) return [];
   const found: [string, Finding][] = [];
   for (const { id, groups } of nodes) {
     const named = groups?.unhealthy.filter((group) => group.problem === problem) ?? [];
-    if ((groups?.problems[problem] ?? 0) > Math.max(moving, named.length)) return [];
+    if ((groups?.problems[problem] ?? 0) > moving) return [];
     // The key leaves out the problem, since a group that keeps losing its quorum alternates between the two.
     for (const { name } of named) found.push([`${id} group ${name}`, groupFinding(id, problem)]);
   }

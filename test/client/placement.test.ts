@@ -45,7 +45,7 @@ test('the summary has zones, moves, and the copies of a silent host', () => {
   expect(summary.rows.at(-1)).toEqual(['w1', 'w', '3', 'no answer']);
 });
 
-test('while all voters answer, a group without a leader is an outage only if that lasts', () => {
+test('during moves, a group without a leader is an outage only if that lasts', () => {
   const leaderless = (name, moving = 1) =>
     clusterOf('a b c', {
       moving,
@@ -58,7 +58,7 @@ test('while all voters answer, a group without a leader is an outage only if tha
     (name, at) => clusterVerdict(watch.take(leaderless(name), at * STALL_MS)).severity,
   );
   expect(severities).toEqual(['healthy', 'healthy', 'outage']);
-  expect(clusterVerdict(leaderless('g1', 0)).severity).toBe('healthy');
+  expect(clusterVerdict(leaderless('g1', 0)).severity).toBe('outage');
 });
 
 const having = (problem, count = 1) => ({
@@ -70,11 +70,11 @@ test.each([
   ['a silent voter', having('voterSilent'), ['healthy', 'outage']],
   ['a copy that catches up', having('catchingUp'), ['degraded', 'degraded']],
   ['a group without a leader', having('noLeader'), ['healthy', 'outage']],
-  ['too many of those to name', having('noLeader', 21), ['outage', 'outage']],
+  ['more of those than are moving', having('noLeader', 21), ['outage', 'outage']],
   ['a lost voter', { ...having('noLeader'), underReplicated: 1 }, ['outage', 'outage']],
   ['a failed copy', having('failed'), ['outage', 'outage']],
 ])('the hosts lead one group too few, and report %s', (_title, groups, severities) => {
-  const [status, watch] = [clusterOf('a b c', { leading: 0, ...groups }), new StallWatch()];
+  const [status, watch] = [clusterOf('a b c', { leading: 0, moving: 1, ...groups }), new StallWatch()];
   expect([0, STALL_MS].map((nowMs) => clusterVerdict(watch.take(status, nowMs)).severity)).toEqual(severities);
 });
 

@@ -4,7 +4,6 @@ import { summariseGroups } from '../../../src/cli/text/groups-text.js';
 import { groupListLines } from '../../../src/cli/text/placement-text.js';
 import { Round } from '../../../src/client/cluster-status.js';
 import { clusterVerdict } from '../../../src/client/cluster-verdict.js';
-import { StallWatch } from '../../../src/client/problems.js';
 import { RemoteGroups } from '../../../src/client/remote-groups.js';
 import { MockRpcDriver } from '../../../src/testing/index.js';
 import { backUp, backupOfGroups, restoreAll } from './backups.js';
@@ -18,7 +17,7 @@ function statusOf(hosts) {
   return round.end(0);
 }
 
-test('a lost host is an outage at once, and the transfers after its return are none', async () => {
+test('a lost host is an outage at once, and its return ends that', async () => {
   const hosts = await ZonedHosts.start('a b c');
   await hosts.fill(3);
   await hosts.untilQuiet();
@@ -28,14 +27,6 @@ test('a lost host is an outage at once, and the transfers after its return are n
   await hosts.expectData();
   await hosts.start(lost);
   await hosts.until(() => clusterVerdict(statusOf(hosts)).severity === 'healthy');
-  const [watch, duringTransfers] = [new StallWatch(), new Set()];
-  await hosts.until(() => {
-    const { severity } = clusterVerdict(watch.take(statusOf(hosts), hosts.clock.nowMs()));
-    if (hosts.counts('leading').reduce((sum, count) => sum + count) < 3) duringTransfers.add(severity);
-    return `${hosts.counts('leading')}` === '1,1,1';
-  });
-  expect(duringTransfers).toContain('healthy');
-  expect(duringTransfers).not.toContain('outage');
 });
 
 test('groups that await their restore show in the status and in the list', async () => {
