@@ -124,6 +124,9 @@ export interface ReplicaStatus {
   readonly map?: { readonly keys: number; readonly bytes: number } | undefined;
 }
 
+/** The limit for each list of groups in a host's status. */
+export const MAX_NAMED_GROUPS = 20;
+
 /** In order of precedence. */
 export const GROUP_PROBLEMS = [
   'failed',

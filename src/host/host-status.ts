@@ -1,13 +1,17 @@
 import { GraftError } from '../base/errors.js';
-import { GROUP_PROBLEMS, type GroupProblem, type GroupsStatus, type UnhealthyGroup } from '../base/states.js';
+import {
+  GROUP_PROBLEMS,
+  type GroupProblem,
+  type GroupsStatus,
+  MAX_NAMED_GROUPS,
+  type UnhealthyGroup,
+} from '../base/states.js';
 import type { Listing } from '../core/host/catalogue-records.js';
 import type { HostFacts } from '../core/host/host-io.js';
 import { knownVoters } from '../core/host/refusals.js';
 import { isReachable, isUnderReplicated, votersAmong } from '../core/host/target.js';
 import type { GroupCopy } from './group-copy.js';
 import type { PlacementCensus } from './placement-census.js';
-
-const MAX_NAMED_GROUPS = 20;
 
 /** Counts a host's copies, and names the unhealthy groups. */
 export function summarizeGroups(

@@ -1,13 +1,10 @@
 import { describe } from '../../base/names.js';
-import { GROUP_PROBLEMS, type GroupProblem, type GroupsStatus } from '../../base/states.js';
+import { GROUP_PROBLEMS, type GroupProblem, type GroupsStatus, MAX_NAMED_GROUPS } from '../../base/states.js';
 import { countGroups, dominantZone } from '../../client/cluster-verdict.js';
 import type { NodeReport } from '../../client/index.js';
 import type { GroupsSummary } from '../dashboard/page-protocol.js';
 
 const HEADINGS: readonly string[] = ['groups', 'leading', 'resting', 'queued', 'unhealthy', 'log'];
-
-/** The limit of `GroupsStatus.awaitingRestore`. */
-const MAX_REPORTED_NAMES = 20;
 
 const PROBLEM_TEXT: Readonly<Record<GroupProblem, string>> = {
   failed: 'failed',
@@ -33,7 +30,7 @@ export function summariseGroups(nodes: readonly NodeReport[]): GroupsSummary | u
   return {
     headline: [
       `${listed} of at most ${maxListed} groups; these hosts lead ${led}`,
-      ...(awaited ? [`${awaited}${awaited < MAX_REPORTED_NAMES ? '' : ' or more'} awaiting restore`] : []),
+      ...(awaited ? [`${awaited}${awaited < MAX_NAMED_GROUPS ? '' : ' or more'} awaiting restore`] : []),
       ...(moving ? [`${moving} moving`] : []),
       ...(underReplicated ? [`${underReplicated} under-replicated`] : []),
     ].join('; '),

@@ -18,6 +18,7 @@ import type { ScheduleStatus } from '../../base/schedule.js';
 import {
   GROUP_PROBLEMS,
   type GroupsStatus,
+  MAX_NAMED_GROUPS,
   type ReplicaMember,
   type ReplicaStatus,
   type State,
@@ -87,8 +88,6 @@ export interface NodeRefusal extends ControlError {
 export const MAX_ANSWER_BYTES = 65_536;
 /** The longest name that DNS allows. */
 const MAX_HOST_LENGTH = 253;
-/** As many unhealthy groups as a host names. */
-const MAX_UNHEALTHY = 20;
 
 /** Parses a response from a node of `cluster`. Returns `undefined` for anything else. */
 export function readArrival(
@@ -209,11 +208,11 @@ const readGroups = objectWith<GroupsStatus>({
   unhealthy: (value) =>
     Array.isArray(value)
       ? value
-          .slice(0, MAX_UNHEALTHY)
+          .slice(0, MAX_NAMED_GROUPS)
           .map(readUnhealthy)
           .filter((group) => group !== INVALID)
       : INVALID,
-  awaitingRestore: lenient(arrayOf(name, MAX_UNHEALTHY)),
+  awaitingRestore: lenient(arrayOf(name, MAX_NAMED_GROUPS)),
   retiring: arrayOf(id, 255),
   diskBytes: count,
   diskUsage: lenient(numberWhere((share) => share >= 0)),
