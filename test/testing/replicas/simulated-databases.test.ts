@@ -43,7 +43,7 @@ test.each(batches)(
   async (batch) => {
     const machines = [];
     const { commands, restores } = await simulate({}, batch, machines);
-    expect(Math.min(commands, restores)).toBeGreaterThan(batch.seeds > 1 ? 5 : 0);
+    expect(Math.min(commands, restores)).toBeGreaterThan(5);
     expect(machines.filter((each) => each.count('open') !== each.count('close') || each.openSnapshots > 0)).toEqual([]);
   },
 );
