@@ -86,7 +86,32 @@ test.each([
   targets.request('g', ['a', 'b'])('applied');
   world.nowMs += 1;
   targets.request('g', ['b', 'c'])('applied');
+  expect(accepts(targets, { hosts, holders, isReported })).toBe(fits);
+});
+
+test.each([
+  { keeps: true, holders: 'abc', fits: true },
+  { keeps: true, holders: 'ab', fits: false },
+  { keeps: false, holders: 'abc', fits: false },
+])('a group of three copies that was replaced without a placement: %j', ({ keeps, holders, fits }) => {
+  const world = createWorld();
+  const targets = new Targets(world);
+  targets.request('g', undefined, 3)('applied');
+  world.nowMs += 1;
+  targets.request('g', undefined, undefined, keeps ? new Set() : undefined)('applied');
+  expect(accepts(targets, { hosts: 'abcd', holders })).toBe(fits);
+});
+
+test('only a removal before the upgrade may go unreported', () => {
+  const targets = new Targets(createWorld());
+  targets.request('g', ['a', 'b', 'c'])('applied');
+  targets.retiredBeforeUpgrade('c');
+  expect(accepts(targets, { hosts: 'ab', holders: 'ab' })).toBe(true);
+  expect(accepts(targets, { hosts: 'a', holders: 'a' })).toBe(false);
+});
+
+function accepts(targets, { hosts, holders, isReported = false }) {
   const status = () => ({ unhealthy: isReported ? [{ name: 'g', problem: 'underReplicated' }] : [] });
   const machines = [...hosts].map((id) => ({ id, host: { status, peek: () => holders.includes(id) || undefined } }));
-  expect(targets.findMismatch('g', machines) === undefined).toBe(fits);
-});
+  return targets.findMismatch('g', machines) === undefined;
+}

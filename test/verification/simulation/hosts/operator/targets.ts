@@ -6,6 +6,10 @@ interface Request {
   readonly name: string;
   readonly voters: readonly string[] | undefined;
   readonly copies: number | undefined;
+  /** Only for a restore that keeps the `copies` of the group that it replaces: the values that it may find. */
+  readonly keptCopies: Set<number> | undefined;
+  /** The hosts whose removal the catalogue does not remember. */
+  readonly forgotten: Set<string>;
   /** `Infinity` while the call may still take effect. */
   endedAtMs: number;
 }
@@ -19,14 +23,22 @@ export class Targets {
     this.#world = world;
   }
 
-  /** Call it before the request, and call the result when that can no longer take effect. */
+  /**
+   * Call it before the request, and call the result when that can no longer take effect.
+   * @param keptCopies is filled with every number of copies that the group may have until then.
+   */
   request(
     name: string,
     voters: Request['voters'],
     copies?: number,
+    keptCopies?: Set<number>,
   ): (outcome: 'applied' | 'perhaps applied' | 'refused') => void {
     const calledAtMs = this.#world.nowMs;
-    const request = { name, voters, copies, endedAtMs: Number.POSITIVE_INFINITY };
+    const request = { name, voters, copies, keptCopies, forgotten: new Set<string>(), endedAtMs: Infinity };
+    for (const other of this.#requestsFor(name)) {
+      for (const each of copiesOf(other)) keptCopies?.add(each);
+      if (copies !== undefined && other.endedAtMs === Infinity) other.keptCopies?.add(copies);
+    }
     this.#requests.add(request);
     return (outcome) => {
       request.endedAtMs = this.#world.nowMs;
@@ -38,6 +50,11 @@ export class Targets {
     };
   }
 
+  /** Rule G31: a removal that begins before the catalogue's upgrade shortens `voters` without a record, as in release 0.3. */
+  retiredBeforeUpgrade(id: string): void {
+    for (const { forgotten } of this.#requests) forgotten.add(id);
+  }
+
   /** A group at rest must be on all remaining hosts of its target, and reported exactly if that has lost a host. */
   findMismatch(name: string, machines: readonly Pick<HostMachine, 'id' | 'host'>[]): string | undefined {
     const hosts = machines.map(({ id }) => id);
@@ -47,9 +64,11 @@ export class Targets {
       host.status().unhealthy.some((group) => group.name === name && group.problem === 'underReplicated'),
     );
     if (isReported) this.#world.note('a group is reported as under-replicated');
-    const targets = [...this.#requests]
-      .filter((each) => each.name === name)
-      .map(({ voters, copies }) => copies ?? voters ?? hosts);
+    const targets = this.#requestsFor(name).flatMap(({ voters, copies, keptCopies = [], forgotten }) => [
+      copies ?? voters ?? hosts,
+      ...keptCopies,
+      ...(voters?.some((id) => forgotten.has(id)) ? [voters.filter((id) => !forgotten.has(id))] : []),
+    ]);
     const fits = (target: number | readonly string[]): boolean =>
       typeof target === 'number'
         ? holders.length === target && !isReported
@@ -58,4 +77,12 @@ export class Targets {
     if (targets.some(fits)) return undefined;
     return `${name} is on ${holders}, belongs on ${targets.join(' or ')}, and is ${isReported ? '' : 'not '}reported as under-replicated`;
   }
+
+  #requestsFor(name: string): readonly Request[] {
+    return [...this.#requests].filter((each) => each.name === name);
+  }
+}
+
+function copiesOf({ copies, keptCopies }: Request): Iterable<number> {
+  return copies === undefined ? (keptCopies ?? []) : [copies];
 }

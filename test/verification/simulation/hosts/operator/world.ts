@@ -43,6 +43,10 @@ export class OperatorWorld extends HostWorld {
   }
 
   onSync(): void {
+    for (const { program } of this.serving) {
+      if (program?.facts.isUpgraded !== false) continue;
+      for (const id of program.facts.catalogue.retirements.keys()) this.targets.retiredBeforeUpgrade(id);
+    }
     for (const countdown of this.#countdowns) if (--countdown.syncs <= 0) this.later(0, countdown.step);
     this.#countdowns = this.#countdowns.filter(({ syncs }) => syncs > 0);
   }

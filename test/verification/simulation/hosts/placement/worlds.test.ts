@@ -29,6 +29,10 @@ test('hosts at rest send only beats', OPTIONS, async () => {
   expect(await breachOf({ scenario: LARGE_SCENARIO })).toBeUndefined();
 });
 
+test('seed 1077: a group keeps its copies when a restore replaces it', OPTIONS, async () => {
+  expect((await runScenario(PLACEMENT_SCENARIO, 1_077)).breach).toBeUndefined();
+});
+
 test.each([
   {
     mutant: 'a planned move removes before it adds (rule G23)',
