@@ -3,12 +3,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const REGISTERS = 64;
 const REQUEST_TIMEOUT_MS = 30_000;
+/** Below the keep-alive timeout of the servers, or a request could meet a connection that is being closed. */
+const IDLE_TIMEOUT_MS = 20_000;
 /** Keeps a writer from spinning while its server is down. */
 const BACKOFF_MS = 20;
 
 /** An HTTP client that keeps its connections. `fetch` would take several times its share of the processors. */
 export class HttpClient {
-  #agent = new Agent({ keepAlive: true });
+  #agent = new Agent({ keepAlive: true, timeout: IDLE_TIMEOUT_MS });
 
   /** Resolves with the body, or with undefined for 404. Rejects for any other failure. */
   send(method, port, path, body, timeout = REQUEST_TIMEOUT_MS) {
