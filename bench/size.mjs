@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { KEYS_PER_PREFIX, prefixOf } from './size/keys.mjs';
 import { ProbedCluster } from './size/probed-cluster.mjs';
 import { SlowLink } from './size/slow-link.mjs';
-import { median } from './statistics.mjs';
+import { median, percentile } from './statistics.mjs';
 
 const READERS = 16;
 const WRITE_INTERVAL_MS = 50;
@@ -150,12 +150,15 @@ async function underMemoryCap(cluster, { tiny, progress }) {
   const ports = cluster.portsWithout();
   const send = (method, at, value) => cluster.store.send(method, ports[at % ports.length], `/kv/${at}`, value);
   const counts = { accepted: 0, refused: 0, failed: 0 };
+  const latenciesMs = [];
   for (let at = 0; counts.refused + counts.failed < attempts && cluster.deadCount === 0; at++) {
+    const startedMs = performance.now();
     const outcome = await send('PUT', at, `${at}`.padEnd(valueBytes, 'x')).then(
       () => 'accepted',
       ({ message }) => (message.includes('MAP_FULL') ? 'refused' : 'failed'),
     );
     counts[outcome] += 1;
+    if (outcome === 'accepted') latenciesMs.push(performance.now() - startedMs);
   }
   const readAndDelete = async (at) => {
     for (const method of ['GET', 'DELETE']) if (!(await send(method, at).catch(() => false))) counts.failed += 1;
@@ -167,7 +170,15 @@ async function underMemoryCap(cluster, { tiny, progress }) {
   await cluster.restart(...ids);
   for (const at of ids.keys()) await readAndDelete(ids.length + at);
   const figure = `a heap of ${CAPPED_HEAP_MIB} MiB`;
+  const half = Math.floor(latenciesMs.length / 2);
+  const [earlyMs, lateMs] = [latenciesMs.slice(0, half), latenciesMs.slice(half)].map((ms) => percentile(ms, 0.9));
   return [
+    {
+      figure: `${figure}: p90 of the later half of the writes`,
+      value: lateMs,
+      unit: 'ms',
+      beside: { name: 'the earlier half', value: earlyMs },
+    },
     { figure: `${figure}: values accepted`, value: (counts.accepted * valueBytes) / 1e6, unit: 'MB' },
     { figure: `${figure}: writes refused with MAP_FULL`, value: counts.refused, unit: '', aim: { atLeast: attempts } },
     { figure: `${figure}: other failed requests`, value: counts.failed, unit: '', aim: { atMost: 0 } },

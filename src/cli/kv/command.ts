@@ -11,7 +11,7 @@ import { type Flags, type FlagValues, parseListenAddress } from '../flags/flags.
 import { createDriver, NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../flags/node-flags.js';
 import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
-import { limitHeapGrowth } from './heap-growth.js';
+import { limitHeapGrowth, limitYoungGeneration } from './heap-growth.js';
 import { KvAccess, KvServer } from './kv-server.js';
 import { openPeersWarning } from './open-peers.js';
 
@@ -106,6 +106,7 @@ export const kvCommand: Command = {
 async function serveKv(call: CommandCall): Promise<number> {
   const { flags, signal } = call;
   const options = readReplicaFlags(flags);
+  limitYoungGeneration();
   const logger = terminalLogger(call.terminal);
   const address = parseListenAddress(flags.required('serve'), 'serve');
   const rpc = await createDriver(call, 'kv');

@@ -1,6 +1,9 @@
+import { execFileSync } from 'node:child_process';
+import { pathToFileURL } from 'node:url';
 import v8 from 'node:v8';
 import { afterEach, expect, test, vi } from 'vitest';
 import { limitHeapGrowth } from '../../../src/cli/kv/heap-growth.js';
+import { compiledSourceDir } from '../../support/compiled.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -19,4 +22,24 @@ test.each([
     for (const listener of map.history.listeners) listener();
   }
   expect(setFlags.mock.calls).toEqual(Array(calls).fill(['--heap-growing-percent=25']));
+});
+
+test.each([
+  ['--max-old-space-size=64', false],
+  ['--max-old-space-size=256', false],
+  ['--max-old-space-size=512', true],
+  ['--max-old-space-size=64 --max_semi_space_size=16', true],
+])('with %s, the young generation grows: %s', async (NODE_OPTIONS, grows) => {
+  const module = pathToFileURL(`${await compiledSourceDir()}/cli/kv/heap-growth.js`);
+  const program = `
+    import v8 from 'node:v8';
+    import { limitYoungGeneration } from '${module}';
+    limitYoungGeneration();
+    globalThis.survivors = Array.from({ length: 30_000 }, (_, at) => Array(100).fill(at));
+    console.log(v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space').space_size);`;
+  const bytes = Number(
+    execFileSync(process.execPath, ['--input-type=module', '-e', program], { env: { NODE_OPTIONS } }),
+  );
+  expect(bytes).toBeGreaterThan(0);
+  expect(bytes > 8 * 1_048_576).toBe(grows);
 });
