@@ -70,7 +70,7 @@ export class CallRouter<Group> {
     const { catalogue, server, reconciler, settings } = this.#host;
     await reconciler.until(undefined, () => server.isSettled, { signal, timeoutMs: settlingMs(settings) });
     const listing = catalogue.machine.listings.get(name) ?? (await catalogue.read({ signal })).listings.get(name);
-    if (listing === undefined) throw unknownGroup(name);
+    if (listing === undefined) throw unknownGroup(name, catalogue.machine);
     return this.#locationOf(listing);
   }
 
@@ -181,7 +181,8 @@ export class CallRouter<Group> {
       throw new GraftError('NO_LEADER', text, { cause });
     }
     const { machine } = catalogue;
-    if (!create && !machine.listings.has(name) && machine.pendingOf(name) === undefined) throw unknownGroup(name);
+    if (!create && !machine.listings.has(name) && machine.pendingOf(name) === undefined)
+      throw unknownGroup(name, machine);
   }
 
   /** Any group of this name with a lower number has been removed. */

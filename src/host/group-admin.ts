@@ -4,6 +4,7 @@ import { describe, type NodeId, parseVoters } from '../base/names.js';
 import { checkOptions, invalidOption } from '../base/options.js';
 import { preferenceOrder } from '../base/preference-order.js';
 import type { Listing } from '../core/host/catalogue-records.js';
+import { unknownGroup } from '../core/host/catalogue-state.js';
 import { targetVoters } from '../core/host/target.js';
 import type { AdministeredGroups } from '../replica/admin.js';
 import { timePassed, within } from '../runtime/timeouts.js';
@@ -80,7 +81,7 @@ export class GroupAdmin<Group> implements AdministeredGroups {
   #find(name: string, isCurrent: boolean): Listing {
     const listing = this.#host.catalogue.machine.listings.get(name);
     if (listing !== undefined) return listing;
-    if (isCurrent) throw new GraftError('UNKNOWN_GROUP', `there is no group ${describe(name)}: see graft groups list`);
+    if (isCurrent) throw unknownGroup(name, this.#host.catalogue.machine, 'see graft groups list');
     const text = `${this.#host.id} knows no group ${describe(name)}, but reaches no leader of the catalogue to confirm that`;
     throw new GraftError('NO_LEADER', `${text}: see graft status`);
   }

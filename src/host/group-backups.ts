@@ -3,6 +3,7 @@ import { causeText, GraftError } from '../base/errors.js';
 import { describe, type NodeId } from '../base/names.js';
 import { invalidOption } from '../base/options.js';
 import { diagnose } from '../base/remedies.js';
+import { awaitsRestore } from '../core/host/awaited-groups.js';
 import type { GroupId } from '../core/host/catalogue-records.js';
 import { unknownGroup } from '../core/host/catalogue-state.js';
 import { knownVoters } from '../core/host/refusals.js';
@@ -18,7 +19,7 @@ import {
   type SavedGroup,
 } from './backup-directory.js';
 import { BackupTransfers, type GroupSnapshot, type TransferHost } from './backup-transfers.js';
-import { awaitsRestore, type GroupCalls } from './group-calls.js';
+import type { GroupCalls } from './group-calls.js';
 import { assertOpen, type HostParts, settlingMs } from './host-parts.js';
 import { notHere } from './local-groups.js';
 import { type BackupOptions, parseGroupName } from './options.js';
@@ -70,7 +71,7 @@ export class GroupBackups<Group> {
       await calls.find(name, { signal });
       return await this.#take(name, options);
     }
-    if (copy.replica === undefined) throw unknownGroup(name);
+    if (copy.replica === undefined) throw unknownGroup(name, this.#host.catalogue.machine);
     const isFilling = stale === true && this.isFilling(name);
     return { stream: await copy.replica.backups.create(options), isFilling };
   }

@@ -1,5 +1,6 @@
 import { GraftError } from '../base/errors.js';
 import { describe, type NodeId } from '../base/names.js';
+import { awaitsRestore } from '../core/host/awaited-groups.js';
 import type { CheckedPlacement, Listing } from '../core/host/catalogue-records.js';
 import { unknownGroup } from '../core/host/catalogue-state.js';
 import { obstacleOf, placementRefusal, refillRefusal, stalledRefill, upgradeRefusal } from '../core/host/refusals.js';
@@ -190,7 +191,7 @@ export class GroupCalls<Group> {
     let revision = 0;
     const check = (): GraftError | undefined => {
       const listing = this.#listingOf(old);
-      if (listing === undefined) return unknownGroup(name);
+      if (listing === undefined) return unknownGroup(name, catalogue.machine);
       revision = catalogue.machine.revisionOf(listing);
       return upgradeRefusal(facts, 'refill()') ?? refillRefusal(facts, listing);
     };
@@ -253,7 +254,7 @@ export class GroupCalls<Group> {
     const { catalogue, groups, id } = this.#host;
     if (catalogue.machine.pendingOf(name) !== undefined) return undefined;
     const listing = catalogue.machine.listings.get(name);
-    if (listing === undefined) return { error: unknownGroup(name) };
+    if (listing === undefined) return { error: unknownGroup(name, catalogue.machine) };
     const copy = groups.copies.get(listing.number);
     if (copy?.handle !== undefined) return copy;
     const phase = copy?.phase ?? 'deleting';
@@ -289,12 +290,6 @@ export class GroupCalls<Group> {
     await reading;
     return undefined;
   }
-}
-
-export function awaitsRestore(name: string): GraftError {
-  const text = `group ${describe(name)} awaits its restore from a backup: try again later`;
-  const advice = `If no restore is running, call restoreAll() or restore(). To do without its data, call remove(${describe(name)})`;
-  return new GraftError('BUSY', `${text}. ${advice}`);
 }
 
 function blockedByRestore(name: string): GraftError {

@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
+import { describe, type NodeId } from '../../base/names.js';
 import { type AwaitedGroup, MAX_LISTED_GROUPS } from './catalogue-records.js';
 
 /** The ticket of a name that no call may withdraw. */
@@ -17,6 +17,12 @@ export function barrierNameOf(id: NodeId): string {
 
 export function isBarrierName(name: string): boolean {
   return name.startsWith(BARRIER_PREFIX);
+}
+
+export function awaitsRestore(name: string, code: 'BUSY' | 'UNKNOWN_GROUP' = 'BUSY'): GraftError {
+  const text = `group ${describe(name)} awaits its restore from a backup: try again later`;
+  const advice = `If no restore is running, call restoreAll() or restore(). To do without its data, call remove(${describe(name)})`;
+  return new GraftError(code, `${text}. ${advice}`);
 }
 
 /**

@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import { AwaitedGroups, isBarrierName } from './awaited-groups.js';
+import { AwaitedGroups, awaitsRestore, isBarrierName } from './awaited-groups.js';
 import {
   type CatalogueCommand,
   type CatalogueEntry,
@@ -224,7 +224,7 @@ export class CatalogueState {
 
   #move(command: Command<'move'>, entry: CatalogueEntry): Listing {
     const listing = this.listings.get(command.name);
-    if (listing === undefined) throw unknownGroup(command.name);
+    if (listing === undefined) throw unknownGroup(command.name, this);
     const copies = command.choice?.copies;
     if (copies !== undefined && copies === listing.copies) return listing;
     const voters = this.#checkedHosts(listing, command);
@@ -261,7 +261,7 @@ export class CatalogueState {
 
   #refill({ name, number, id, revision }: Command<'refill' | 'emptied'>): Listing {
     const listing = this.listings.get(name);
-    if (listing?.number !== number) throw unknownGroup(name);
+    if (listing?.number !== number) throw unknownGroup(name, this);
     if (listing.refilling === id) return listing;
     if (listing.refilling !== undefined || revision !== this.revisionOf(listing)) {
       const text = `group ${describe(name)} cannot spare this copy while another one is being refilled or moved`;
@@ -427,8 +427,13 @@ export function isPinnedToOthers({ copies, voters, policy = voters }: Listing, i
   return copies === undefined && policy?.some((voter) => voter !== id) === true;
 }
 
-export function unknownGroup(name: string): GraftError {
-  return new GraftError('UNKNOWN_GROUP', `there is no group ${describe(name)}: names() lists the groups`);
+export function unknownGroup(
+  name: string,
+  { awaited }: Pick<CatalogueState, 'awaited'>,
+  advice = 'names() lists the groups',
+): GraftError {
+  if (awaited.has(name)) return awaitsRestore(name, 'UNKNOWN_GROUP');
+  return new GraftError('UNKNOWN_GROUP', `there is no group ${describe(name)}: ${advice}`);
 }
 
 function groupExists(name: string): GraftError {

@@ -43,6 +43,26 @@ test('groups that await their restore show in the status and in the list', async
   expect((await hosts.settle(groups.show('g1', {}))).waiting.text).toMatch(/awaits its restore/);
 });
 
+test('calls that need an existing group say that it awaits its restore', async () => {
+  const init = vi.spyOn(MockRpcDriver.prototype, 'init');
+  const hosts = await ZonedHosts.start('a', { copies: 1, start: () => Promise.reject(new Error('no schema')) });
+  const [[{ node }]] = init.mock.calls;
+  await restoreAll(hosts, 'a', await backupOfGroups(1));
+  const host = hosts.host('a');
+  for (const call of [
+    (group) => node.admin('groups.move', { group, copies: 1 }, new AbortController().signal),
+    (group) => host.move(group),
+    (group) => host.refill(group),
+    (group) => host.locate(group),
+    (group) => host.open(group, { create: false }),
+    (group) => host.call(group, null, { create: false }),
+  ]) {
+    const failureOf = (group) => hosts.settle(call(group)).catch(({ code, message }) => `${code}: ${message}`);
+    expect.soft(await failureOf('g0'), `${call}`).toMatch(/^UNKNOWN_GROUP: group "g0" awaits its restore.*restoreAll/);
+    expect.soft(await failureOf('other'), `${call}`).toMatch(/^UNKNOWN_GROUP: there is no group "other"/);
+  }
+});
+
 test('onProgress counts one by one when groups finish together', async () => {
   const hosts = await ZonedHosts.start('a b c');
   const counts = [];
