@@ -23,6 +23,7 @@ describe('the README', () => {
     ['passes', splitTest.code, 0],
     ['fails without the split', splitTest.code.replace('network.partition(before);', ''), 1],
   ])('has a split-network test that %s', async (_what, code, exitCode) => {
+    expect(splitTest.mark).toBe('runs: with node --test');
     await using project = await UserProject.create();
     await using run = new RunningService(await project.program('split', code), [], project.folder);
     expect(await run.end(), run.output).toBe(exitCode);
