@@ -27,7 +27,8 @@ export class WorkRegistry {
   readonly all = new Map<string, ElectionWork>();
   /**
    * For each shard with work, a promise that resolves once that has returned for good. Work that outlasts
-   * `drainTimeoutMs` stays here after its `lead()` has settled.
+   * `drainTimeoutMs` stays here after its `lead()` has settled. Only such work adds to the shards in the current
+   * lists. It must not be evicted, or a later `lead()` would run the same shard twice at once.
    */
   readonly shardEnds = new Map<ElectionName, Promise<void>>();
   readonly #deps: ElectionWorkDeps;

@@ -1,6 +1,7 @@
 /** `lead({ shards })` runs the work once for each shard that a copy leads (rule P12, fair share). */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { ShardWork } from '../../../src/pool/index.js';
+import { WorkRegistry } from '../../../src/pool/member/election-work.js';
 import { PoolSim, type SimulatedMember } from '../pool-sim.js';
 
 const SHARDS = { shards: 30 };
@@ -199,6 +200,31 @@ test.each([
   await sim.clock.advance(1_000);
   expect(starts).toEqual(['1', '0']);
   finish();
+});
+
+test('a member remembers a removed shard only until its work has returned', async () => {
+  const spy = vi.spyOn(WorkRegistry.prototype, 'getOrCreate');
+  onTestFinished(() => spy.mockRestore());
+  const remembered = () => [...spy.mock.contexts.at(-1).shardEnds.keys()];
+  const sim = new PoolSim();
+  await sim.startVoters();
+  const { pool } = await sim.join('m1', { drainTimeoutMs: 100 });
+  let finish = (): void => undefined;
+  const work = ({ shard }) => (shard === 'slow' ? new Promise<void>((resolve) => (finish = resolve)) : undefined);
+  const leaving = new AbortController();
+  const ended = pool.lead({ name: 'job', shards: ['slow'] }, work, { signal: leaving.signal }).catch(() => undefined);
+  await sim.clock.advanceUntil(() => pool.isLeader('job.slow'), 10_000);
+  for (const name of ['a', 'b', 'c']) {
+    pool.setShards('job', [name]);
+    await sim.clock.advanceUntil(() => pool.isLeader(`job.${name}`), 10_000);
+  }
+  expect(remembered()).toEqual(['job.slow', 'job.c']);
+  leaving.abort();
+  await sim.run(ended);
+  expect(remembered()).toEqual(['job.slow']);
+  finish();
+  await sim.clock.advance(1);
+  expect(remembered()).toEqual([]);
 });
 
 test.each([
