@@ -29,6 +29,15 @@ async function expectToCompileAndSucceed(project: ConsumerProject, release: stri
   await expectToSucceed(project, folder, program.replace(/ts$/, 'js'));
 }
 
+async function rejectedLines(source: readonly string[], build: string): Promise<number[]> {
+  await using project = await ConsumerProject.create(build);
+  const config = { compilerOptions: COMPILER_OPTIONS, files: ['report.mts'] };
+  await writeFile(join(project.directory, 'tsconfig.json'), JSON.stringify(config));
+  await writeFile(join(project.directory, 'report.mts'), source.join('\n'));
+  const { stdout } = await project.start('node', [TSC, '--pretty', 'false']).ended;
+  return [...stdout.matchAll(/^report\.mts\((\d+),/gm)].map(([, line]) => Number(line));
+}
+
 // Programs of d0ad369 and 413ddf5 build a NodeReport without `host`, and programs of 03c27d7 pass one where `host` is
 // required. A property is either optional or not, so no declaration accepts both.
 test('a NodeReport can be built without host, which excludes passing it where host is required', async () => {
@@ -38,17 +47,23 @@ test('a NodeReport can be built without host, which excludes passing it where ho
     'export const pass = (report: NodeReport): { host: string | undefined } => report;',
     'export const portable = (report: NodeReport): { host?: string | undefined } => report;',
   ];
-  const rejectedLines = async (build: string) => {
-    await using project = await ConsumerProject.create(build);
-    const config = { compilerOptions: COMPILER_OPTIONS, files: ['report.mts'] };
-    await writeFile(join(project.directory, 'tsconfig.json'), JSON.stringify(config));
-    await writeFile(join(project.directory, 'report.mts'), source.join('\n'));
-    const { stdout } = await project.start('node', [TSC, '--pretty', 'false']).ended;
-    return [...stdout.matchAll(/^report\.mts\((\d+),/gm)].map(([, line]) => Number(line));
-  };
-  expect(await rejectedLines(builtRelease('03c27d7'))).toEqual([2]);
-  expect(await rejectedLines(builtRelease('413ddf5'))).toEqual([3]);
-  expect(await rejectedLines(await builtPackage())).toEqual([3]);
+  expect(await rejectedLines(source, builtRelease('03c27d7'))).toEqual([2]);
+  expect(await rejectedLines(source, builtRelease('413ddf5'))).toEqual([3]);
+  expect(await rejectedLines(source, await builtPackage())).toEqual([3]);
+}, 900_000);
+
+// Programs of 413ddf5 both build and read `problems`. An optional count would admit their doubles, and break their readers.
+test('every GroupProblem has a count, which excludes a double without underReplicated', async () => {
+  const source = [
+    "import type { GroupProblem, GroupsStatus } from 'graft-election/replica';",
+    "type Counts = GroupsStatus['problems'];",
+    'const counts = { failed: 0, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0 };',
+    'export const double: Counts = counts;',
+    'export const read = (problems: Counts, problem: GroupProblem): number => problems[problem];',
+    'export const readOptional = (all: typeof counts & Partial<Counts>, problem: GroupProblem): number => all[problem];',
+  ];
+  expect(await rejectedLines(source, builtRelease('413ddf5'))).toEqual([]);
+  expect(await rejectedLines(source, await builtPackage())).toEqual([4, 6]);
 }, 900_000);
 
 describe.each(RELEASES)('a program for release %s', { timeout: TEST_LIMIT_MS }, (release) => {
