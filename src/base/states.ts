@@ -138,10 +138,10 @@ export const GROUP_PROBLEMS = [
 ] as const;
 
 /**
- * Why a group on a host is not healthy. With several reasons, the earliest in this list is reported.
+ * Why a group on a host is not healthy. With several reasons, the earliest in the list below is reported.
  * - `failed`: Its replica has closed with an error, or could not start.
  * - `starting`: It has not started yet, or is being restored.
- * - `noLeader`
+ * - `noLeader`: This host knows no leader of it.
  * - `catchingUp`: This copy is not a full member yet, or lacks committed entries.
  * - `voterSilent`: This host leads it, and one of its voters does not answer.
  * - `underReplicated`: This host leads it, and it has fewer voters than it was placed on, for example after the removal of a host.
@@ -196,11 +196,11 @@ export interface GroupsStatus {
 export const WORK_STATES = ['failed', 'stopping', 'failing', 'running', 'done', 'waiting', 'none'] as const;
 
 /**
- * The state of the work under `lead()`. With several `lead()` calls, the earliest in this list is reported.
+ * The state of the work under `lead()`. With several `lead()` calls, the earliest in the list below is reported.
  * - `failed`: It threw. The node leaves leadership to healthy ones until `lead()` is called again.
  * - `stopping`: Its `signal` has aborted, and it has not returned. Until it has, the node leaves leadership to healthy ones.
  * - `failing`: It is running but reports that it makes no progress; see `Leadership.setFailing`.
- * - `running`
+ * - `running`: It has started in this term, and has not returned.
  * - `done`: It has returned on its own and is done for this term. The node keeps leading.
  * - `waiting`: It will run when this node leads.
  * - `none`: No `lead()` is pending, so a leader does only what its listeners do.
