@@ -41,7 +41,10 @@ export const GRPC_REJECTIONS = {
   malformed: 'INVALID_ARGUMENT',
 } as const satisfies Record<string, GrpcStatus>;
 
-/** A TLS handshake without a valid certificate fails before there is a call, so it has no status. */
+/**
+ * Why a node has rejected a call. Each reason is explained in docs/reference/http.md#rejections.
+ * `badHandshake` has no status, since the TLS handshake fails before there is a call.
+ */
 export type GrpcRejection = keyof typeof GRPC_REJECTIONS | 'badHandshake';
 
 /** How a server has ended a call. */

@@ -102,7 +102,10 @@ export const REJECTION_STATUS = {
 
 export type RequestRejection = keyof typeof REJECTION_STATUS;
 
-/** A TLS handshake without a valid certificate fails before there is a request, so it has no status. */
+/**
+ * Why a node has rejected a request. Each reason is explained in docs/reference/http.md#rejections.
+ * `badHandshake` has no status, since the TLS handshake fails before there is a request.
+ */
 export type Rejection = RequestRejection | 'badHandshake';
 
 const LENGTH_BYTES = 4;
