@@ -126,10 +126,17 @@ export class SnapshotReceiver {
     }
   }
 
-  #incomingFor({ term, last: { index }, length }: SnapshotPart): IncomingSnapshot {
+  /** Rule 28: parts of different terms are never combined. The checksum would show it, but release 0.2 sends none. */
+  protected isPartOf(known: IncomingSnapshot, { term, last, length }: SnapshotPart): boolean {
+    return known.term === term && known.index === last.index && known.length === length;
+  }
+
+  #incomingFor(part: SnapshotPart): IncomingSnapshot {
     const known = this.#incoming;
-    if (known?.term === term && known.index === index && known.length === length) return known;
+    if (known !== undefined && this.isPartOf(known, part)) return known;
     this.#discard();
+    const { term, length } = part;
+    const { index } = part.last;
     this.#incoming = { term, index, length, writer: undefined, received: new StateDigest(), advancedAtMs: -Infinity };
     return this.#incoming;
   }

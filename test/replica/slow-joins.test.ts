@@ -1,5 +1,6 @@
 // Rule 28, snapshots: a join that makes progress needs one snapshot, however slow it is and whoever leads meanwhile.
 import { describe, expect, test } from 'vitest';
+import { ApplyQueue } from '../../src/replica/apply-queue.js';
 import { Persistence } from '../../src/replica/persistent/persistence.js';
 import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
@@ -137,7 +138,8 @@ describe.each([
   });
 });
 
-test("a former leader's snapshot does not undo what the new leader has replicated meanwhile", async () => {
+/** `z` installs the snapshot of `a` only after `b` has been elected, and has sent it the log and a later write. */
+async function afterLateSnapshot() {
   const cluster = new Cluster();
   const [a, b] = await cluster.found('abc', (id) => ({
     ...memberWith(new Ledger()),
@@ -163,10 +165,21 @@ test("a former leader's snapshot does not undo what the new leader has replicate
   cluster.cutOff(z);
   install();
   await cluster.run(100);
+  return { cluster, b, z };
+}
+
+test("a former leader's snapshot does not undo what the new leader has replicated meanwhile", async () => {
+  const { cluster, b, z } = await afterLateSnapshot();
   expect([z.role, ledgerOf(z).rows, z.codes]).toEqual(['voter', ledgerOf(b).rows, []]);
   cluster.drop(() => true);
   const restarted = await cluster.restart(z, memberWith(new Ledger(ledgerOf(z).file)));
   expect([restarted.role, ledgerOf(restarted).rows]).toEqual(['voter', ledgerOf(b).rows]);
+});
+
+test('mutant: restored over a newer state, that snapshot loses an applied write', async () => {
+  mutate(ApplyQueue, 'replace', (_index, restore) => restore());
+  const { b, z } = await afterLateSnapshot();
+  expect([b, z].map((member) => ledgerOf(member).commands.includes('later'))).toEqual([true, false]);
 });
 
 test('a former leader that needs a snapshot itself reports no failure of its own transfer', async () => {

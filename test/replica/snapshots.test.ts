@@ -5,6 +5,7 @@ import { GraftError } from '../../src/base/errors.js';
 import { parseClusterName } from '../../src/base/names.js';
 import type { LogSnapshot } from '../../src/core/replication/log.js';
 import type { SnapshotPart, SnapshotProgress } from '../../src/core/replication/messages.js';
+import { ReplicationState } from '../../src/core/replication/replication-state.js';
 import { ownLimits } from '../../src/replica/limits.js';
 import { ReplicaLog, readContent } from '../../src/replica/replica-log.js';
 import { SnapshotReceiver } from '../../src/replica/snapshot-receiver.js';
@@ -17,6 +18,7 @@ import { entry, LogUser } from '../../src/testing/log-storage-suite/bench.js';
 import { encodeStateHeader } from '../../src/wire/replica/codec.js';
 import { A, B, replicatorOf } from '../core/replication/one-replicator.js';
 import { joinChunks } from '../support/snapshot-files.js';
+import { mutate } from './persistent/ledger.js';
 
 const nothing = (): undefined => undefined;
 const NOBODY_BEHIND = { neededAfter: () => Number.POSITIVE_INFINITY };
@@ -228,6 +230,84 @@ test('a resumed transfer does not install bytes that the leader has misread, and
 test('mutant: without the checksum in the last part, the follower installs them', async () => {
   const result = await transferAfterBadRead((part) => ({ ...part, checksum: undefined }));
   expect(result).toEqual({ areIntact: [false], reported: [] });
+});
+
+/**
+ * A transfer of entry 9 in term 2 stalls halfway, and another one follows with the same rows in the opposite order.
+ * Returns the order of the rows in each snapshot that the follower has saved.
+ */
+async function transferAfterStall({ term = 2, index = 9, rowBytes = 50_000, hasChecksum = false }) {
+  const clock = new SimulatedClock();
+  const saved: LogSnapshot[] = [];
+  const reported: string[] = [];
+  const stored = { saveSnapshot: async (snapshot) => void saved.push(snapshot), readSnapshot: async () => saved[0] };
+  const [own, leaders] = [depsOf(B, clock), depsOf(A, clock)];
+  const receiver = new SnapshotReceiver({
+    ...own,
+    channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.onProgress(progress) },
+    log: { durableTerm: term, snapshots: snapshotStreamsOf(stored) },
+    reporter: { report: ({ code }) => reported.push(code) },
+  });
+  const stateOf = (rows: string, bytes: number) =>
+    joinChunks([HEADER, ...[...rows].map((row) => Buffer.alloc(bytes, row))]);
+  const send = (_to: unknown, part) => void receiver.onPart(hasChecksum ? part : { ...part, checksum: undefined });
+  const sender = new SnapshotSender({
+    ...leaders,
+    channel: { send, maxDataBytes: 20_000 },
+    log: {
+      snapshots: snapshotStreamsOf({ readSnapshot: async () => ({ term: 1, index, state: stateOf('yx', rowBytes) }) }),
+    },
+  });
+  const half = { length: stateOf('xy', 50_000).length, offset: 0, data: stateOf('x', 50_000) };
+  await receiver.onPart({ kind: 'snapshotPart', term: 2, leader: A, last: { term: 1, index: 9 }, ...half });
+  for (const { group } of [own, leaders]) group.elector.term = term;
+  await clock.advance(3_000);
+  await sender.begin(B);
+  await clock.advance(1_000);
+  return { rows: saved.map(({ state }) => String.fromCharCode(state.at(1_000), state.at(-1))), reported };
+}
+
+test.each([
+  ['terms', { term: 3 }],
+  ['entries', { index: 10 }],
+  ['lengths', { rowBytes: 50_001 }],
+])('parts of snapshots with different %s are not combined', async (_what, next) => {
+  expect(await transferAfterStall(next)).toEqual({ rows: ['yx'], reported: [] });
+});
+
+test.each([
+  ['terms, a leader of release 0.2 leaves one row twice and the other lost', { term: 3 }, ['xx'], []],
+  [
+    'terms, only the checksum of a later release prevents that',
+    { term: 3, hasChecksum: true },
+    [],
+    ['MALFORMED_MESSAGE'],
+  ],
+  ['entries, a row is lost too', { index: 10 }, ['xx'], []],
+])('mutant: if parts are combined across %s', async (_harm, next, rows, reported) => {
+  const { isPartOf } = SnapshotReceiver.prototype;
+  mutate(SnapshotReceiver, 'isPartOf', (known, part) => isPartOf(Object.assign(known, next), part));
+  expect(await transferAfterStall(next)).toEqual({ rows, reported });
+});
+
+test.each([
+  ["a former leader's late snapshot does not replace a log that was compacted beyond it", false, 8],
+  ['mutant: if it ignores its commit index, the follower loses the later entries', true, 5],
+])('%s', (_claim, isMutant, lastIndex) => {
+  const follower = replicatorOf(B, { base: { term: 2, index: 7 }, positions: [] });
+  const election = { term: 2, votedFor: A, leads: false };
+  const entries = [{ term: 2, index: 8, payload: new Uint8Array() }];
+  const request = { term: 2, leader: A, previous: { term: 2, index: 7 }, entries, commitIndex: 8 };
+  follower.handle({ nowMs: 0, kind: 'logMessage', message: { kind: 'appendRequest', ...request } }, election);
+  const { install } = ReplicationState.prototype;
+  if (isMutant) {
+    mutate(ReplicationState, 'install', function (last, voters) {
+      this.commitIndex = 0;
+      install.call(this, last, voters);
+    });
+  }
+  follower.handle({ nowMs: 0, kind: 'installed', last: { term: 1, index: 5 }, voters: undefined }, election);
+  expect(follower.position.index).toBe(lastIndex);
 });
 
 test.each([
