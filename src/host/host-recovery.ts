@@ -1,9 +1,8 @@
 import { GraftError } from '../base/errors.js';
-import type { GroupNumber, NodeId } from '../base/names.js';
+import type { GroupNumber } from '../base/names.js';
 import type { CatalogueCommand, Listing } from '../core/host/catalogue-records.js';
 import { isPinnedToOthers } from '../core/host/catalogue-state.js';
 import { type RecoveryOutcome, SurvivingCopy } from '../core/host/surviving-copies.js';
-import type { SeatList } from '../core/membership/seats.js';
 import { isRecoveryEntry } from '../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import { jsonCodec } from '../replica/json-codec.js';
@@ -58,7 +57,7 @@ export async function recoverHost(
     const visitCopies = (action?: (log: RecoveringLog) => Promise<unknown>): Promise<void> =>
       forEachAtOnce(listings, COPIES_AT_ONCE, async (listing) => {
         const visit = async (log: RecoveringLog): Promise<RecoveryOutcome> => {
-          const outcome = (await readCopy(log, owner.id)).judge();
+          const outcome = new SurvivingCopy(owner.id, await log.readContent()).judge();
           if (outcome !== 'lost') await action?.(log);
           return outcome;
         };
@@ -108,20 +107,6 @@ async function readListings(log: RecoveringLog, clock: Clock): Promise<readonly 
     }
   }
   return [...machine.listings.values()];
-}
-
-async function readCopy(log: RecoveringLog, id: NodeId): Promise<SurvivingCopy> {
-  const { storageId, log: view, voters, votersInLog, snapshotVoters } = await log.readContent();
-  const lastIndex = (view.positions.at(-1) ?? view.base).index;
-  let earlierRecovery: SeatList | undefined;
-  for (const [distance, { index }] of votersInLog.toReversed().entries()) {
-    if (index !== lastIndex - distance) break;
-    const [entry] = await log.stored.read({ from: index, maxBytes: READ_BYTES });
-    if (entry === undefined || !isRecoveryEntry(entry)) break;
-    earlierRecovery = entry.voters;
-  }
-  const lists = [voters, snapshotVoters, votersInLog.at(-1)?.voters];
-  return new SurvivingCopy({ own: { voter: id, storageId }, lastIndex, lists, earlierRecovery });
 }
 
 /** Any other error may pass, and must not cost a group. */

@@ -1,25 +1,38 @@
+import type { NodeId } from '../../base/names.js';
+import type { ReplicaRole } from '../../base/states.js';
+import { type ConfigurationEntry, hasMember, memberAt } from '../membership/configuration.js';
 import { rosterOf } from '../membership/roster.js';
-import type { ReplicaSeat, RosterMember, SeatList } from '../membership/seats.js';
+import type { ReplicaSeat, RosterMember, SeatList, StorageId } from '../membership/seats.js';
 
 export type RecoveryOutcome = 'recovered' | 'incomplete' | 'lost';
 
+interface Position {
+  readonly term: number;
+  readonly index: number;
+}
+
 /** What a recovery has read from the log of one group. */
 export interface SurvivingLog {
-  readonly own: ReplicaSeat;
-  /** The end of the log or of its snapshot; 0 if there is neither. */
-  readonly lastIndex: number;
-  /** The newest configurations in the log, in the snapshot, and beside them. */
-  readonly lists: readonly (SeatList | undefined)[];
-  /** The configuration of the first of the recovery entries at the end of the log. Their replica has never run. */
-  readonly earlierRecovery: SeatList | undefined;
+  readonly storageId: StorageId;
+  /** The positions after `base` include the first entry of each term, and the last entry. */
+  readonly log: { readonly base: Position; readonly positions: readonly Position[] };
+  /** The configuration that is stored beside the log. It can be far ahead of the entries. */
+  readonly voters: SeatList | undefined;
+  readonly snapshotVoters: SeatList | undefined;
+  readonly votersInLog: readonly ConfigurationEntry[];
 }
 
 /** Decides whether a recovery keeps a group (docs/internals/groups.md, rule G19, backup and recovery). */
 export class SurvivingCopy {
-  readonly #log: SurvivingLog;
+  protected readonly own: ReplicaSeat;
+  protected readonly content: SurvivingLog;
+  /** The end of the log or of its snapshot; 0 if there is neither. */
+  readonly #lastIndex: number;
 
-  constructor(log: SurvivingLog) {
-    this.#log = log;
+  constructor(id: NodeId, content: SurvivingLog) {
+    this.own = { voter: id, storageId: content.storageId };
+    this.content = content;
+    this.#lastIndex = (content.log.positions.at(-1) ?? content.log.base).index;
   }
 
   judge(): RecoveryOutcome {
@@ -32,23 +45,54 @@ export class SurvivingCopy {
    * empty one is dropped even if it is a voter, since the others may have committed without it.
    */
   protected mayDrop(): boolean {
-    return this.#log.lastIndex === 0;
+    return this.#lastIndex === 0;
   }
 
   /** A promotion shows that even before it is committed. */
   protected hasCaughtUp(): boolean {
-    const { own } = this.#log;
-    const role = this.#formerMembers().find(
-      ({ id, storageId }) => id === own.voter && storageId === own.storageId,
-    )?.role;
-    return role === 'voter' || role === 'learner';
+    const role = this.roleAmong(this.#formerMembers());
+    return role === 'voter' || (role === 'learner' && this.hasReachedAdmission());
+  }
+
+  protected roleAmong(members: readonly RosterMember[]): ReplicaRole | undefined {
+    return members.find(({ id, storageId }) => id === this.own.voter && storageId === this.own.storageId)?.role;
+  }
+
+  /** A learner has its role before it has any entry. It is filled once it has replicated a configuration that lists it. */
+  protected hasReachedAdmission(): boolean {
+    const { votersInLog, snapshotVoters } = this.content;
+    const replicated = votersInLog.at(-1 - this.earlierRecoveries().length)?.voters;
+    return [replicated, snapshotVoters].some((list) => list !== undefined && memberAt(list, this.own) !== undefined);
+  }
+
+  /** The recovery entries at the end of the log, the oldest first. The replica has not run since they were written. */
+  protected earlierRecoveries(): readonly ConfigurationEntry[] {
+    const { votersInLog } = this.content;
+    const isAtEnd = (index: number, at: number): boolean => this.#lastIndex - index === votersInLog.length - 1 - at;
+    const lastOther = votersInLog.findLastIndex(
+      (entry, at) => !(isAtEnd(entry.index, at) && this.#isRecovery(entry) && this.isOwnRecovery(entry)),
+    );
+    return votersInLog.slice(lastOther + 1);
+  }
+
+  /** A half-filled log can end with the entry by which another host once recovered the group. */
+  protected isOwnRecovery({ voters }: ConfigurationEntry): boolean {
+    return hasMember(voters, this.own);
+  }
+
+  /** Rule 43: a recovery entry is the only one whose term is the time of the recovery. */
+  #isRecovery({ index, voters }: ConfigurationEntry): boolean {
+    const { base, positions } = this.content.log;
+    return [base, ...positions].some((each) => each.index === index && each.term === voters.roster?.recoveredAtMs);
   }
 
   /** Only the newest configuration counts, which is also the one whose members a recovery entry records. */
   #formerMembers(): readonly RosterMember[] {
-    const { lists, earlierRecovery } = this.#log;
+    const { voters, snapshotVoters, votersInLog } = this.content;
+    const lists = [voters, snapshotVoters, votersInLog.at(-1)?.voters];
     const [newest] = lists.filter((list) => list !== undefined).sort((one, other) => other.version - one.version);
     // The earlier recovery has made this replica a voter, whatever it was before.
-    return earlierRecovery?.roster?.lineage?.members ?? (newest === undefined ? [] : rosterOf(newest).members);
+    const recorded = this.earlierRecoveries()[0]?.voters.roster?.lineage?.members;
+    return recorded ?? (newest === undefined ? [] : rosterOf(newest).members);
   }
 }

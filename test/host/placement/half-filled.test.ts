@@ -4,6 +4,7 @@ import { SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
 import { checkGaps } from '../../../src/host/force-new-cluster.js';
 import { recoverHost } from '../../../src/host/host-recovery.js';
 import { RecoveringLog } from '../../../src/replica/recovering-log.js';
+import { ReplicaChannel } from '../../../src/replica/replica-channel.js';
 import { backUp, errorWith, restoreAll } from './backups.js';
 import { ZonedHosts } from './clusters.js';
 
@@ -25,9 +26,9 @@ async function crashDuringRefill(hosts) {
   for (const id of hosts.ids) hosts.kill(id);
 }
 
-async function recover(hosts, review = undefined) {
+async function recover(hosts, review = undefined, id = 'a') {
   const options = { clock: hosts.clock, review };
-  return (await hosts.settle(recoverHost(hosts.disks.get('a'), { cluster: 'shop', id: 'a' }, options))).groups;
+  return (await hosts.settle(recoverHost(hosts.disks.get(id), { cluster: 'shop', id }, options))).groups;
 }
 
 test.each([
@@ -70,6 +71,33 @@ test('a replica that has only received a snapshot keeps the older writes', async
   await hosts.start('a');
   expect([await hosts.get('a', 'g0', 'name'), (await hosts.get('a', 'g0', 'k11'))?.length]).toEqual(['g0', undefined]);
   expect(groups).toEqual(INCOMPLETE);
+});
+
+test.each([
+  ['that lacks writes from before it joined is incomplete', true, ['g0']],
+  ['that has caught up is not', false, []],
+])('a learner %s, also in a repeated recovery', async (_claim, isStalled, incomplete) => {
+  const hosts = await startWithGroup({ copies: undefined });
+  await hosts.settle(hosts.mapOf('g0').set('late', 'x'.repeat(20_000)));
+  const { send } = ReplicaChannel.prototype;
+  vi.spyOn(ReplicaChannel.prototype, 'send').mockImplementation(function (to, message) {
+    const late = message.entries?.findIndex(({ payload }) => payload.length > 20_000) ?? -1;
+    if (!isStalled || to !== 'd' || late < 0) send.call(this, to, message);
+    else if (late > 0) send.call(this, to, { ...message, entries: message.entries.slice(0, late) });
+  });
+  // It is listed before it has stored any configuration, so the first one that it stores already calls it a learner.
+  await hosts.start('d', { role: 'learner' });
+  await hosts.until(() => hosts.host('d').peek('g0') !== undefined);
+  hosts.beforeWrite.set('d', () => new Promise(() => undefined));
+  await hosts.until(() => hosts.membersOf('g0').includes('d:learner'));
+  hosts.kill('d');
+  hosts.beforeWrite.delete('d');
+  const learner = await hosts.start('d', { role: 'learner' });
+  await hosts.until(() => learner.peek('g0')?.peek('name') !== undefined);
+  await hosts.clock.advance(2_000);
+  expect(learner.peek('g0').peek('late') === undefined).toBe(isStalled);
+  for (const id of hosts.ids) hosts.kill(id);
+  for (const _ of [1, 2, 3]) expect(await recover(hosts, undefined, 'd')).toEqual({ ...INCOMPLETE, incomplete });
 });
 
 test.each([

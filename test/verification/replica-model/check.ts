@@ -1,3 +1,4 @@
+import { SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
 import { RaftGroup } from '../../../src/core/raft/raft-group.js';
 import { recoveryRecords } from '../../../src/core/raft/recovery.js';
 import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
@@ -10,6 +11,7 @@ import { RaftCluster } from './raft-cluster.js';
 import { RecoveryCluster } from './recovery-cluster.js';
 import { ReleaseCluster } from './release-cluster.js';
 import { ReplicaCluster } from './replica-cluster.js';
+import { SurvivorCluster } from './survivor-cluster.js';
 
 /** The result of exploring one configuration of replicators. */
 export interface CheckedReplicas extends Omit<Exploration, 'violation'> {
@@ -32,17 +34,20 @@ export interface CheckReplicasOptions {
   readonly Group?: typeof RaftGroup;
   /** A mutant, for the configurations with recoveries. */
   readonly recover?: typeof recoveryRecords;
+  /** A mutant, for the configurations that judge surviving copies. */
+  readonly Copy?: typeof SurvivingCopy;
   readonly mostStates?: number | undefined;
   readonly onProgress?: (found: Found) => void;
 }
 
 function clusterFor(configuration: ReplicaConfiguration, options: CheckReplicasOptions) {
-  const { parts, Group = RaftGroup, recover = recoveryRecords } = options;
-  const { members, releases, recovery, election } = configuration;
+  const { parts, Group = RaftGroup, recover = recoveryRecords, Copy = SurvivingCopy } = options;
+  const { members, releases, recovery, survivors, election } = configuration;
   if (members !== undefined) return new MemberCluster(configuration, members, Group);
   if (configuration.disks !== undefined) return new DiskCluster(configuration, configuration.disks, Group);
   if (releases !== undefined) return new ReleaseCluster(configuration, releases, Group);
   if (recovery !== undefined) return new RecoveryCluster(configuration, recovery, { Group, recover });
+  if (survivors !== undefined) return new SurvivorCluster(configuration, survivors, Copy);
   if (election !== undefined) return new RaftCluster(configuration, Group);
   return new ReplicaCluster(configuration, Object.freeze({ ...REPLICATOR_PARTS, ...parts }));
 }

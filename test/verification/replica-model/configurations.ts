@@ -27,6 +27,15 @@ export interface RecoveryBounds {
   readonly joins: number;
 }
 
+export interface SurvivorBounds {
+  /** The number of voters at the start. One more machine joins them. */
+  readonly founders: number;
+  readonly joinsAs: 'voter' | 'learner';
+  readonly lostDisks: number;
+  /** The number of recoveries after which the group runs again. */
+  readonly recoveries: number;
+}
+
 /** The limits within which every run of three replicators is tried. */
 export interface ReplicaConfiguration {
   readonly name: string;
@@ -61,6 +70,8 @@ export interface ReplicaConfiguration {
   readonly releases?: ReleaseBounds;
   /** The same for `RecoveryCluster`. A recovered cluster may begin even if `terms` elections have been held. */
   readonly recovery?: RecoveryBounds;
+  /** The same for `SurvivorCluster`. */
+  readonly survivors?: SurvivorBounds;
 }
 
 export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
@@ -247,6 +258,56 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     snapshots: 0,
     step: 'exchange',
     recovery: { recoveries: 2, joins: 0 },
+  },
+  {
+    name: 'survivors-voter',
+    purpose: 'a recovery judges every disk while a voter is filled and the leader changes',
+    terms: 2,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    survivors: { founders: 2, joinsAs: 'voter', lostDisks: 0, recoveries: 0 },
+  },
+  {
+    name: 'survivors-crash',
+    purpose: 'the same with one leader, and a power cut as the voter joins',
+    terms: 1,
+    proposals: 0,
+    crashes: 1,
+    snapshots: 0,
+    step: 'exchange',
+    survivors: { founders: 2, joinsAs: 'voter', lostDisks: 0, recoveries: 0 },
+  },
+  {
+    name: 'survivors-learner',
+    purpose: 'the same for a learner',
+    terms: 1,
+    proposals: 0,
+    crashes: 1,
+    snapshots: 0,
+    step: 'exchange',
+    survivors: { founders: 2, joinsAs: 'learner', lostDisks: 0, recoveries: 0 },
+  },
+  {
+    name: 'survivors-lost-disk',
+    purpose: 'the same while a new directory is filled under a listed id',
+    terms: 1,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    survivors: { founders: 2, joinsAs: 'voter', lostDisks: 1, recoveries: 0 },
+  },
+  {
+    name: 'survivors-recovered',
+    purpose: 'the same while a group that was recovered grows again',
+    terms: 1,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    survivors: { founders: 1, joinsAs: 'voter', lostDisks: 0, recoveries: 1 },
   },
 ];
 

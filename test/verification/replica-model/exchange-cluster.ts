@@ -24,7 +24,6 @@ const MEMBERSHIP = Object.freeze({
   founders: [],
   join: true,
   rejoin: false,
-  role: 'voter',
   address: undefined,
 } as const);
 
@@ -93,6 +92,8 @@ export abstract class ExchangeCluster implements Explorable {
   protected readonly missing = new Set<string>();
   /** The world that a step is changing. */
   protected world!: World;
+  /** The role that an unlisted machine asks for. */
+  protected joinsAs: 'voter' | 'learner' = 'voter';
   readonly #roles: readonly ReplicaRole[];
   readonly #Group: typeof RaftGroup;
   readonly #worlds: World[] = [];
@@ -316,7 +317,7 @@ export abstract class ExchangeCluster implements Explorable {
     const votersInLog = positions.flatMap(({ index, voters }) => (voters === undefined ? [] : [{ index, voters }]));
     const opened = openLog({ snapshot: entries[snapshotIndex - 1], positions, nextIndex: entries.length + 1 });
     const log = { storageId, hardState, log: opened, snapshotIndex, voters, snapshotVoters: undefined, votersInLog };
-    const membership = release === 'current' ? MEMBERSHIP : undefined;
+    const membership = release === 'current' ? Object.freeze({ ...MEMBERSHIP, role: this.joinsAs }) : undefined;
     const group = new this.#Group({ settings, rng: RNG, incarnation: storageId, log, membership });
     this.world.machines[at] = { group, disk: Object.freeze(disk), nowMs: 0 };
     this.#copied.add(at);

@@ -1,0 +1,98 @@
+import { SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
+import type { RosterMember } from '../../../src/core/membership/seats.js';
+import { checkReplicas } from './check.js';
+import { replicaConfigurationNamed } from './configurations.js';
+import { SURVIVOR_INVARIANTS } from './survivor-cluster.js';
+
+/** A mutant of `SurvivingCopy`, and where the model finds it. */
+export interface SurvivorBug {
+  readonly name: string;
+  readonly rule: string;
+  readonly configuration: string;
+  /** The invariant that it has to break. */
+  readonly breaks: string;
+  readonly Copy: typeof SurvivingCopy;
+}
+
+class HalfFilledCopyDropped extends SurvivingCopy {
+  protected override mayDrop(): boolean {
+    return super.mayDrop() || !this.hasCaughtUp();
+  }
+}
+
+class SnapshotOnlyCopyDropped extends SurvivingCopy {
+  protected override mayDrop(): boolean {
+    return this.content.log.positions.length === 0;
+  }
+}
+
+class EmptyVoterKept extends SurvivingCopy {
+  protected override mayDrop(): boolean {
+    return super.mayDrop() && !this.hasCaughtUp();
+  }
+}
+
+class StagingCopyRecovered extends SurvivingCopy {
+  protected override roleAmong(members: readonly RosterMember[]) {
+    return super.roleAmong(members) && 'voter';
+  }
+}
+
+class NewLearnerRecovered extends SurvivingCopy {
+  protected override hasReachedAdmission(): boolean {
+    return true;
+  }
+}
+
+class RoleOfLostDisk extends SurvivingCopy {
+  protected override roleAmong(members: readonly RosterMember[]) {
+    return members.find(({ id }) => id === this.own.voter)?.role;
+  }
+}
+
+class EarlierRecoveryIgnored extends SurvivingCopy {
+  protected override earlierRecoveries() {
+    return [];
+  }
+}
+
+class OnlyLastRecoveryRead extends SurvivingCopy {
+  protected override earlierRecoveries() {
+    return super.earlierRecoveries().slice(-1);
+  }
+}
+
+class ForeignRecoveryRead extends SurvivingCopy {
+  protected override isOwnRecovery(): boolean {
+    return true;
+  }
+}
+
+class FinishedRecoveryRead extends SurvivingCopy {
+  protected override earlierRecoveries() {
+    return this.content.votersInLog.filter((entry) => entry.voters.roster?.lineage && this.isOwnRecovery(entry));
+  }
+}
+
+const ROWS = [
+  ['half-filled-copy-dropped', 'survivors-voter', 'kept', HalfFilledCopyDropped],
+  ['snapshot-only-copy-dropped', 'survivors-voter', 'kept', SnapshotOnlyCopyDropped],
+  ['empty-voter-kept', 'survivors-voter', 'empty', EmptyVoterKept],
+  ['staging-copy-recovered', 'survivors-crash', 'filling', StagingCopyRecovered],
+  ['new-learner-recovered', 'survivors-learner', 'filling', NewLearnerRecovered],
+  ['role-of-lost-disk', 'survivors-lost-disk', 'filling', RoleOfLostDisk],
+  ['earlier-recovery-ignored', 'survivors-voter', 'filling', EarlierRecoveryIgnored],
+  ['only-last-recovery-read', 'survivors-voter', 'filling', OnlyLastRecoveryRead],
+  ['foreign-recovery-read', 'survivors-recovered', 'filling', ForeignRecoveryRead],
+  ['finished-recovery-read', 'survivors-recovered', 'whole', FinishedRecoveryRead],
+] as const;
+
+export const SURVIVOR_BUGS: readonly SurvivorBug[] = ROWS.map(([name, configuration, invariant, Copy]) => {
+  return { name, rule: 'G19', configuration, breaks: SURVIVOR_INVARIANTS[invariant], Copy };
+});
+
+export function findSurvivorBug({ configuration, breaks, Copy }: SurvivorBug) {
+  const { story, states, seconds } = checkReplicas(replicaConfigurationNamed(configuration), { Copy });
+  const lines = story?.lines ?? [];
+  return { lines, isFound: lines.at(-1)?.startsWith(breaks) === true, states, seconds };
+}
