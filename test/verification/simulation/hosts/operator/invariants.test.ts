@@ -98,7 +98,7 @@ test.each([
   const targets = new Targets(world);
   targets.request('g', undefined, 3)('applied');
   world.nowMs += 1;
-  targets.request('g', undefined, undefined, keeps ? new Set() : undefined)('applied');
+  targets.request('g', undefined, undefined, { replace: keeps })('applied');
   expect(accepts(targets, { hosts: 'abcd', holders })).toBe(fits);
 });
 

@@ -157,8 +157,12 @@ export class Operator {
     });
   }
 
-  async #place({ name, voters, copies }: Attempt, call: () => Promise<void>, keptCopies?: Set<number>): Promise<void> {
-    const end = this.#world.targets.request(name, voters, copies, keptCopies);
+  async #place(
+    { name, voters, copies }: Attempt,
+    call: () => Promise<void>,
+    options?: { replace: boolean },
+  ): Promise<void> {
+    const end = this.#world.targets.request(name, voters, copies, options);
     try {
       await call();
       end('applied');
@@ -173,18 +177,15 @@ export class Operator {
     const { restores, backups } = world.traffic;
     const { kind, name, voters, copies, signal, random } = attempt;
     const replace = kind !== 'restoreIfAbsent';
-    const keptCopies = replace && voters === undefined && copies === undefined ? new Set<number>() : undefined;
-    const staying = () => (voters ?? world.plan.founders).filter((id) => !world.leaving.has(world.machine(id)));
     const restore = restores.begin({
       ...{ name, replace, backup: random.pick(backups), isReadable: kind !== 'restoreUnreadable' },
-      countTarget: () => copies ?? Math.min(staying().length, ...(keptCopies ?? [])),
+      countTarget: () =>
+        copies ?? (voters ?? world.plan.founders).filter((id) => !world.leaving.has(world.machine(id))).length,
     });
     try {
-      await this.#place(
-        attempt,
-        () => host.restore(name, restore.file, { voters, copies, replace, signal }),
-        keptCopies,
-      );
+      await this.#place(attempt, () => host.restore(name, restore.file, { voters, copies, replace, signal }), {
+        replace,
+      });
     } catch (error) {
       if (isRefusal(error)) restores.refused(restore, error.code);
       throw error;

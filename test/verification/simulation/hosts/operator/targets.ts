@@ -23,17 +23,15 @@ export class Targets {
     this.#world = world;
   }
 
-  /**
-   * Call it before the request, and call the result when that can no longer take effect.
-   * @param keptCopies is filled with every number of copies that the group may have until then.
-   */
+  /** Call it before the request, and call the result when that can no longer take effect. */
   request(
     name: string,
     voters: Request['voters'],
     copies?: number,
-    keptCopies?: Set<number>,
+    { replace = false } = {},
   ): (outcome: 'applied' | 'perhaps applied' | 'refused') => void {
     const calledAtMs = this.#world.nowMs;
+    const keptCopies = replace && voters === undefined && copies === undefined ? new Set<number>() : undefined;
     const request = { name, voters, copies, keptCopies, forgotten: new Set<string>(), endedAtMs: Infinity };
     for (const other of this.#requestsFor(name)) {
       for (const each of copiesOf(other)) keptCopies?.add(each);
