@@ -3,7 +3,7 @@ import type { GroupNumber } from '../base/names.js';
 import type { CatalogueCommand, Listing } from '../core/host/catalogue-records.js';
 import { isPinnedToOthers } from '../core/host/catalogue-state.js';
 import { type RecoveryOutcome, SurvivingCopy } from '../core/host/surviving-copies.js';
-import { isRecoveryEntry } from '../core/raft/recovery.js';
+import { isRecoveryEntry } from '../core/membership/roster.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import { jsonCodec } from '../replica/json-codec.js';
 import { RecoveringLog, type Recovery, type RecoveryTarget } from '../replica/recovering-log.js';

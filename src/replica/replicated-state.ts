@@ -1,7 +1,8 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
+import { isRecoveryEntry } from '../core/membership/roster.js';
 import type { SeatList } from '../core/membership/seats.js';
-import { commandIndexAfter, isRecoveryEntry } from '../core/raft/recovery.js';
+import { commandIndexAfter } from '../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import type { RequestId } from '../core/replication/messages.js';
 import { RecentProposals } from '../core/replication/recent-proposals.js';

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/names.js';
 import type { ReplicaRole } from '../../base/states.js';
 import { type ConfigurationEntry, hasMember, memberAt } from '../membership/configuration.js';
-import { rosterOf } from '../membership/roster.js';
+import { isRecoveryEntry, rosterOf } from '../membership/roster.js';
 import type { ReplicaSeat, RosterMember, SeatList, StorageId } from '../membership/seats.js';
 
 export type RecoveryOutcome = 'recovered' | 'incomplete' | 'lost';
@@ -80,10 +80,9 @@ export class SurvivingCopy {
     return hasMember(voters, this.own);
   }
 
-  /** Rule 43: a recovery entry is the only one whose term is the time of the recovery. */
   #isRecovery({ index, voters }: ConfigurationEntry): boolean {
     const { base, positions } = this.content.log;
-    return [base, ...positions].some((each) => each.index === index && each.term === voters.roster?.recoveredAtMs);
+    return [base, ...positions].some((each) => each.index === index && isRecoveryEntry({ term: each.term, voters }));
   }
 
   /** Only the newest configuration counts, which is also the one whose members a recovery entry records. */

@@ -55,3 +55,14 @@ export function withoutMember(roster: Roster, id: NodeId): Roster {
   const members = roster.members.filter((member) => member.id !== id);
   return { ...roster, members, removed: [...roster.removed, id].slice(-MAX_REMOVED), isChanged: true };
 }
+
+/** Rule 43: a recovery entry is the only one whose term is the time of the recovery. */
+export function isRecoveryEntry({
+  term,
+  voters,
+}: {
+  readonly term: number;
+  readonly voters?: SeatList | undefined;
+}): boolean {
+  return voters?.roster?.recoveredAtMs === term;
+}

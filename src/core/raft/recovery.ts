@@ -1,7 +1,7 @@
 import type { Term } from '../../base/messages.js';
 import { listOf } from '../membership/roster.js';
 import type { ReplicaSeat, RosterMember, SeatList } from '../membership/seats.js';
-import type { HardState, LogEntry, LogIndex, LogPosition, LogRecord } from '../replication/log.js';
+import type { HardState, LogIndex, LogPosition, LogRecord } from '../replication/log.js';
 import { lineageAfter } from './lineage.js';
 
 // A recovery appends one entry to a closed log, with which a new cluster of one begins (docs/internals/replication.md,
@@ -55,10 +55,6 @@ export function recoveryRecords(plan: RecoveryPlan): RecoveryWrite {
     plan.isRenamed ? { ...member, address: undefined } : member,
   );
   return { records, term, formerMembers };
-}
-
-export function isRecoveryEntry({ term, voters }: LogEntry): boolean {
-  return voters?.roster?.recoveredAtMs === term;
 }
 
 /**
