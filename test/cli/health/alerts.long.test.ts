@@ -1,11 +1,7 @@
 // docs/operations/health.md, row by row: the alerts that fire on the library's own metrics, and no others.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { stringify } from 'yaml';
+import { expect, test } from 'vitest';
 import { ALERT_FILES, readAlerts } from '../../deploy/prometheus/files.js';
-import { isInstalled, promtool } from '../../deploy/prometheus/prometheus-server.js';
+import { isInstalled, testRules } from '../../deploy/prometheus/prometheus-server.js';
 import { ROWS, STATES } from './table.js';
 
 const hasPromtool = await isInstalled('promtool');
@@ -26,8 +22,6 @@ test.for(ROWS)('$product, $state', async ({ product, state, alerts }, { annotate
   expect(known).toEqual(expect.arrayContaining(alerts));
   if (!hasPromtool)
     return void (await annotate('promtool is not installed: only the names of the alerts were checked'));
-  const folder = await mkdtemp(join(tmpdir(), 'graft-health-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
   const fired = {
     expr: 'group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1h]))',
     eval_time: '29m',
@@ -39,9 +33,5 @@ test.for(ROWS)('$product, $state', async ({ product, state, alerts }, { annotate
     promql_expr_test: [fired],
   };
   const files = ALERT_FILES.filter((file) => file.endsWith('pool-alerts.yml') === product.startsWith('pool'));
-  await writeFile(
-    join(folder, 'story.yml'),
-    stringify({ rule_files: files, evaluation_interval: '1m', tests: [story] }),
-  );
-  expect(await promtool(['test', 'rules', join(folder, 'story.yml')])).toBe('');
+  expect(await testRules({ rule_files: files, evaluation_interval: '1m', tests: [story] })).toBe('');
 });

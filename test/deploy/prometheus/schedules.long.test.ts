@@ -1,7 +1,4 @@
 // Real schedules in simulated time: their scrapes, before and after a change of leader, go through promtool.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import * as prom from 'prom-client';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeMetrics, PoolMetrics } from '../../../src/metrics/index.js';
@@ -9,7 +6,7 @@ import { PoolSim } from '../../pool/pool-sim.js';
 import { SimulatedMaps } from '../../replica/map/simulated-maps.js';
 import { EPOCH_MS, every, MemoryStore } from '../../runtime/schedule/stage.js';
 import { ALERT_FILES } from './files.js';
-import { isInstalled, promtool } from './prometheus-server.js';
+import { isInstalled, testRules } from './prometheus-server.js';
 
 const hasPromtool = await isInstalled('promtool');
 
@@ -90,10 +87,7 @@ describe.each([
       if (alert === undefined) expect(scrape).toContain('last_success_timestamp_seconds{');
     }
     if (!hasPromtool) return void (await annotate('promtool is not installed: only the scrapes were checked'));
-    const folder = await mkdtemp(join(tmpdir(), 'graft-schedule-alerts-'));
-    onTestFinished(() => rm(folder, { recursive: true }));
     const tests = scrapes.map((scrape) => replay(scrape, alert === undefined ? [] : [prefix + alert]));
-    await writeFile(join(folder, 'story.yml'), JSON.stringify({ rule_files: ALERT_FILES, tests }));
-    expect(await promtool(['test', 'rules', join(folder, 'story.yml')])).toBe('');
+    expect(await testRules({ rule_files: ALERT_FILES, tests })).toBe('');
   });
 });

@@ -5,11 +5,12 @@ import { describe, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { type Sample, Samples } from '../../metrics/exposition.js';
 import { ALERT_FILES, ALERT_STORIES, readAlerts, readDashboard } from './files.js';
-import { isInstalled, PrometheusServer, promtool } from './prometheus-server.js';
+import { isInstalled, PrometheusServer, promtool, testRules } from './prometheus-server.js';
 import { missingFrom, relianceOf } from './promql.js';
 import { ScrapedCluster } from './scraped-cluster.js';
 
 const alerts = await readAlerts();
+const stories = parse(await readFile(ALERT_STORIES, 'utf8'));
 const dashboard = await readDashboard();
 const targets = dashboard.panels.flatMap((panel) => panel.targets.map((target) => ({ ...target, title: panel.title })));
 const expressions = [...alerts.map(({ expr }) => expr), ...targets.map(({ expr }) => expr)];
@@ -68,19 +69,24 @@ describe('a real scrape of three nodes, one of which leads', () => {
 });
 
 describe('the alerts', () => {
-  test('hold every story of alerts.test.yml, by promtool where there is one', async ({ annotate }) => {
+  test('are valid, by promtool where there is one', async ({ annotate }) => {
     if (hasPromtool) {
       expect(await promtool(['check', 'rules', ...ALERT_FILES])).toBe('');
-      expect(await promtool(['test', 'rules', ALERT_STORIES])).toBe('');
     } else {
       await annotate('promtool is not installed: only the grammar of the alerts was checked');
     }
     for (const { expr } of alerts) expect(relianceOf(expr).selected).not.toHaveLength(0);
   });
 
-  test('each have a story in which they fire, a severity and words for whoever is woken up', async () => {
-    const { tests } = parse(await readFile(ALERT_STORIES, 'utf8'));
-    const firing = tests.flatMap(({ alert_rule_test = [], promql_expr_test = [] }) => [
+  // One run of promtool for all stories would take longer than a test may on a busy machine.
+  test.for(stories.tests)('hold the story $name', async (story, { annotate }) => {
+    expect(story.input_series).not.toHaveLength(0);
+    if (hasPromtool) expect(await testRules({ ...stories, rule_files: ALERT_FILES, tests: [story] })).toBe('');
+    else await annotate('promtool is not installed: the story was not evaluated');
+  });
+
+  test('each have a story in which they fire, a severity and words for whoever is woken up', () => {
+    const firing = stories.tests.flatMap(({ alert_rule_test = [], promql_expr_test = [] }) => [
       ...alert_rule_test.filter(({ exp_alerts }) => exp_alerts?.length > 0),
       ...promql_expr_test.filter(({ expr, exp_samples }) => expr.includes('"firing"') && exp_samples?.length > 0),
     ]);
