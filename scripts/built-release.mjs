@@ -5,6 +5,7 @@ import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { madeOnce } from './compiled-once.mjs';
+import { withExtraCertificates } from './extra-certificates.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 
@@ -19,7 +20,8 @@ export function builtRelease(commit) {
   return madeOnce(join(project, '.cache/releases', commit), (draft) => {
     const archive = archiveOf(commit);
     mkdirSync(draft, { recursive: true });
-    const options = { cwd: draft, stdio: ['pipe', process.stderr, process.stderr] };
+    const env = withExtraCertificates(process.env);
+    const options = { cwd: draft, env, stdio: ['pipe', process.stderr, process.stderr] };
     execFileSync('tar', ['-x'], { ...options, input: archive });
     execFileSync('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline', '--loglevel=error'], options);
     execFileSync(process.execPath, ['scripts/build.mjs'], options);

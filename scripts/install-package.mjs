@@ -1,8 +1,9 @@
 // Installs a program with the package manager of this machine. It also runs in an empty clone, so it may import only
-// modules of Node itself, and the harness.
+// modules of Node itself, and scripts that do the same.
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { withExtraCertificates } from './extra-certificates.mjs';
 import { Subprocess } from './harness/subprocess.mjs';
 
 /** Where a tool is installed for this checkout only. */
@@ -112,7 +113,10 @@ export function lastLine(output) {
 
 /** Runs a command to its end. A command that does not exist counts as one that failed. */
 export async function run(command, args, env = {}) {
-  const child = new Subprocess(command, args, { env: { ...process.env, ...env }, stopSignal: 'SIGTERM' });
+  const child = new Subprocess(command, args, {
+    env: withExtraCertificates({ ...process.env, ...env }),
+    stopSignal: 'SIGTERM',
+  });
   return await child.ended.then(
     (status) => ({ ok: status === 0, output: child.output }),
     (error) => ({ ok: false, output: error.message }),

@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { withoutExtraCertificates } from './extra-certificates.mjs';
 import { Subprocess } from './harness/subprocess.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -13,7 +14,7 @@ const project = dirname(dirname(fileURLToPath(import.meta.url)));
 export async function runVitest(args, env) {
   const vitest = new Subprocess(process.execPath, [join(project, 'node_modules/vitest/vitest.mjs'), 'run', ...args], {
     cwd: project,
-    env: { ...process.env, ...env },
+    env: withoutExtraCertificates({ ...process.env, ...env }),
     stdin: 'inherit',
     stdout: 'inherit',
     stderr: 'inherit',

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { withoutExtraCertificates } from '../../scripts/extra-certificates.mjs';
 
 const execute = promisify(execFile);
 const scripts = fileURLToPath(new URL('../../scripts/', import.meta.url));
@@ -115,4 +116,14 @@ describe('a nats-server', () => {
       });
     },
   );
+});
+
+test.each(['/dev/null', undefined])('NODE_EXTRA_CA_CERTS=%s reaches an installer, but not its test', async (file) => {
+  const program = `
+    const { run } = await import(${JSON.stringify(`${scripts}install-package.mjs`)});
+    const { output } = await run(process.execPath, ['--print', 'process.env.NODE_EXTRA_CA_CERTS']);
+    console.log(process.env.NODE_EXTRA_CA_CERTS, output.trim());`;
+  const env = withoutExtraCertificates({ NODE_EXTRA_CA_CERTS: file });
+  const { stdout } = await execute(process.execPath, ['--input-type=module', '--eval', program], { env });
+  expect(stdout).toBe(`undefined ${file}\n`);
 });
