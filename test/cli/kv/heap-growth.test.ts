@@ -1,9 +1,13 @@
 import { execFileSync } from 'node:child_process';
+import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import v8 from 'node:v8';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { limitHeapGrowth } from '../../../src/cli/kv/heap-growth.js';
 import { compiledSourceDir } from '../../support/compiled.js';
+import { temporaryFiles } from '../../support/temporary-files.js';
+import { graftHere } from '../graft-here.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -42,4 +46,18 @@ test.each([
   );
   expect(bytes).toBeGreaterThan(0);
   expect(bytes > 8 * 1_048_576).toBe(grows);
+});
+
+test('graft kv limits the young generation of a small heap', async () => {
+  const setFlags = vi.spyOn(v8, 'setFlagsFromString').mockReturnValue(undefined);
+  vi.spyOn(process, 'execArgv', 'get').mockReturnValue([]);
+  vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=64');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const directory = join(dirname(await (await temporaryFiles())('empty', '')), 'a');
+  const args = `kv -c c --voters a --id a --serve 0 --address http://127.0.0.1:${await freePort()}`.split(' ');
+  const exit = new AbortController();
+  const onStderr = (text: string) => text.includes('serves http') && exit.abort();
+  const { code, stderr } = await graftHere([...args, '--dir', directory], { signal: exit.signal, onStderr });
+  expect(code, stderr).toBe(0);
+  expect(setFlags.mock.calls).toEqual([['--semi-space-growth-factor=1']]);
 });
