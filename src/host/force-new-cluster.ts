@@ -30,7 +30,10 @@ export async function forceNewCluster(
     prefix: '',
     names: { ...FORCE_OPTIONS, force: oneOf(true, false) },
   });
-  return await recoverSurvivor(options, options.force === true ? undefined : (gaps) => checkGaps(gaps, 'force: true'));
+  // With `force` there is still a review, so that one bad read cannot cost a group.
+  return await recoverSurvivor(options, (gaps) => {
+    if (options.force !== true) checkGaps(gaps, 'force: true');
+  });
 }
 
 /**
@@ -43,7 +46,7 @@ export function checkGaps({ lost, incomplete }: RecoveryGaps, consent: string): 
   const some = (groups: readonly Listing[]): string =>
     `${groups.length} of the groups (${nameSome(groups.map(({ name }) => name).sort())})`;
   const effects = [
-    lost.length > 0 && `drop ${some(lost)}, which this host lacks`,
+    lost.length > 0 && `drop ${some(lost)}, which this host lacks or cannot use`,
     incomplete.length > 0 &&
       `continue ${some(incomplete)} from what may be a very old state, since this host was still copying them`,
   ];

@@ -1,9 +1,11 @@
 import { GraftError } from '../base/errors.js';
-import type { GroupNumber } from '../base/names.js';
+import { describe, type GroupNumber } from '../base/names.js';
+import { diagnosisOf } from '../base/remedies.js';
 import type { CatalogueCommand, Listing } from '../core/host/catalogue-records.js';
 import { isPinnedToOthers } from '../core/host/catalogue-state.js';
-import { type RecoveryOutcome, SurvivingCopy } from '../core/host/surviving-copies.js';
+import { type CopyFinding, type RecoveryOutcome, SurvivingCopy } from '../core/host/surviving-copies.js';
 import { isRecoveryEntry } from '../core/membership/roster.js';
+import { isUnfinishedRestore } from '../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import { jsonCodec } from '../replica/json-codec.js';
 import { RecoveringLog, type Recovery, type RecoveryTarget } from '../replica/recovering-log.js';
@@ -12,7 +14,9 @@ import { ReplicatedState } from '../replica/replicated-state.js';
 import { decodeState } from '../replica/state-stream.js';
 import { type Clock, systemClock } from '../runtime/clock.js';
 import { forEachAtOnce } from '../runtime/concurrency.js';
+import { warn } from '../runtime/warnings.js';
 import type { LogOwner } from '../storage/segments/log-storage.js';
+import { isCorruption } from '../storage/segments/read-segments.js';
 import { snapshotStreamsOf, withSnapshot } from '../storage/segments/snapshot-streams.js';
 import type { HostStorage } from '../storage/shared/host-storage.js';
 import { encodeCommandBatches } from '../wire/replica/codec.js';
@@ -27,6 +31,17 @@ export type RecoveryGaps = Readonly<Record<'lost' | 'incomplete', readonly Listi
 export interface HostRecoveryOptions extends Pick<RecoveryTarget, 'clock' | 'rng'> {
   /** Is called before anything is written. It throws to prevent the recovery. */
   readonly review?: ((gaps: RecoveryGaps) => void) | undefined;
+}
+
+interface CopyReading {
+  readonly finding: CopyFinding;
+  readonly error?: unknown;
+}
+
+interface ListedGroups {
+  readonly listings: readonly Listing[];
+  /** Those of them that the recoveries at the end of the catalogue's log drop. */
+  readonly dropped: ReadonlySet<Listing>;
 }
 
 /**
@@ -52,17 +67,27 @@ export async function recoverHost(
     return await use(log);
   };
   try {
-    const listings = await withLog(0, (log) => readListings(log, clock));
+    const { listings, dropped } = await withLog(0, (log) => readListings(log, clock));
     const outcomes = new Map<Listing, RecoveryOutcome>();
     const visitCopies = (action?: (log: RecoveringLog) => Promise<unknown>): Promise<void> =>
       forEachAtOnce(listings, COPIES_AT_ONCE, async (listing) => {
-        const visit = async (log: RecoveringLog): Promise<RecoveryOutcome> => {
-          const outcome = new SurvivingCopy(owner.id, await log.readContent()).judge();
-          if (outcome !== 'lost') await action?.(log);
-          return outcome;
+        const { name, number } = listing;
+        const earlier = { isDropped: dropped.has(listing), reviewed: outcomes.get(listing) };
+        const visit = async (log: RecoveringLog): Promise<CopyReading> => {
+          if (isUnfinishedRestore(log.stored)) {
+            return { finding: 'damaged', error: new GraftError('LOG_CORRUPT', 'its snapshot is missing') };
+          }
+          const finding = new SurvivingCopy(owner.id, await log.readContent()).judge();
+          if (SurvivingCopy.decide(finding, earlier) !== 'lost') await action?.(log);
+          return { finding };
         };
-        const { number } = listing;
-        outcomes.set(listing, shared.has(number) ? await withLog(number, visit).catch(lostIfDamaged) : 'lost');
+        const { finding, error }: CopyReading = shared.has(number)
+          ? await withLog(number, visit).catch(failedReading)
+          : { finding: 'lost' };
+        const outcome = SurvivingCopy.decide(finding, earlier);
+        if (outcome === 'abort') throw abortedAt(name, error);
+        if (outcome === 'lost' && finding !== 'lost' && earlier.reviewed === undefined) warnOfDeletion(name, error);
+        outcomes.set(listing, outcome);
       });
     const withOutcome = (outcome: RecoveryOutcome): readonly Listing[] =>
       listings.filter((listing) => outcomes.get(listing) === outcome);
@@ -92,7 +117,7 @@ export async function recoverHost(
  * Applies the catalogue's whole log, as the new cluster will. Recoveries at its end have never run, and are left out, so that
  * a repetition names the same groups.
  */
-async function readListings(log: RecoveringLog, clock: Clock): Promise<readonly Listing[]> {
+async function readListings(log: RecoveringLog, clock: Clock): Promise<ListedGroups> {
   const machine = new CatalogueMachine();
   const state = new ReplicatedState(machine, jsonCodec<CatalogueCommand>(), () => undefined);
   const { log: view, snapshotIndex } = await log.readContent();
@@ -106,13 +131,32 @@ async function readListings(log: RecoveringLog, clock: Clock): Promise<readonly 
       if (!isRecoveryEntry(entry)) for (const each of pending.splice(0)) state.apply(each, () => false).next();
     }
   }
-  return [...machine.listings.values()];
+  const listings = [...machine.listings.values()];
+  for (const each of pending) state.apply(each, () => false).next();
+  return { listings, dropped: new Set(listings.filter(({ name }) => !machine.listings.has(name))) };
 }
 
-/** Any other error may pass, and must not cost a group. */
-function lostIfDamaged(error: unknown): RecoveryOutcome {
-  if (error instanceof GraftError && error.code === 'LOG_CORRUPT') return 'lost';
-  throw error;
+function failedReading(error: unknown): CopyReading {
+  return { finding: isCorruption(error) ? 'damaged' : 'unreadable', error };
+}
+
+/** The storage words its errors for a failed start. A recovery does change the directory, and has no peers to refill it from. */
+function reasonOf(error: GraftError): string {
+  return diagnosisOf(error).text.replace('. Nothing was changed', '');
+}
+
+function abortedAt(name: string, error: unknown): unknown {
+  if (!(error instanceof GraftError)) return error;
+  const text = `the recovery stopped at group ${describe(name)} (${reasonOf(error)})`;
+  const advice = 'Fix the cause, and repeat it before you start the host';
+  return new GraftError(error.code, `${text}. ${advice}`, { cause: error.cause });
+}
+
+function warnOfDeletion(name: string, error: unknown): void {
+  const reason = error instanceof GraftError ? reasonOf(error) : 'an earlier recovery has dropped it';
+  const text = `group ${describe(name)} counts as lost (${reason})`;
+  const advice = 'The first start after the recovery deletes its files, so copy the directory to keep them';
+  warn({ code: 'LOG_CORRUPT', message: `${text}. ${advice}` });
 }
 
 function payloadOf(command: CatalogueCommand, origin: number, appliedIndex: LogIndex): Uint8Array | undefined {

@@ -6,6 +6,20 @@ import type { ReplicaSeat, RosterMember, SeatList, StorageId } from '../membersh
 
 export type RecoveryOutcome = 'recovered' | 'incomplete' | 'lost';
 
+/**
+ * The result of one attempt to read a copy.
+ * - `damaged`: A checksum does not match, or a part is missing.
+ * - `unreadable`: Any other failure, such as an I/O error or an intact file of another release or cluster.
+ */
+export type CopyFinding = RecoveryOutcome | 'damaged' | 'unreadable';
+
+export interface EarlierDecisions {
+  /** Whether an earlier recovery has already written the command that drops the group. The next start applies it. */
+  readonly isDropped: boolean;
+  /** The outcome that this recovery has shown to the operator, if it has got that far. */
+  readonly reviewed: RecoveryOutcome | undefined;
+}
+
 interface Position {
   readonly term: number;
   readonly index: number;
@@ -28,6 +42,15 @@ export class SurvivingCopy {
   protected readonly content: SurvivingLog;
   /** The end of the log or of its snapshot; 0 if there is neither. */
   readonly #lastIndex: number;
+
+  /** A lost copy is deleted, whereas an aborted recovery can be repeated. */
+  static decide(finding: CopyFinding, { isDropped, reviewed }: EarlierDecisions): RecoveryOutcome | 'abort' {
+    if (isDropped) return 'lost';
+    if (finding === 'unreadable') return 'abort';
+    if (finding !== 'damaged') return finding;
+    // Damage that appears after the review may be a bad read, and the operator has not agreed to this loss.
+    return reviewed === undefined || reviewed === 'lost' ? 'lost' : 'abort';
+  }
 
   constructor(id: NodeId, content: SurvivingLog) {
     this.own = { voter: id, storageId: content.storageId };

@@ -1,4 +1,4 @@
-import { SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
+import { type CopyFinding, type EarlierDecisions, SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
 import type { RosterMember } from '../../../src/core/membership/seats.js';
 import { checkReplicas } from './check.js';
 import { replicaConfigurationNamed } from './configurations.js';
@@ -74,6 +74,30 @@ class FinishedRecoveryRead extends SurvivingCopy {
   }
 }
 
+class UnreadableCopyDropped extends SurvivingCopy {
+  static override decide(finding: CopyFinding, earlier: EarlierDecisions) {
+    return SurvivingCopy.decide(finding === 'unreadable' ? 'damaged' : finding, earlier);
+  }
+}
+
+class UnreviewedCopyDropped extends SurvivingCopy {
+  static override decide(finding: CopyFinding, earlier: EarlierDecisions) {
+    return SurvivingCopy.decide(finding, { ...earlier, reviewed: undefined });
+  }
+}
+
+class EarlierDropIgnored extends SurvivingCopy {
+  static override decide(finding: CopyFinding, earlier: EarlierDecisions) {
+    return SurvivingCopy.decide(finding, { ...earlier, isDropped: false });
+  }
+}
+
+class DamageBlocksRecovery extends SurvivingCopy {
+  static override decide(finding: CopyFinding, earlier: EarlierDecisions) {
+    return SurvivingCopy.decide(finding === 'damaged' ? 'unreadable' : finding, earlier);
+  }
+}
+
 const ROWS = [
   ['half-filled-copy-dropped', 'survivors-voter', 'kept', HalfFilledCopyDropped],
   ['snapshot-only-copy-dropped', 'survivors-voter', 'kept', SnapshotOnlyCopyDropped],
@@ -85,6 +109,10 @@ const ROWS = [
   ['only-last-recovery-read', 'survivors-voter', 'filling', OnlyLastRecoveryRead],
   ['foreign-recovery-read', 'survivors-recovered', 'filling', ForeignRecoveryRead],
   ['finished-recovery-read', 'survivors-recovered', 'whole', FinishedRecoveryRead],
+  ['unreadable-copy-dropped', 'survivors-voter', 'salvageable', UnreadableCopyDropped],
+  ['unreviewed-copy-dropped', 'survivors-voter', 'salvageable', UnreviewedCopyDropped],
+  ['earlier-drop-ignored', 'survivors-voter', 'reported', EarlierDropIgnored],
+  ['damage-blocks-recovery', 'survivors-voter', 'finishes', DamageBlocksRecovery],
 ] as const;
 
 export const SURVIVOR_BUGS: readonly SurvivorBug[] = ROWS.map(([name, configuration, invariant, Copy]) => {

@@ -19,8 +19,10 @@ import {
   type World,
   written,
 } from './exchange-cluster.js';
+import { checkReadFaults, READ_FAULT_INVARIANTS } from './read-faults.js';
 
 export const SURVIVOR_INVARIANTS = {
+  ...READ_FAULT_INVARIANTS,
   kept: 'a copy with a committed entry is kept',
   empty: 'an empty copy never becomes the group',
   filling: 'a half-filled copy is never called recovered',
@@ -231,6 +233,8 @@ export class SurvivorCluster extends ExchangeCluster {
       }
       current = written(current, this.#recoveryOf(at, current));
     }
+    const underFaults = first && checkReadFaults(this.#Copy, first);
+    if (underFaults !== undefined) this.violate(underFaults);
     if (this.world.violation === undefined) this.#passed.add(key);
     if (!backlog || first === undefined) return;
     this.missing.delete(newCopyThatIs(first));

@@ -1,0 +1,87 @@
+// A recovery that cannot read a copy (docs/internals/groups.md, rule G19).
+import { buffer } from 'node:stream/consumers';
+import { afterEach, expect, test, vi } from 'vitest';
+import { recoverHost } from '../../src/host/host-recovery.js';
+import { RecoveringLog } from '../../src/replica/recovering-log.js';
+import { frameState, SnapshotFile, StateDigest } from '../../src/storage/segments/snapshot-format.js';
+import { recordWarnings } from '../support/warnings.js';
+import { Hosts } from './hosts.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** Leaves the stopped host `a`, on which only the group `tenant` depends on a snapshot. */
+async function survivor() {
+  const hosts = await Hosts.start();
+  await hosts.create(1);
+  const backup = await hosts.settle(hosts.host('a').snapshot('g0').then(buffer));
+  await hosts.settle(hosts.host('a').restore('tenant', backup));
+  for (const id of ['a', 'b', 'c']) hosts.kill(id);
+  const storage = hosts.disks.get('a');
+  const [path] = await hosts.snapshotsOf('a');
+  const intact = storage.disk.read(path).slice();
+  const install = (bytes) => storage.disk.install(path, bytes);
+  const recover = async (review = () => undefined) =>
+    (await hosts.settle(recoverHost(storage, { cluster: 'shop', id: 'a' }, { clock: hosts.clock, review }))).groups;
+  const expectRecovery = async () => {
+    install(intact);
+    expect((await recover()).lost).toEqual([]);
+    await hosts.start('a');
+    expect(await hosts.get('a', 'tenant', 'name')).toBe('g0');
+  };
+  return { hosts, path, intact, install, recover, expectRecovery };
+}
+
+test.each([
+  ['a later release', { cluster: 'shop', version: 3 }],
+  ['another cluster', { cluster: 'staging', version: 2 }],
+])('an intact snapshot of %s stops it before it writes', async (_origin, label) => {
+  const { path, install, recover, expectRecovery } = await survivor();
+  const { head, tail } = frameState({ ...label, term: 1, index: 1 }, new StateDigest());
+  install(Buffer.concat([head, tail]));
+  const force = vi.spyOn(RecoveringLog.prototype, 'force');
+  const message = expect.stringMatching(`"tenant".*${path}`);
+  await expect(recover()).rejects.toMatchObject({ code: 'LOG_CORRUPT', message });
+  expect(force).not.toHaveBeenCalled();
+  await expectRecovery();
+});
+
+test.each(['EIO', 'EMFILE'])('%s costs no group', async (code) => {
+  const { recover, expectRecovery } = await survivor();
+  const verify = vi.spyOn(SnapshotFile.prototype, 'verify');
+  verify.mockRejectedValue(Object.assign(new Error(code), { code }));
+  await expect(recover()).rejects.toMatchObject({ code: 'LOG_READ_FAILED' });
+  verify.mockRestore();
+  await expectRecovery();
+});
+
+test('a copy that was readable for the review is not dropped after it', async () => {
+  const { intact, install, recover, expectRecovery } = await survivor();
+  await expect(recover(() => install(intact.subarray(1)))).rejects.toMatchObject({ code: 'LOG_CORRUPT' });
+  await expectRecovery();
+});
+
+test('a damaged file is named while the operator can still refuse, and replace it', async () => {
+  const { path, intact, install, recover, expectRecovery } = await survivor();
+  const warnings = recordWarnings();
+  install(intact.subarray(1));
+  const refuse = () => {
+    throw new Error('refused');
+  };
+  await expect(recover(refuse)).rejects.toThrow('refused');
+  expect(await warnings()).toMatchObject([
+    { code: 'LOG_CORRUPT', message: expect.stringMatching(`"tenant".*${path}`) },
+  ]);
+  expect((await warnings())[0].message).not.toContain('Nothing was changed');
+  await expectRecovery();
+});
+
+test('a repetition does not call a group recovered that the start will remove', async () => {
+  const { hosts, intact, install, recover } = await survivor();
+  install(intact.subarray(1));
+  expect((await recover()).lost).toEqual(['tenant']);
+  install(intact);
+  const groups = await recover();
+  await hosts.start('a');
+  expect(await hosts.settle(hosts.host('a').names())).toEqual(['g0']);
+  expect(groups).toMatchObject({ recovered: 1, lost: ['tenant'] });
+});
