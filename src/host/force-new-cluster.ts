@@ -30,10 +30,7 @@ export async function forceNewCluster(
     prefix: '',
     names: { ...FORCE_OPTIONS, force: oneOf(true, false) },
   });
-  // With `force` there is still a review, so that one bad read cannot cost a group.
-  return await recoverSurvivor(options, (gaps) => {
-    if (options.force !== true) checkGaps(gaps, 'force: true');
-  });
+  return await recoverSurvivor(options, options.force === true ? undefined : (gaps) => checkGaps(gaps, 'force: true'));
 }
 
 /**

@@ -91,10 +91,9 @@ export async function recoverHost(
       });
     const withOutcome = (outcome: RecoveryOutcome): readonly Listing[] =>
       listings.filter((listing) => outcomes.get(listing) === outcome);
-    if (review !== undefined) {
-      await visitCopies();
-      review({ lost: withOutcome('lost'), incomplete: withOutcome('incomplete') });
-    }
+    // Copies are read twice even without a review, so that one bad read cannot cost a group.
+    await visitCopies();
+    review?.({ lost: withOutcome('lost'), incomplete: withOutcome('incomplete') });
     const { lastIndex, formerMembers } = await withLog(0, (log) => log.force());
     await visitCopies((log) => log.force());
     const lost = withOutcome('lost');

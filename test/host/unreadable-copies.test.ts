@@ -20,7 +20,7 @@ async function survivor() {
   const [path] = await hosts.snapshotsOf('a');
   const intact = storage.disk.read(path).slice();
   const install = (bytes) => storage.disk.install(path, bytes);
-  const recover = async (review = () => undefined) =>
+  const recover = async (review?) =>
     (await hosts.settle(recoverHost(storage, { cluster: 'shop', id: 'a' }, { clock: hosts.clock, review }))).groups;
   const expectRecovery = async () => {
     install(intact);
@@ -57,6 +57,17 @@ test.each(['EIO', 'EMFILE'])('%s costs no group', async (code) => {
 test('a copy that was readable for the review is not dropped after it', async () => {
   const { intact, install, recover, expectRecovery } = await survivor();
   await expect(recover(() => install(intact.subarray(1)))).rejects.toMatchObject({ code: 'LOG_CORRUPT' });
+  await expectRecovery();
+});
+
+test('one bad read costs no group when nobody reviews the recovery', async () => {
+  const { intact, install, recover, expectRecovery } = await survivor();
+  const { force } = RecoveringLog.prototype;
+  vi.spyOn(RecoveringLog.prototype, 'force').mockImplementationOnce(function () {
+    install(intact.subarray(1));
+    return force.call(this);
+  });
+  await expect(recover()).rejects.toMatchObject({ code: 'LOG_CORRUPT' });
   await expectRecovery();
 });
 
