@@ -86,6 +86,35 @@ test('a damaged file is named while the operator can still refuse, and replace i
   await expectRecovery();
 });
 
+/** Replaces a group's log by the only entry that a restore writes before its snapshot. */
+async function beginRestore(hosts, number) {
+  const ignore = () => undefined;
+  const ports = { timers: hosts.clock, report: ignore, corrupt: ignore, needsSnapshot: ignore };
+  const shared = await hosts.disks.get('a').open({ ...ports, createStorageId: () => 1 });
+  const target = { storage: shared.storageOf(number), clock: hosts.clock };
+  const log = await RecoveringLog.open(target, { cluster: 'shop', id: 'a' });
+  await log.appendRecovery({ last: { term: 1, index: 100 }, isRestarted: true, lists: [] });
+  await log.stored.close();
+  await shared.close();
+}
+
+test.each([
+  ['has run', async () => undefined],
+  ['was being restored', beginRestore],
+])('a copy that %s and has no snapshot is lost with a warning, and the others recover', async (_state, prepare) => {
+  const { hosts, path, recover } = await survivor();
+  await hosts.settle(prepare(hosts, Number(path.split('-')[1])));
+  const files = hosts.disks.get('a').disk.mount(async (_step, land) => land());
+  await files.rm(path);
+  const warnings = recordWarnings();
+  expect(await recover()).toMatchObject({ recovered: 1, lost: ['tenant'] });
+  expect(await warnings()).toMatchObject([
+    { code: 'LOG_CORRUPT', message: expect.stringMatching('"tenant".*snapshot') },
+  ]);
+  await hosts.start('a');
+  expect(await hosts.get('a', 'g0', 'name')).toBe('g0');
+});
+
 test('a repetition does not call a group recovered that the start will remove', async () => {
   const { hosts, intact, install, recover } = await survivor();
   install(intact.subarray(1));
