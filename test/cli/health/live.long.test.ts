@@ -140,7 +140,10 @@ test('a pool on JetStream loses its member, then NATS', async () => {
   await shows(visit, 'quiet', 'no answers');
 });
 
-/** Forwards requests to `target`, except those whose path `isDropped` accepts. */
+/**
+ * Forwards requests to `target`, except those whose path `isDropped` accepts. Replicas stream their messages in request
+ * bodies, so it checks every chunk: otherwise a request that began before the fault would still deliver new entries.
+ */
 async function startProxy(port: number, target: number, isDropped: (path: string) => boolean): Promise<void> {
   const proxy = createServer((incoming, response) => {
     const { method, headers, url: path = '' } = incoming;
@@ -148,7 +151,9 @@ async function startProxy(port: number, target: number, isDropped: (path: string
     const outgoing = request({ host: '127.0.0.1', port: target, path, method, headers }, (answer) => {
       answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers));
     });
-    incoming.pipe(outgoing.on('error', () => response.destroy()));
+    outgoing.on('error', () => response.destroy());
+    incoming.on('data', (chunk) => (isDropped(path) ? outgoing.destroy() : outgoing.write(chunk)));
+    incoming.on('end', () => outgoing.end());
   }).listen(port, '127.0.0.1');
   onTestFinished(() => proxy.close().closeAllConnections());
   await once(proxy, 'listening');
@@ -173,10 +178,14 @@ test('a replica of graft kv gets no entries, then no heartbeats either, and reco
   const asking = peers(IDS);
   const [, leader = ''] = /^kv: (\w) leads/.exec(await exitsWith(0, asking)) ?? [];
   const victim = leader === 'c' ? 'b' : 'c';
-
-  dropped.set(victim, /\/replica$/);
   const key = `http://127.0.0.1:${portOf(leader, 'clients')}/kv/k`;
-  await vi.waitFor(async () => expect((await fetch(key, { method: 'PUT', body: 'v' })).ok).toBe(true), LIMIT);
+  const write = () =>
+    vi.waitFor(async () => expect((await fetch(key, { method: 'PUT', body: 'v' })).ok).toBe(true), LIMIT);
+
+  // After these writes, a stream to the victim is usually open when the fault begins.
+  for (let count = 0; count < 50; count++) await write();
+  dropped.set(victim, /\/replica$/);
+  await write();
   await exitsWith(4, asking, `! ${victim} is behind the leader and makes no progress`);
   dropped.set(victim, /./);
   await exitsWith(4, asking, `! ${victim} gets no heartbeats from the leader`);
