@@ -10,13 +10,25 @@ import { BATCH_BLOCK_BYTES } from '../wal/batch-file.js';
 import { type LogDirectory, SNAPSHOT_NAME as NAME, numberInName } from './log-directory.js';
 import type { SnapshotPlace, SnapshotReader, SnapshotStreams, SnapshotWriter } from './log-storage.js';
 import { isCorruption } from './read-segments.js';
-import { frameState, type SnapshotDefect, SnapshotFile, StateDigest, type StateFrame } from './snapshot-format.js';
+import {
+  frameState,
+  type SnapshotDefect,
+  SnapshotFile,
+  StateDigest,
+  type StateFrame,
+  type VerifiedChecksums,
+} from './snapshot-format.js';
 
 const TEMPORARY_NAME = /^snapshot(\.\d+)?\.tmp$/;
 /** Each write is durable. One sync of a whole large file would hold up the writes of entries to the same disk. */
 const WRITE_BYTES = 1_048_576;
 
 type Listing = readonly string[];
+
+interface VerifiedSnapshot {
+  readonly place: SnapshotPlace;
+  readonly checksums: VerifiedChecksums;
+}
 
 export interface SnapshotDirectory extends LogDirectory {
   /** How many snapshots to keep. The older ones are only for `restoreSnapshot` (rule 42, backups). Default 1. */
@@ -43,9 +55,9 @@ export class SnapshotFiles implements SnapshotStreams {
   readonly #directory: LogFileHandle;
   /** The temporary files of the unfinished snapshots. */
   readonly #unfinished = new Set<string>();
-  #newest: SnapshotPlace | undefined;
+  #newest: VerifiedSnapshot | undefined;
 
-  private constructor(log: SnapshotDirectory, directory: LogFileHandle, newest: SnapshotPlace | undefined) {
+  private constructor(log: SnapshotDirectory, directory: LogFileHandle, newest: VerifiedSnapshot | undefined) {
     this.#log = log;
     this.#directory = directory;
     this.#newest = newest;
@@ -66,17 +78,18 @@ export class SnapshotFiles implements SnapshotStreams {
   }
 
   get newest(): SnapshotPlace | undefined {
-    return this.#newest;
+    return this.#newest?.place;
   }
 
   /** {@inheritDoc SnapshotStreams.open} */
   async open(): Promise<SnapshotReader | undefined> {
-    const place = this.#newest;
-    if (place === undefined) return undefined;
+    const newest = this.#newest;
+    if (newest === undefined) return undefined;
+    const { place, checksums } = newest;
     const unreadable = (error: unknown): GraftError =>
       logFailure('LOG_READ_FAILED', `the snapshot in ${this.#log.directory} could not be read`, error);
     try {
-      const { file, handle } = await openFile(this.#log, this.#path(place), place.index);
+      const { file, handle } = await openFile(this.#log, this.#path(place), place.index, checksums);
       return {
         ...file.place,
         async *read() {
@@ -90,7 +103,7 @@ export class SnapshotFiles implements SnapshotStreams {
       };
     } catch (error) {
       // A newer snapshot has replaced the file while it was being opened.
-      if (this.#newest !== place) return await this.open();
+      if (this.#newest !== newest) return await this.open();
       throw unreadable(error);
     }
   }
@@ -119,9 +132,9 @@ export class SnapshotFiles implements SnapshotStreams {
 
   async #commit(file: UnfinishedFile, last: LogPosition): Promise<void> {
     // A slow snapshot must not replace a newer one that has arrived from the leader in the meantime.
-    if (this.#newest !== undefined && this.#newest.index > last.index) return;
+    if (this.newest !== undefined && this.newest.index > last.index) return;
     // A shorter one of the same entry is the checkpoint of a persistent machine, which frees the space of a whole state.
-    if (this.#newest?.index === last.index && this.#newest.bytes <= file.bytes && (await this.#isIntact(last))) return;
+    if (this.newest?.index === last.index && this.newest.bytes <= file.bytes && (await this.#isIntact(last))) return;
     await this.#log.checkDirectory?.();
     this.#newest = await file.publish(this.#path(last), this.#directory);
     // If this fails, the next snapshot or start removes them.
@@ -138,7 +151,7 @@ export class SnapshotFiles implements SnapshotStreams {
   async #removeSurplus(listing?: Listing): Promise<void> {
     const { fs, directory, keepSnapshots = 1 } = this.#log;
     // A commit that failed after its rename may have left a file with a later name than the newest snapshot.
-    const newest = this.#newest && this.#path(this.#newest);
+    const newest = this.newest && this.#path(this.newest);
     for (const name of (await namesIn(this.#log, NAME, listing)).slice(0, -keepSnapshots)) {
       const path = join(directory, name);
       if (path !== newest) await fs.rm(path, { force: true });
@@ -188,7 +201,7 @@ class UnfinishedFile {
   }
 
   /** Completes the file, and gives it the name `file` once it has been read back and is durable. */
-  async publish(file: string, directory: LogFileHandle): Promise<SnapshotPlace> {
+  async publish(file: string, directory: LogFileHandle): Promise<VerifiedSnapshot> {
     const { head, tail } = this.#frame();
     this.#pending.push(tail);
     const rest = this.#pending.take(this.#pending.length);
@@ -198,12 +211,12 @@ class UnfinishedFile {
     if (rest.length > 0) await this.#write(rest);
     if (first !== undefined) await handle.overwrite(first, 0);
     // The entries and the older snapshot are removed next, so this has to be readable.
-    const place = await verify(this.#log, this.#path, this.#last.index).catch((cause: unknown) => {
+    const verified = await verify(this.#log, this.#path, this.#last.index).catch((cause: unknown) => {
       throw cause instanceof GraftError ? new Error(`${this.#path} differs from what was written`, { cause }) : cause;
     });
     await publishFile(this.#log.fs, handle, { file, temporaryFile: this.#path, directory });
     this.#exists = false;
-    return place;
+    return verified;
   }
 
   /** Closes the file, and removes it unless it has been published. Never rejects. */
@@ -250,11 +263,11 @@ class UnfinishedFile {
 export async function readSnapshotPlaces(log: SnapshotDirectory, listing?: Listing): Promise<readonly SnapshotPlace[]> {
   const places: SnapshotPlace[] = [];
   const names = await namesIn(log, NAME, listing);
-  const newest = await findUsable(log, names);
+  const newest = (await findUsable(log, names))?.place;
   if (newest === undefined) return [];
   for (const name of names.filter((each) => indexIn(log, each) < newest.index)) {
     try {
-      places.push(await verify(log, join(log.directory, name), indexIn(log, name)));
+      places.push((await verify(log, join(log.directory, name), indexIn(log, name))).place);
     } catch (error) {
       if (!(error instanceof GraftError) || log.skipped === undefined) throw error;
       log.skipped(error);
@@ -264,7 +277,7 @@ export async function readSnapshotPlaces(log: SnapshotDirectory, listing?: Listi
 }
 
 /** Returns the newest intact snapshot. It skips a corrupt one only if the log has all entries since the one before. */
-async function findUsable(log: SnapshotDirectory, names: readonly string[]): Promise<SnapshotPlace | undefined> {
+async function findUsable(log: SnapshotDirectory, names: readonly string[]): Promise<VerifiedSnapshot | undefined> {
   const { firstIndex = Infinity, nextIndex = 0 } = log.entries ?? {};
   for (const [at, name] of [...names.entries()].reverse()) {
     try {
@@ -297,10 +310,10 @@ function versionOf(header: Uint8Array): 1 | 2 {
   }
 }
 
-async function verify(log: SnapshotDirectory, path: string, index: number): Promise<SnapshotPlace> {
-  const { file, handle } = await openFile(log, path, index);
-  await file.verify().finally(() => handle.close());
-  return file.place;
+async function verify(log: SnapshotDirectory, path: string, index: number): Promise<VerifiedSnapshot> {
+  const { file, handle, checksums } = await openFile(log, path, index);
+  await handle.close();
+  return { place: file.place, checksums };
 }
 
 /** Returns why a file is not one of this log. Those of releases 0.2 and 0.3 have no storage id. */
@@ -313,24 +326,24 @@ function foreignReason({ owner, storageId }: SnapshotDirectory, file: SnapshotFi
   );
 }
 
+/** Opens and verifies a file. With the checksums of an earlier verification, that usually takes only its head. */
 async function openFile(
   log: SnapshotDirectory,
   path: string,
   index: number,
-): Promise<{ file: SnapshotFile; handle: LogFileHandle }> {
+  earlier?: VerifiedChecksums,
+): Promise<{ file: SnapshotFile; handle: LogFileHandle; checksums: VerifiedChecksums }> {
   const errorFor = (defect: SnapshotDefect): GraftError => unusable(path, defect);
   const handle = await unlessMissing(log.fs.open(path, 'r'));
   if (handle === undefined) throw errorFor({ kind: 'corrupt', reason: 'it has been removed' });
   try {
     const size = Number((await handle.stat({ bigint: true })).size);
     const file = await SnapshotFile.open({ size, readAt: (range) => handle.readAt(range), errorFor });
+    // This comes first, since a flipped bit in the head could look like a foreign file.
+    const checksums = await file.verify(earlier);
     const reason = foreignReason(log, file);
-    if (reason !== undefined) {
-      // A flipped bit in the head would look the same.
-      await file.verify();
-      throw errorFor({ kind: 'unknown', reason });
-    }
-    if (file.place.index === index) return { file, handle };
+    if (reason !== undefined) throw errorFor({ kind: 'unknown', reason });
+    if (file.place.index === index) return { file, handle, checksums };
     throw errorFor({ kind: 'corrupt', reason: `it ends at entry ${file.place.index}, not ${index}` });
   } catch (error) {
     await handle.close().catch(() => undefined);

@@ -122,16 +122,30 @@ export interface SnapshotSource {
   errorFor(defect: SnapshotDefect): Error;
 }
 
+/** What a verification has read. With these, a later read detects a fault before it reaches the end of the file. */
+export interface VerifiedChecksums {
+  /** Of the payload in the first block, which includes the position of the snapshot. */
+  readonly start: number;
+  /** The file's running checksum after each piece. */
+  readonly pieces: readonly number[];
+}
+
+/** The only batch of a file, as it was read when the file was opened. */
+interface OpenedBatch extends OnlyBatch {
+  readonly startBytes: number;
+  readonly startChecksum: number;
+}
+
 /** A file whose length is right. Its checksum is verified while it is read, so trust nothing in it before that. */
 export class SnapshotFile {
   readonly cluster: string;
   readonly storageId: number | undefined;
   readonly place: SnapshotPlace;
   readonly #source: SnapshotSource;
-  readonly #batch: OnlyBatch;
+  readonly #batch: OpenedBatch;
+  #verified: VerifiedChecksums | undefined;
 
-  private constructor(source: SnapshotSource, batch: OnlyBatch, start: Uint8Array) {
-    const fields = start.subarray(HEADER_BYTES, HEADER_BYTES + batch.length);
+  private constructor(source: SnapshotSource, batch: OpenedBatch, fields: Uint8Array) {
     const { cluster, storageId, ...place } = decodeFields(fields, batch.length);
     this.cluster = cluster;
     this.storageId = storageId;
@@ -149,21 +163,31 @@ export class SnapshotFile {
     if (batch === undefined) throw corrupt(`its ${size} bytes do not begin with the header of a snapshot`);
     if (size < batch.fileBytes) throw corrupt(`it is truncated, and has ${size} of ${batch.fileBytes} bytes`);
     if (size > batch.fileBytes) throw corrupt(`it has ${size} bytes instead of ${batch.fileBytes}`);
+    const fields = start.subarray(HEADER_BYTES, HEADER_BYTES + batch.length);
+    const opened = { ...batch, startBytes: fields.length, startChecksum: crc32(fields) };
     try {
-      return new SnapshotFile(source, batch, start);
+      return new SnapshotFile(source, opened, fields);
     } catch (cause) {
-      await verifyPayload(source, batch);
+      await verifyPayload(source, opened);
       throw source.errorFor({ kind: 'unknown', reason: causeText(cause) });
     }
   }
 
-  verify(): Promise<void> {
-    return verifyPayload(this.#source, this.#batch);
+  /**
+   * Afterwards the head can be trusted, and so can each piece that {@link read} yields.
+   * @param earlier the result for an earlier opening. If the head is still the same, nothing is read.
+   */
+  async verify(earlier?: VerifiedChecksums): Promise<VerifiedChecksums> {
+    const { startChecksum, checksum } = this.#batch;
+    const isUnchanged = earlier?.start === startChecksum && earlier.pieces.at(-1) === checksum;
+    this.#verified = isUnchanged ? earlier : await verifyPayload(this.#source, this.#batch);
+    return this.#verified;
   }
 
   /** {@inheritDoc SnapshotReader.read} */
   read(): AsyncIterable<Uint8Array> {
-    return readPayload(this.#source, this.#batch, this.#batch.length - this.place.bytes);
+    const checksums = [...(this.#verified?.pieces ?? [])];
+    return readPayload(this.#source, this.#batch, this.#batch.length - this.place.bytes, checksums);
   }
 }
 
@@ -190,13 +214,23 @@ function decodeFields(start: Uint8Array, length: number): SnapshotPlace & Omit<S
   return { cluster, storageId, term: lastTerm, index: lastIndex, bytes };
 }
 
-async function verifyPayload(source: SnapshotSource, batch: OnlyBatch): Promise<void> {
+async function verifyPayload(source: SnapshotSource, batch: OpenedBatch): Promise<VerifiedChecksums> {
+  const pieces: number[] = [];
   // All of it is skipped, so one step reads to the end.
-  await readPayload(source, batch, batch.length).next();
+  await readPayload(source, batch, batch.length, pieces).next();
+  return { start: batch.startChecksum, pieces };
 }
 
-/** Yields the payload after its first `skipped` bytes. The last piece is held back unless the checksum is right. */
-async function* readPayload(source: SnapshotSource, batch: OnlyBatch, skipped: number): AsyncGenerator<Uint8Array> {
+/**
+ * Yields the payload after its first `skipped` bytes. The last piece is held back unless the checksum is right.
+ * @param checksums the running checksum after each piece. Those that are present must match, and the others are added.
+ */
+async function* readPayload(
+  source: SnapshotSource,
+  batch: OpenedBatch,
+  skipped: number,
+  checksums: number[],
+): AsyncGenerator<Uint8Array> {
   let checksum = batch.headerChecksum;
   // Page faults make a fresh buffer cost more than its checksum, so a pass that yields nothing alternates between two.
   const isReusing = skipped === batch.length && skipped > 2 * READ_BYTES;
@@ -217,7 +251,11 @@ async function* readPayload(source: SnapshotSource, batch: OnlyBatch, skipped: n
       reading.catch(() => undefined);
     }
     checksum = continueChecksum(checksum, piece);
-    if (piece.length < length || (at + length === batch.length && checksum !== batch.checksum)) {
+    checksums[at / READ_BYTES] ??= checksum;
+    const expected = at + length === batch.length ? batch.checksum : checksums[at / READ_BYTES];
+    // The head was decoded from a separate read, which the file's checksum does not cover.
+    const hasOtherHead = at === 0 && crc32(piece.subarray(0, batch.startBytes)) !== batch.startChecksum;
+    if (piece.length < length || checksum !== expected || hasOtherHead) {
       throw source.errorFor({ kind: 'corrupt', reason: 'its checksum does not match' });
     }
     if (at + length > skipped) yield piece.subarray(Math.max(0, skipped - at));

@@ -51,7 +51,7 @@ test.each(['power cut', 'failed write'] as const)(
 );
 
 /** Its first 40 changes free several segments, end one for an erasure, and remove a group that has a snapshot. */
-const SEED_WITH_ALL_STEPS = 5;
+const SEED_WITH_ALL_STEPS = 9;
 
 /** Alters the changes that reach the log. Undefined drops one, and reports it as durable. */
 function alterChanges(alter: (change: Change, log: OpenLog) => Change | undefined): void {
