@@ -70,6 +70,7 @@ const expensive = [
   'test/verification/model/{model,reachability,symmetry}.test.ts',
   'test/verification/simulation/hosts/placement/*.test.ts',
   'test/host/placement/{half-filled,restoring}.test.ts',
+  'test/host/recovery-files.test.ts',
   'test/testing/replicas/simulated-databases.test.ts',
   'test/package/ensure.test.ts',
   'test/core/pool/rules/many-shards.test.ts',

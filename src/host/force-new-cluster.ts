@@ -1,9 +1,9 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { GraftError } from '../base/errors.js';
-import { parseClusterName, parseNodeId } from '../base/names.js';
+import { describe, parseClusterName, parseNodeId } from '../base/names.js';
 import { checkOptions, oneOf } from '../base/options.js';
-import { type Listing, nameSome } from '../core/host/catalogue-records.js';
+import { nameSome } from '../core/host/catalogue-records.js';
 import { RecoveringLog, type Recovery } from '../replica/recovering-log.js';
 import { FORCE_OPTIONS, type ForceNewClusterOptions } from '../replica/recovery.js';
 import { openFailure } from '../storage/files/denied-access.js';
@@ -12,15 +12,15 @@ import { FileLock } from '../storage/lock/lock.js';
 import { inspectLog, LOCKED_NAME } from '../storage/segments/directory-log-storage.js';
 import type { LogOwner } from '../storage/segments/log-storage.js';
 import { DirectoryHostStorage, readHostOwner } from '../storage/shared/directory-host-storage.js';
-import { type HostRecoveryOptions, type RecoveryGaps, recoverHost } from './host-recovery.js';
+import { type HostRecoveryOptions, type RecoveryGap, type RecoveryGaps, recoverHost } from './host-recovery.js';
 
 /**
  * Makes a surviving directory a new cluster whose only member is its replica. It keeps the whole log, since acknowledged
  * writes can lie beyond what is known to be committed. Start the replica as usual, and let the others join it with empty
  * directories. After a crash, call it again. In the directory of a `ReplicaHost`, it recovers the catalogue and all groups.
  * @throws GraftError `LOG_LOCKED` while the replica runs; `LOG_READ_FAILED` if the directory has no entries; `LOG_*`;
- *   `UNSAFE_CHANGE`, before anything has changed, if the host lacks groups with `copies` or had not finished copying them.
- *   Give `force: true` to drop the former, and to continue the latter from what the host has.
+ *   `UNSAFE_CHANGE`, before anything has changed, if a group's files are damaged, or if the host lacks groups with `copies`
+ *   or had not finished copying them. Give `force: true` to drop the damaged and missing groups, and to keep the incomplete ones.
  */
 export async function forceNewCluster(
   options: ForceNewClusterOptions & { readonly force?: boolean | undefined },
@@ -34,13 +34,12 @@ export async function forceNewCluster(
 }
 
 /**
- * Rule G19: the groups with `copies` that a survivor lacks, or has only a part of, may be intact on other hosts. Other groups
- * need no consent, as in release 0.3.
+ * Refuses a recovery that needs the operator's consent (rule G19).
  * @param consent the option or flag that overrides this check.
  */
 export function checkGaps({ lost, incomplete }: RecoveryGaps, consent: string): void {
-  if ([...lost, ...incomplete].every(({ copies }) => copies === undefined)) return;
-  const some = (groups: readonly Listing[]): string =>
+  if (![...lost, ...incomplete].some(({ needsConsent }) => needsConsent)) return;
+  const some = (groups: readonly RecoveryGap[]): string =>
     `${groups.length} of the groups (${nameSome(groups.map(({ name }) => name).sort())})`;
   const effects = [
     lost.length > 0 && `drop ${some(lost)}, which this host lacks or cannot use`,
@@ -49,7 +48,12 @@ export function checkGaps({ lost, incomplete }: RecoveryGaps, consent: string): 
   ];
   const text = `nothing was changed: the recovery would ${effects.filter(Boolean).join(', and ')}`;
   const advice = 'First call host.backup(directory, { stale: true }) on the survivors, and keep their directories';
-  throw new GraftError('UNSAFE_CHANGE', `${text}. ${advice}. Then repeat this with ${consent}`);
+  const damaged = lost.find(({ reason, needsConsent }) => needsConsent && reason !== undefined);
+  const repair =
+    damaged === undefined
+      ? ''
+      : ` The files of ${describe(damaged.name)} are unusable (${damaged.reason}). A drop is final, so repair them or copy this directory.`;
+  throw new GraftError('UNSAFE_CHANGE', `${text}.${repair} ${advice}. Then repeat this with ${consent}`);
 }
 
 /** {@link forceNewCluster}, with the caller's own review of the groups that a host would drop. */
@@ -74,9 +78,10 @@ export async function recoverSurvivor(
 
 /** Returns undefined unless the directory is that of a host. {@link ownerOf} then says what else is wrong with it. */
 async function hostOf(directory: string): Promise<LogOwner | undefined> {
-  return await readHostOwner(directory).catch((error: unknown) => {
-    if (error instanceof GraftError && error.code === 'LOG_READ_FAILED') return undefined;
-    throw error;
+  return await readHostOwner(directory).catch(async (error: unknown) => {
+    // After a system error, nothing is known about the directory.
+    if (error instanceof GraftError && error.code === 'LOG_READ_FAILED' && error.cause === undefined) return undefined;
+    throw await openFailure(`the log in ${directory} could not be opened`, directory, error);
   });
 }
 

@@ -25,11 +25,18 @@ import { CatalogueMachine } from './catalogue-machine.js';
 /** The copies that are recovered together share a sync. */
 const COPIES_AT_ONCE = 128;
 
+/** A group that a recovery cannot keep whole. */
+export interface RecoveryGap extends Pick<Listing, 'name' | 'voters'> {
+  readonly needsConsent: boolean;
+  /** Why it is lost. Undefined if the host simply has none of its data. */
+  readonly reason: string | undefined;
+}
+
 /** The groups that a recovery would drop, and those that it would continue from a replica that was still catching up. */
-export type RecoveryGaps = Readonly<Record<'lost' | 'incomplete', readonly Listing[]>>;
+export type RecoveryGaps = Readonly<Record<'lost' | 'incomplete', readonly RecoveryGap[]>>;
 
 export interface HostRecoveryOptions extends Pick<RecoveryTarget, 'clock' | 'rng'> {
-  /** Is called before anything is written. It throws to prevent the recovery. */
+  /** Is called before anything is written. It throws to prevent the recovery. Default: warns of each deletion. */
   readonly review?: ((gaps: RecoveryGaps) => void) | undefined;
 }
 
@@ -56,11 +63,11 @@ interface ListedGroups {
 export async function recoverHost(
   storage: HostStorage,
   owner: LogOwner,
-  { clock = systemClock, rng = { next: Math.random }, review }: HostRecoveryOptions,
+  { clock = systemClock, rng = { next: Math.random }, review = warnOfDeletions }: HostRecoveryOptions,
 ): Promise<Recovery> {
   // A fault that matters also fails the next read or write.
   const ignore = (): void => undefined;
-  const ports = { timers: clock, report: ignore, corrupt: ignore, needsSnapshot: ignore };
+  const ports = { timers: clock, report: ignore, corrupt: ignore, needsSnapshot: ignore, keepsSnapshots: true };
   const shared = await storage.open({ ...ports, createStorageId: () => drawStorageId(rng) });
   const withLog = async <Result>(group: GroupNumber, use: (log: RecoveringLog) => Promise<Result>): Promise<Result> => {
     await using log = await RecoveringLog.open({ storage: shared.storageOf(group), clock, rng }, owner);
@@ -69,9 +76,10 @@ export async function recoverHost(
   try {
     const { listings, dropped } = await withLog(0, (log) => readListings(log, clock));
     const outcomes = new Map<Listing, RecoveryOutcome>();
+    const gaps = new Map<Listing, RecoveryGap>();
     const visitCopies = (action?: (log: RecoveringLog) => Promise<unknown>): Promise<void> =>
       forEachAtOnce(listings, COPIES_AT_ONCE, async (listing) => {
-        const { name, number } = listing;
+        const { name, number, voters, copies } = listing;
         const earlier = { isDropped: dropped.has(listing), reviewed: outcomes.get(listing) };
         const visit = async (log: RecoveringLog): Promise<CopyReading> => {
           if (isUnfinishedRestore(log.stored)) {
@@ -81,19 +89,24 @@ export async function recoverHost(
           if (SurvivingCopy.decide(finding, earlier) !== 'lost') await action?.(log);
           return { finding };
         };
-        const { finding, error }: CopyReading = shared.has(number)
-          ? await withLog(number, visit).catch(failedReading)
-          : { finding: 'lost' };
+        const read = async (): Promise<CopyReading> =>
+          shared.has(number) ? await withLog(number, visit).catch(failedReading) : { finding: 'lost' };
+        const first = await read();
+        // The operator should not be asked to give up a group because of one bad read.
+        const { finding, error } = first.finding === 'damaged' && action === undefined ? await read() : first;
         const outcome = SurvivingCopy.decide(finding, earlier);
         if (outcome === 'abort') throw abortedAt(name, error);
-        if (outcome === 'lost' && finding !== 'lost' && earlier.reviewed === undefined) warnOfDeletion(name, error);
         outcomes.set(listing, outcome);
+        const needsConsent = SurvivingCopy.needsConsent(finding, earlier, copies !== undefined);
+        gaps.set(listing, { name, voters, needsConsent, reason: reasonOfLoss(earlier.isDropped, error) });
       });
     const withOutcome = (outcome: RecoveryOutcome): readonly Listing[] =>
       listings.filter((listing) => outcomes.get(listing) === outcome);
+    const gapsWith = (outcome: RecoveryOutcome): readonly RecoveryGap[] =>
+      withOutcome(outcome).flatMap((listing) => gaps.get(listing) ?? []);
     // Copies are read twice even without a review, so that one bad read cannot cost a group.
     await visitCopies();
-    review?.({ lost: withOutcome('lost'), incomplete: withOutcome('incomplete') });
+    review({ lost: gapsWith('lost'), incomplete: gapsWith('incomplete') });
     const { lastIndex, formerMembers } = await withLog(0, (log) => log.force());
     await visitCopies((log) => log.force());
     const lost = withOutcome('lost');
@@ -151,11 +164,17 @@ function abortedAt(name: string, error: unknown): unknown {
   return new GraftError(error.code, `${text}. ${advice}`, { cause: error.cause });
 }
 
-function warnOfDeletion(name: string, error: unknown): void {
-  const reason = error instanceof GraftError ? reasonOf(error) : 'an earlier recovery has dropped it';
-  const text = `group ${describe(name)} counts as lost (${reason})`;
-  const advice = 'The first start after the recovery deletes its files, so copy the directory to keep them';
-  warn({ code: 'LOG_CORRUPT', message: `${text}. ${advice}` });
+function reasonOfLoss(isDropped: boolean, error: unknown): string | undefined {
+  if (isDropped) return 'an earlier recovery has dropped it';
+  return error instanceof GraftError ? reasonOf(error) : undefined;
+}
+
+function warnOfDeletions({ lost }: RecoveryGaps): void {
+  for (const { name, reason, needsConsent } of lost) {
+    if (reason === undefined || !needsConsent) continue;
+    const text = `group ${describe(name)} counts as lost (${reason})`;
+    warn({ code: 'LOG_CORRUPT', message: `${text}. The first start after the recovery deletes its files` });
+  }
 }
 
 function payloadOf(command: CatalogueCommand, origin: number, appliedIndex: LogIndex): Uint8Array | undefined {

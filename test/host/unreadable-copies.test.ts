@@ -1,6 +1,8 @@
 // A recovery that cannot read a copy (docs/internals/groups.md, rule G19).
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test, vi } from 'vitest';
+import { diagnose } from '../../src/base/remedies.js';
+import { checkGaps } from '../../src/host/force-new-cluster.js';
 import { recoverHost } from '../../src/host/host-recovery.js';
 import { RecoveringLog } from '../../src/replica/recovering-log.js';
 import { frameState, SnapshotFile, StateDigest } from '../../src/storage/segments/snapshot-format.js';
@@ -73,17 +75,30 @@ test('one bad read costs no group when nobody reviews the recovery', async () =>
 
 test('a damaged file is named while the operator can still refuse, and replace it', async () => {
   const { path, intact, install, recover, expectRecovery } = await survivor();
+  install(intact.subarray(1));
+  const error = await recover((gaps) => checkGaps(gaps, '--yes')).catch((each) => each);
+  expect(error).toMatchObject({ code: 'UNSAFE_CHANGE', message: expect.stringMatching(`"tenant".*${path}`) });
+  await expectRecovery();
+});
+
+test('a forced recovery warns of a damaged file', async () => {
+  const { path, intact, install, recover } = await survivor();
   const warnings = recordWarnings();
   install(intact.subarray(1));
-  const refuse = () => {
-    throw new Error('refused');
-  };
-  await expect(recover(refuse)).rejects.toThrow('refused');
+  await recover();
   expect(await warnings()).toMatchObject([
     { code: 'LOG_CORRUPT', message: expect.stringMatching(`"tenant".*${path}`) },
   ]);
   expect((await warnings())[0].message).not.toContain('Nothing was changed');
-  await expectRecovery();
+});
+
+test('one bad read does not put a group before the operator', async () => {
+  const { recover } = await survivor();
+  const damage = diagnose('LOG_CORRUPT', { text: 'its checksum does not match', remedy: 'replaceData' });
+  vi.spyOn(SnapshotFile.prototype, 'verify').mockRejectedValueOnce(damage);
+  const review = vi.fn();
+  await recover(review);
+  expect(review.mock.calls).toEqual([[{ lost: [], incomplete: [] }]]);
 });
 
 /** Replaces a group's log by the only entry that a restore writes before its snapshot. */

@@ -229,8 +229,8 @@ export const forceNewClusterCommand: Command = {
     'Makes the directory of a stopped replica a new cluster of one, with its whole log. Writes that only the lost',
     'replicas had are gone. Of several survivors take the one whose last entry has the highest term, and then the',
     'highest index (graft log DIR). The others join with empty directories. Fencing tokens and versions keep rising.',
-    'In the directory of a host, it first lists the groups that it would drop, since that host has no copy,',
-    'and those that it was still copying. If any of them was placed with copies, it changes nothing without --yes.',
+    'In the directory of a host, it first lists the groups that it would drop, since that host has no usable copy,',
+    'and those that it was still copying. If any is damaged or was placed with copies, it changes nothing without --yes.',
     'It cannot be undone. If it is interrupted, run it again. See docs/operations/recovery.md.',
   ],
   examples: ['graft force-new-cluster --dir /var/lib/flags'],
@@ -239,7 +239,7 @@ export const forceNewClusterCommand: Command = {
       title: 'The survivor',
       flags: {
         dir: { value: 'DIR', help: 'its directory' },
-        yes: { help: 'drop the groups with copies that this host lacks, and keep incomplete ones' },
+        yes: { help: 'drop the groups that are damaged or missing here, and keep incomplete ones' },
       },
     },
   ],
@@ -247,9 +247,10 @@ export const forceNewClusterCommand: Command = {
   async run({ flags, terminal }) {
     const directory = flags.required('dir');
     const recovery = await recoverSurvivor({ directory }, (gaps) => {
-      for (const { name, voters: hosts } of gaps.lost) {
+      for (const { name, voters: hosts, reason } of gaps.lost) {
         const text = `to be dropped: ${describe(name)}, placed on ${hosts?.join(', ') ?? 'all hosts'}`;
-        terminal.note(terminal.json ? JSON.stringify({ drops: name, hosts }) : text);
+        const line = reason === undefined ? text : `${text} (${reason})`;
+        terminal.note(terminal.json ? JSON.stringify({ drops: name, hosts, reason }) : line);
       }
       for (const { name, voters: hosts } of gaps.incomplete) {
         const text = `to be kept, but incomplete: ${describe(name)}, placed on ${hosts?.join(', ') ?? 'all hosts'}`;

@@ -52,6 +52,14 @@ export class SurvivingCopy {
     return reviewed === undefined || reviewed === 'lost' ? 'lost' : 'abort';
   }
 
+  /**
+   * Whether the operator has to agree before the recovery writes anything. Dropping a damaged copy deletes entries that a
+   * repair could still save. A group with `copies` that this host lacks, wholly or in part, may be intact on another host.
+   */
+  static needsConsent(finding: CopyFinding, { isDropped }: EarlierDecisions, hasCopies: boolean): boolean {
+    return !isDropped && (finding === 'damaged' || (hasCopies && finding !== 'recovered'));
+  }
+
   constructor(id: NodeId, content: SurvivingLog) {
     this.own = { voter: id, storageId: content.storageId };
     this.content = content;

@@ -14,6 +14,11 @@ export interface CopyKey {
   readonly generation: LogIndex;
 }
 
+/** The names of files repeat in clusters that were set up alike, so each snapshot also has its copy's storage id. */
+interface SnapshotOwner extends CopyKey {
+  readonly storageId: number;
+}
+
 /** A snapshot of a copy, finished or not. */
 export interface CopyFile extends CopyKey {
   readonly name: string;
@@ -69,9 +74,9 @@ export class CopySnapshots {
   }
 
   /** Returns the snapshots of a copy. The first call verifies the newest one, and rejects like `SnapshotFiles.open`. */
-  async open(key: CopyKey, context?: Pick<SnapshotDirectory, 'entries' | 'skipped'>): Promise<SnapshotFiles> {
-    const { generation } = key;
-    const log = { ...this.#log, ...context, prefix: prefixOf(key) };
+  async open(key: SnapshotOwner, context?: Pick<SnapshotDirectory, 'entries' | 'skipped'>): Promise<SnapshotFiles> {
+    const { generation, storageId } = key;
+    const log = { ...this.#log, ...context, storageId, prefix: prefixOf(key) };
     const opened = this.get(key) ?? (await SnapshotFiles.open(log, this.#directory, this.#found.get(generation) ?? []));
     // Two snapshots may begin at once, and must know of each other.
     const files = this.get(key) ?? opened;
@@ -83,7 +88,7 @@ export class CopySnapshots {
   }
 
   /** Begins a snapshot of a copy. */
-  async create(key: CopyKey, last: LogPosition): Promise<SnapshotWriter> {
+  async create(key: SnapshotOwner, last: LogPosition): Promise<SnapshotWriter> {
     const writer = await (await this.open(key)).create(last);
     let written = 0;
     const end = (): void => {

@@ -39,6 +39,11 @@ export interface HostStoragePorts {
   readonly corrupt: (error: GraftError) => void;
   /** A hint that the log is large, and a snapshot would free many old entries of this group. Cleaning never waits for one. */
   readonly needsSnapshot: (group: GroupNumber) => void;
+  /**
+   * Keeps older snapshots, and those that belong to no copy. An operator may need them during a recovery.
+   * @internal
+   */
+  readonly keepsSnapshots?: boolean | undefined;
 }
 
 /** A host's copy of a group that is to be created. */

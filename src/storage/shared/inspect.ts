@@ -1,4 +1,6 @@
 import type { GroupNumber } from '../../base/names.js';
+import { diagnose } from '../../base/remedies.js';
+import { isUnfinishedRestore } from '../../core/raft/recovery.js';
 import type { SegmentFileSystem } from '../files/file-system.js';
 import type { Segment } from '../segments/log-directory.js';
 import type { LogOwner } from '../segments/log-storage.js';
@@ -40,9 +42,17 @@ export async function inspectHostLog(fs: SegmentFileSystem, directory: string): 
   let liveBytes = 0;
   for (const [group, { state, bytes }] of index.copies) {
     liveBytes += bytes;
-    if (!withFiles.has(state.generation)) continue;
     const prefix = prefixOf({ group, generation: state.generation });
-    for (const place of await readSnapshotPlaces({ fs, directory, owner, prefix }, names)) {
+    const log = { fs, directory, owner, prefix, storageId: state.storageId };
+    const found = withFiles.has(state.generation) ? await readSnapshotPlaces(log, names) : [];
+    const snapshot = found.at(-1);
+    if (state.firstIndex > (snapshot?.index ?? 0) + 1 && !isUnfinishedRestore({ ...state, snapshot })) {
+      const text =
+        `the log of group ${group} in ${directory} begins with entry ${state.firstIndex}, ` +
+        `and the file ${prefix}*.snapshot with the state before that is missing`;
+      throw diagnose('LOG_CORRUPT', { text, remedy: 'replaceData' });
+    }
+    for (const place of found) {
       snapshots.files += 1;
       snapshots.bytes += place.bytes;
     }

@@ -74,7 +74,8 @@ export class SegmentedSharedLog implements SharedLog {
       const text = `directory ${directory} has the file ${foreign} of a pool voter or a single replica`;
       throw new GraftError('LOG_OWNED_BY_OTHER_ID', `${text}: give the host a directory of its own`);
     }
-    const snapshots = new CopySnapshots(options, await fs.open(directory, 'r'), names);
+    const keepSnapshots = ports.keepsSnapshots ? Number.POSITIVE_INFINITY : undefined;
+    const snapshots = new CopySnapshots({ ...options, keepSnapshots }, await fs.open(directory, 'r'), names);
     const shared = new SegmentedSharedLog(options, ports, snapshots);
     try {
       await shared.#open({ names, durableIndex: 0 });
@@ -194,7 +195,7 @@ export class SegmentedSharedLog implements SharedLog {
     cleaner = new Cleaner({ log, limits, ports, snapshots: this.#snapshots });
     const parts = { ...this.#options, log, cleaner, snapshots: this.#snapshots };
     this.#current = { log, cleaner, volume: parts.fs.freeBytes && new SharedVolume(parts) };
-    await this.#sweep();
+    if (!ports.keepsSnapshots) await this.#sweep();
     cleaner.cleanIfDue();
   }
 

@@ -98,6 +98,12 @@ class DamageBlocksRecovery extends SurvivingCopy {
   }
 }
 
+class DamagedCopyDroppedUnasked extends SurvivingCopy {
+  static override needsConsent(finding: CopyFinding, earlier: EarlierDecisions, hasCopies: boolean) {
+    return hasCopies && SurvivingCopy.needsConsent(finding, earlier, hasCopies);
+  }
+}
+
 const ROWS = [
   ['half-filled-copy-dropped', 'survivors-voter', 'kept', HalfFilledCopyDropped],
   ['snapshot-only-copy-dropped', 'survivors-voter', 'kept', SnapshotOnlyCopyDropped],
@@ -111,6 +117,7 @@ const ROWS = [
   ['finished-recovery-read', 'survivors-recovered', 'whole', FinishedRecoveryRead],
   ['unreadable-copy-dropped', 'survivors-voter', 'salvageable', UnreadableCopyDropped],
   ['unreviewed-copy-dropped', 'survivors-voter', 'salvageable', UnreviewedCopyDropped],
+  ['damaged-copy-dropped-unasked', 'survivors-voter', 'agreed', DamagedCopyDroppedUnasked],
   ['earlier-drop-ignored', 'survivors-voter', 'reported', EarlierDropIgnored],
   ['damage-blocks-recovery', 'survivors-voter', 'finishes', DamageBlocksRecovery],
 ] as const;

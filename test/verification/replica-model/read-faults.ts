@@ -2,6 +2,7 @@ import type { CopyFinding, RecoveryOutcome, SurvivingCopy } from '../../../src/c
 
 export const READ_FAULT_INVARIANTS = {
   salvageable: 'a copy with data is dropped only if both reads found it damaged',
+  agreed: 'a copy with data is dropped only with consent',
   reported: 'a copy that the catalogue will drop is called lost',
   finishes: 'lasting damage does not block a recovery',
 } as const;
@@ -22,8 +23,12 @@ export function checkReadFaults(Copy: typeof SurvivingCopy, intact: RecoveryOutc
       const reviewed = Copy.decide(first, { isDropped, reviewed: undefined });
       const outcome = reviewed === 'abort' ? reviewed : Copy.decide(second, { isDropped, reviewed });
       const isDamaged = first === 'damaged' && second === 'damaged';
+      const dropsData = outcome === 'lost' && intact !== 'lost' && !isDropped;
+      const asks = (hasCopies: boolean): boolean =>
+        Copy.needsConsent(first, { isDropped, reviewed: undefined }, hasCopies);
       const broken =
-        (outcome === 'lost' && intact !== 'lost' && !isDropped && !isDamaged && 'salvageable') ||
+        (dropsData && !isDamaged && 'salvageable') ||
+        (dropsData && !(asks(true) && asks(false)) && 'agreed') ||
         (outcome !== 'lost' && isDropped && 'reported') ||
         (outcome === 'abort' && isDamaged && 'finishes');
       const story = [...earlier, `the reads find ${first} and ${second}, and the result is ${outcome}`];

@@ -1,0 +1,129 @@
+// Commands on the real directory of a stopped host, whose snapshot files are damaged, missing or misplaced.
+import { copyFile, cp, mkdtemp, readdir, readFile, rm, truncate } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { forceNewCluster, ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
+import { SegmentReplay } from '../../src/storage/segments/segment-replay.js';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
+import { graftHere } from '../cli/graft-here.js';
+import { scratchDirectory } from '../storage/scratch.js';
+
+let templates: string;
+
+function startHost(directory: string) {
+  const [cluster, rpc] = [{ name: 'shop', voters: ['a'] }, new MockRpcDriver(new MemoryNetwork())];
+  const start = (options) => ReplicatedMap.start(options);
+  return ReplicaHost.start({ id: 'a', cluster, rpc, directory, start, timeoutMs: 60_000 });
+}
+
+/** Makes a host whose group `tenant` consists of a snapshot and one later write. */
+async function createTemplate(name: string, writes: number): Promise<void> {
+  await using host = await startHost(join(templates, name));
+  const source = await host.open('source');
+  for (let count = 0; count < writes; count++) await source.set('early', name);
+  await host.restore('tenant', await buffer(await host.snapshot('source')));
+  await (await host.open('tenant')).set('late', name);
+}
+
+beforeAll(async () => {
+  templates = await mkdtemp(join(tmpdir(), 'graft-recovery-files-'));
+  await Promise.all([createTemplate('production', 1), createTemplate('staging', 20)]);
+});
+afterAll(() => rm(templates, { recursive: true, force: true }));
+afterEach(() => void vi.restoreAllMocks());
+
+/** Leaves out the catalogue, which may or may not have written a snapshot. */
+async function snapshotsIn(directory: string): Promise<string[]> {
+  return (await readdir(directory)).filter((name) => /^group-[^0].*\.snapshot$/.test(name)).sort();
+}
+
+async function survivor() {
+  const directory = join(await scratchDirectory(), 'a');
+  await cp(join(templates, 'production'), directory, { recursive: true });
+  const [name] = await snapshotsIn(directory);
+  const recover = (...flags) => graftHere(['force-new-cluster', '--dir', directory, ...flags]);
+  return { directory, name, path: join(directory, name), intact: join(templates, 'production', name), recover };
+}
+
+async function expectAllData(directory: string): Promise<void> {
+  expect((await forceNewCluster({ directory })).groups).toMatchObject({ recovered: 2, lost: [] });
+  await using host = await startHost(directory);
+  const tenant = await host.open('tenant');
+  expect([await tenant.get('early'), await tenant.get('late')]).toEqual(['production', 'production']);
+}
+
+test('a newer snapshot from a cluster of the same name replaces nothing', async () => {
+  const { directory, name, path, intact, recover } = await survivor();
+  const [theirs] = await snapshotsIn(join(templates, 'staging'));
+  const foreign = join(directory, theirs.replace(/^[^.]+/, name.split('.')[0]));
+  await copyFile(join(templates, 'staging', theirs), foreign);
+  const refusal = { code: 7, stderr: expect.stringContaining('belongs to another log') };
+  expect(await graftHere(['log', directory])).toMatchObject(refusal);
+  expect(await recover('--yes')).toMatchObject(refusal);
+  {
+    await using host = await startHost(directory);
+    const failure = { name: 'tenant', problem: 'failed', code: 'LOG_CORRUPT' };
+    await vi.waitFor(() => expect(host.status().unhealthy).toContainEqual(failure), 60_000);
+  }
+  expect(await readFile(path)).toEqual(await readFile(intact));
+  await rm(foreign);
+  await expectAllData(directory);
+});
+
+test.each([
+  ['damaged', (path) => truncate(path, 100)],
+  ['missing', (path) => rm(path)],
+])('a group whose snapshot is %s is not dropped without consent, and can be repaired', async (word, spoil) => {
+  const { directory, path, intact, recover } = await survivor();
+  await spoil(path);
+  const reason = expect.stringMatching(`"tenant".*${word}`);
+  await expect(forceNewCluster({ directory })).rejects.toMatchObject({ code: 'UNSAFE_CHANGE', message: reason });
+  expect(await recover()).toMatchObject({ code: 5, stderr: expect.stringMatching(`to be dropped: "tenant".*${word}`) });
+  const [note] = (await recover('--json')).stderr.split('\n');
+  expect(JSON.parse(note)).toEqual({ drops: 'tenant', reason: expect.stringContaining(word) });
+  await copyFile(intact, path);
+  await expectAllData(directory);
+});
+
+test('a repetition does not ask for a drop that is already written', async () => {
+  const { path, recover } = await survivor();
+  await truncate(path, 100);
+  const done = { code: 0, stdout: expect.stringMatching(/lost and removed.*"tenant"/) };
+  expect(await recover('--yes')).toMatchObject(done);
+  expect(await recover()).toMatchObject({ ...done, stderr: expect.stringContaining('an earlier recovery') });
+});
+
+test('a recovery deletes no snapshot file, whether it is refused or not', async () => {
+  const { directory, name, path, intact, recover } = await survivor();
+  const [ofOtherCopy, older] = [name.replace(/-\d+\./, '-2.'), name.replace(/\d{16}/, '1'.padStart(16, '0'))];
+  for (const each of [ofOtherCopy, older]) await copyFile(intact, join(directory, each));
+  const before = await snapshotsIn(directory);
+  expect(before).toHaveLength(3);
+  await truncate(path, 100);
+  expect([(await recover()).code, await snapshotsIn(directory)]).toEqual([5, before]);
+  await copyFile(intact, path);
+  expect([(await recover()).code, await snapshotsIn(directory)]).toEqual([0, before]);
+});
+
+test('graft log finds that a snapshot is missing', async () => {
+  const { directory, path } = await survivor();
+  expect((await graftHere(['log', directory])).code).toBe(0);
+  await rm(path);
+  expect(await graftHere(['log', directory])).toMatchObject({
+    code: 7,
+    stderr: expect.stringMatching(/snapshot.*missing/),
+  });
+});
+
+test('an I/O error in the first scan is reported as such', async () => {
+  const { directory } = await survivor();
+  vi.spyOn(SegmentReplay.prototype, 'read').mockImplementationOnce(() => {
+    throw Object.assign(new Error('EIO'), { code: 'EIO' });
+  });
+  await expect(forceNewCluster({ directory })).rejects.toMatchObject({
+    code: 'LOG_READ_FAILED',
+    cause: { code: 'EIO' },
+  });
+});
