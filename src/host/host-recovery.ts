@@ -5,7 +5,6 @@ import type { CatalogueCommand, Listing } from '../core/host/catalogue-records.j
 import { isPinnedToOthers } from '../core/host/catalogue-state.js';
 import { type CopyFinding, type RecoveryOutcome, SurvivingCopy } from '../core/host/surviving-copies.js';
 import { isRecoveryEntry } from '../core/membership/roster.js';
-import { isUnfinishedRestore } from '../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import { jsonCodec } from '../replica/json-codec.js';
 import { RecoveringLog, type Recovery, type RecoveryTarget } from '../replica/recovering-log.js';
@@ -73,8 +72,12 @@ export async function recoverHost(
     await using log = await RecoveringLog.open({ storage: shared.storageOf(group), clock, rng }, owner);
     return await use(log);
   };
+  const withCatalogue = <Result>(use: (log: RecoveringLog) => Promise<Result>): Promise<Result> =>
+    withLog(0, use).catch((error: unknown) => {
+      throw isCorruption(error) ? abortedAt('the catalogue', error) : error;
+    });
   try {
-    const { listings, dropped } = await withLog(0, (log) => readListings(log, clock));
+    const { listings, dropped } = await withCatalogue((log) => readListings(log, clock));
     const outcomes = new Map<Listing, RecoveryOutcome>();
     const gaps = new Map<Listing, RecoveryGap>();
     const visitCopies = (action?: (log: RecoveringLog) => Promise<unknown>): Promise<void> =>
@@ -82,8 +85,11 @@ export async function recoverHost(
         const { name, number, voters, copies } = listing;
         const earlier = { isDropped: dropped.has(listing), reviewed: outcomes.get(listing) };
         const visit = async (log: RecoveringLog): Promise<CopyReading> => {
-          if (isUnfinishedRestore(log.stored)) {
-            return { finding: 'damaged', error: new GraftError('LOG_CORRUPT', 'its snapshot is missing') };
+          if (log.stored.snapshot === undefined && log.stored.firstIndex > 1) {
+            return {
+              finding: 'damaged',
+              error: new GraftError('LOG_CORRUPT', `its file group-${number}-*.snapshot is missing`),
+            };
           }
           const finding = new SurvivingCopy(owner.id, await log.readContent()).judge();
           if (SurvivingCopy.decide(finding, earlier) !== 'lost') await action?.(log);
@@ -95,7 +101,7 @@ export async function recoverHost(
         // The operator should not be asked to give up a group because of one bad read.
         const { finding, error } = first.finding === 'damaged' && action === undefined ? await read() : first;
         const outcome = SurvivingCopy.decide(finding, earlier);
-        if (outcome === 'abort') throw abortedAt(name, error);
+        if (outcome === 'abort') throw abortedAt(`group ${describe(name)}`, error);
         outcomes.set(listing, outcome);
         const needsConsent = SurvivingCopy.needsConsent(finding, earlier, copies !== undefined);
         gaps.set(listing, { name, voters, needsConsent, reason: reasonOfLoss(earlier.isDropped, error) });
@@ -107,12 +113,12 @@ export async function recoverHost(
     // Copies are read twice even without a review, so that one bad read cannot cost a group.
     await visitCopies();
     review({ lost: gapsWith('lost'), incomplete: gapsWith('incomplete') });
-    const { lastIndex, formerMembers } = await withLog(0, (log) => log.force());
+    const { lastIndex, formerMembers } = await withCatalogue((log) => log.force());
     await visitCopies((log) => log.force());
     const lost = withOutcome('lost');
     const kept = listings.filter((listing) => outcomes.get(listing) !== 'lost');
     const command = { op: 'recover', id: owner.id, lost: lost.map(({ number }) => number) } as const;
-    const recovery = await withLog(0, (log) => log.force((index) => payloadOf(command, drawStorageId(rng), index)));
+    const recovery = await withCatalogue((log) => log.force((index) => payloadOf(command, drawStorageId(rng), index)));
     const groups = {
       recovered: kept.length,
       lost: namesOf(lost),
@@ -157,9 +163,9 @@ function reasonOf(error: GraftError): string {
   return diagnosisOf(error).text.replace('. Nothing was changed', '');
 }
 
-function abortedAt(name: string, error: unknown): unknown {
+function abortedAt(what: string, error: unknown): unknown {
   if (!(error instanceof GraftError)) return error;
-  const text = `the recovery stopped at group ${describe(name)} (${reasonOf(error)})`;
+  const text = `the recovery stopped at ${what} (${reasonOf(error)})`;
   const advice = 'Fix the cause, and repeat it before you start the host';
   return new GraftError(error.code, `${text}. ${advice}`, { cause: error.cause });
 }

@@ -120,6 +120,8 @@ async function summarize(what: string, snapshot: SnapshotFile, state: Pieces): P
     const summary = { name: parseClusterName(snapshot.cluster), place: snapshot.place, list: header?.voters };
     if (header === undefined || !isCheckpointMarker(header)) return summary;
   } catch (cause) {
+    // A failed read says nothing about the format.
+    if (cause instanceof GraftError && ['BACKUP_CORRUPT', 'LOG_READ_FAILED'].includes(cause.code)) throw cause;
     throw defectiveBackup(what, { kind: 'unknown', reason: causeText(cause) });
   }
   const text = `${what} is the checkpoint of a PersistentStateMachine, whose state is in its database`;

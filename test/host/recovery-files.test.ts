@@ -1,8 +1,10 @@
 // Commands on the real directory of a stopped host, whose snapshot files are damaged, missing or misplaced.
+import { execFileSync } from 'node:child_process';
 import { copyFile, cp, mkdtemp, readdir, readFile, rm, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { forceNewCluster, ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
 import { SegmentReplay } from '../../src/storage/segments/segment-replay.js';
@@ -66,26 +68,53 @@ test('a newer snapshot from a cluster of the same name replaces nothing', async 
     await using host = await startHost(directory);
     const failure = { name: 'tenant', problem: 'failed', code: 'LOG_CORRUPT' };
     await vi.waitFor(() => expect(host.status().unhealthy).toContainEqual(failure), 60_000);
+    expect(await readFile(path)).toEqual(await readFile(intact));
+    // The error's advice works without a restart.
+    await rm(foreign);
+    expect(await (await host.open('tenant')).get('late')).toBe('production');
   }
-  expect(await readFile(path)).toEqual(await readFile(intact));
-  await rm(foreign);
   await expectAllData(directory);
 });
 
-test.each([
+test('neither does one from a recovered copy of the directory, which has the same storage id', async () => {
+  const [original, clone] = [await survivor(), await survivor()];
+  await clone.recover();
+  {
+    await using host = await startHost(clone.directory);
+    const tenant = await host.open('tenant');
+    while ((await snapshotsIn(clone.directory)).at(-1) === clone.name) await tenant.set('early', 'x'.repeat(200_000));
+  }
+  const name = (await snapshotsIn(clone.directory)).at(-1);
+  await copyFile(join(clone.directory, name), join(original.directory, name));
+  const refusal = { code: 7, stderr: expect.stringContaining('a later recovery') };
+  expect(await graftHere(['log', original.directory])).toMatchObject(refusal);
+  expect(await original.recover('--yes')).toMatchObject(refusal);
+  await rm(join(original.directory, name));
+  await expectAllData(original.directory);
+});
+
+const SPOILED = [
   ['damaged', (path) => truncate(path, 100)],
   ['missing', (path) => rm(path)],
-])('a group whose snapshot is %s is not dropped without consent, and can be repaired', async (word, spoil) => {
-  const { directory, path, intact, recover } = await survivor();
-  await spoil(path);
-  const reason = expect.stringMatching(`"tenant".*${word}`);
-  await expect(forceNewCluster({ directory })).rejects.toMatchObject({ code: 'UNSAFE_CHANGE', message: reason });
-  expect(await recover()).toMatchObject({ code: 5, stderr: expect.stringMatching(`to be dropped: "tenant".*${word}`) });
-  const [note] = (await recover('--json')).stderr.split('\n');
-  expect(JSON.parse(note)).toEqual({ drops: 'tenant', reason: expect.stringContaining(word) });
-  await copyFile(intact, path);
-  await expectAllData(directory);
-});
+] as const;
+
+test.each(SPOILED)(
+  'a group whose snapshot is %s is not dropped without consent, and can be repaired',
+  async (word, spoil) => {
+    const { directory, path, intact, recover } = await survivor();
+    await spoil(path);
+    const reason = expect.stringMatching(`"tenant".*group-.*snapshot is ${word}`);
+    await expect(forceNewCluster({ directory })).rejects.toMatchObject({ code: 'UNSAFE_CHANGE', message: reason });
+    expect(await recover()).toMatchObject({
+      code: 5,
+      stderr: expect.stringMatching(`to be dropped: "tenant".*${word}`),
+    });
+    const [note] = (await recover('--json')).stderr.split('\n');
+    expect(JSON.parse(note)).toEqual({ drops: 'tenant', reason: expect.stringContaining(word) });
+    await copyFile(intact, path);
+    await expectAllData(directory);
+  },
+);
 
 test('a repetition does not ask for a drop that is already written', async () => {
   const { path, recover } = await survivor();
@@ -107,14 +136,13 @@ test('a recovery deletes no snapshot file, whether it is refused or not', async 
   expect([(await recover()).code, await snapshotsIn(directory)]).toEqual([0, before]);
 });
 
-test('graft log finds that a snapshot is missing', async () => {
+test.each(SPOILED)('graft log finds that a snapshot is %s, and blames only its group', async (word, spoil) => {
   const { directory, path } = await survivor();
   expect((await graftHere(['log', directory])).code).toBe(0);
-  await rm(path);
-  expect(await graftHere(['log', directory])).toMatchObject({
-    code: 7,
-    stderr: expect.stringMatching(/snapshot.*missing/),
-  });
+  await spoil(path);
+  const { code, stderr } = await graftHere(['log', directory]);
+  expect([code, stderr]).toEqual([7, expect.stringMatching(`snapshot.*${word}.*refill`)]);
+  expect(stderr).not.toContain('move this directory');
 });
 
 test('an I/O error in the first scan is reported as such', async () => {
@@ -126,4 +154,14 @@ test('an I/O error in the first scan is reported as such', async () => {
     code: 'LOG_READ_FAILED',
     cause: { code: 'EIO' },
   });
+});
+
+test('a stored host whose snapshots have a storage id opens, and that id is read', async () => {
+  const [stored, other] = [await scratchDirectory(), await survivor()];
+  const archive = fileURLToPath(new URL('../fixtures/stored-storage-ids/host.tar.gz', import.meta.url));
+  execFileSync('tar', ['-xzf', archive, '-C', stored]);
+  const directory = join(stored, 'a');
+  await copyFile(join(directory, (await snapshotsIn(directory))[0]), other.path);
+  expect((await graftHere(['log', other.directory])).stderr).toContain('belongs to another log');
+  await expectAllData(directory);
 });

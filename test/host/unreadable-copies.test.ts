@@ -101,6 +101,18 @@ test('one bad read does not put a group before the operator', async () => {
   expect(review.mock.calls).toEqual([[{ lost: [], incomplete: [] }]]);
 });
 
+test('a bad read of the catalogue in the last step asks for a repetition', async () => {
+  const { recover, expectRecovery } = await survivor();
+  const damage = diagnose('LOG_CORRUPT', { text: 'it is damaged. Nothing was changed', remedy: 'replaceData' });
+  const { force } = RecoveringLog.prototype;
+  const spy = vi.spyOn(RecoveringLog.prototype, 'force').mockImplementation(function (payloadAfter) {
+    return payloadAfter === undefined ? force.call(this) : Promise.reject(damage);
+  });
+  await expect(recover()).rejects.toThrow(/the catalogue \(it is damaged\).*repeat it before you start the host$/);
+  spy.mockRestore();
+  await expectRecovery();
+});
+
 /** Replaces a group's log by the only entry that a restore writes before its snapshot. */
 async function beginRestore(hosts, number) {
   const ignore = () => undefined;

@@ -78,3 +78,17 @@ export function isUnfinishedRestore({ hardState, voters, firstIndex, nextIndex, 
   const hasOneEntry = firstIndex > 1 && nextIndex === firstIndex + 1;
   return snapshot === undefined && hasOneEntry && voters?.roster?.recoveredAtMs === hardState.term;
 }
+
+/** How far a log has got. */
+export type LogProgress = Pick<StoredOutline, 'hardState' | 'nextIndex'>;
+
+/**
+ * Whether a snapshot comes from a recovered cluster that this log was never part of. Only an empty log can join such a
+ * cluster, and it stores one of that cluster's terms no later than its first entry.
+ */
+export function isFromLaterRecovery(
+  { hardState, nextIndex }: LogProgress,
+  snapshotVoters: SeatList | undefined,
+): boolean {
+  return nextIndex > 1 && (snapshotVoters?.roster?.recoveredAtMs ?? 0) > hardState.term;
+}

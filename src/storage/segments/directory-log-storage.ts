@@ -138,7 +138,8 @@ export async function inspectLog(fs: SegmentFileSystem, directory: string): Prom
   }
   const { owner, storageId, segments, places, lastWrite } = stored;
   if (stored.isShared) throw otherKindError(directory, owner, true);
-  const snapshots = await readSnapshotPlaces({ fs, directory, owner, storageId, skipped, entries: outlineOf(stored) });
+  const entries = outlineOf(stored);
+  const snapshots = await readSnapshotPlaces({ fs, directory, owner, storageId, skipped, entries, progress: entries });
   places.apply(lastWrite.records, IN_MEMORY);
   const { hardState, voters, firstIndex, nextIndex } = places;
   const snapshot = snapshots.at(-1);

@@ -136,7 +136,8 @@ export class SegmentedLog implements StoredLog {
           await log.#abandonSegment();
           throw error;
         });
-      const context = { entries: outlineOf(stored), skipped, checkDirectory };
+      const outline = outlineOf(stored);
+      const context = { entries: outline, progress: outline, skipped, checkDirectory };
       const own = { ...options, storageId: stored.storageId };
       const snapshots = await SnapshotFiles.open({ ...own, ...context }, directory);
       const log = new SegmentedLog(options, { directory, stored, snapshots, written }, ports);

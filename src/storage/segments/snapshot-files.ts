@@ -1,9 +1,11 @@
 import { join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import { diagnose } from '../../base/remedies.js';
+import type { SeatList } from '../../core/membership/seats.js';
+import { isFromLaterRecovery, type LogProgress } from '../../core/raft/recovery.js';
 import type { LogPosition } from '../../core/replication/log.js';
 import { decodeStateHeader, formatOf } from '../../wire/replica/codec.js';
-import { ByteQueue, ChunkSplitter } from '../../wire/replica/state-chunks.js';
+import { ByteQueue, ChunkSplitter, firstChunkOf } from '../../wire/replica/state-chunks.js';
 import { createFile, discardFile, publishFile } from '../files/durable-writes.js';
 import { type BasicFileHandle, type LogFileHandle, logFailure, unlessMissing } from '../files/file-system.js';
 import { BATCH_BLOCK_BYTES } from '../wal/batch-file.js';
@@ -22,6 +24,9 @@ import {
 const TEMPORARY_NAME = /^snapshot(\.\d+)?\.tmp$/;
 /** Each write is durable. One sync of a whole large file would hold up the writes of entries to the same disk. */
 const WRITE_BYTES = 1_048_576;
+const FOREIGN_ADVICE =
+  'Move it out of the directory. To use its state, without any later writes in this log, restore it as a backup ' +
+  '(docs/operations/recovery.md#restoring-a-backup)';
 
 type Listing = readonly string[];
 
@@ -39,6 +44,8 @@ export interface SnapshotDirectory extends LogDirectory {
   readonly prefix?: string | undefined;
   /** The entries that the log had when it was opened. Without this, a corrupt newest snapshot is never skipped. */
   readonly entries?: { readonly firstIndex: number; readonly nextIndex: number } | undefined;
+  /** The log when it was opened. It tells apart the snapshots of a recovered copy of the directory, which have its storage id. */
+  readonly progress?: LogProgress | undefined;
   /** Is written into each file, and a file with another one is refused. Cluster names do not tell staging from production. */
   readonly storageId?: number | undefined;
   /** Rejects if the directory no longer holds the log. */
@@ -234,7 +241,7 @@ class UnfinishedFile {
     const header = this.#splitter?.next();
     if (header === undefined) return;
     this.#splitter = undefined;
-    this.#version = versionOf(header);
+    this.#version = formatOf(votersOf(header));
   }
 
   #frame(): StateFrame {
@@ -281,7 +288,12 @@ async function findUsable(log: SnapshotDirectory, names: readonly string[]): Pro
   const { firstIndex = Infinity, nextIndex = 0 } = log.entries ?? {};
   for (const [at, name] of [...names.entries()].reverse()) {
     try {
-      return await verify(log, join(log.directory, name), indexIn(log, name));
+      const path = join(log.directory, name);
+      const verified = await verify(log, path, indexIn(log, name));
+      const { progress } = log;
+      if (progress && verified.place.term > progress.hardState.term)
+        await checkOrigin({ ...log, progress }, path, verified);
+      return verified;
     } catch (error) {
       const isRedundant = firstIndex <= indexIn(log, names[at - 1]) + 1 && nextIndex > indexIn(log, name);
       if (!isRedundant || !isCorruption(error)) throw error;
@@ -289,6 +301,19 @@ async function findUsable(log: SnapshotDirectory, names: readonly string[]): Pro
     }
   }
   return undefined;
+}
+
+/** A snapshot that is ahead of its log replaces it, so it must not come from another cluster. */
+async function checkOrigin(
+  log: SnapshotDirectory & { readonly progress: LogProgress },
+  path: string,
+  { place, checksums }: VerifiedSnapshot,
+): Promise<void> {
+  const { file, handle } = await openFile(log, path, place.index, checksums);
+  const header = await firstChunkOf(file.read(), new ChunkSplitter()).finally(() => handle.close());
+  if (header === undefined || !isFromLaterRecovery(log.progress, votersOf(header))) return;
+  const reason = `it belongs to the cluster of a later recovery, which this log never joined. ${FOREIGN_ADVICE}`;
+  throw unusable(path, { kind: 'unknown', reason });
 }
 
 function indexIn({ prefix = '' }: SnapshotDirectory, name: string | undefined): number {
@@ -302,11 +327,11 @@ async function namesIn(log: SnapshotDirectory, pattern: RegExp, listing?: Listin
 }
 
 /** A storage takes any bytes as a state, so the first chunk may be no header. */
-function versionOf(header: Uint8Array): 1 | 2 {
+function votersOf(header: Uint8Array): SeatList | undefined {
   try {
-    return formatOf(decodeStateHeader(header).voters);
+    return decodeStateHeader(header).voters;
   } catch {
-    return 1;
+    return undefined;
   }
 }
 
@@ -320,10 +345,7 @@ async function verify(log: SnapshotDirectory, path: string, index: number): Prom
 function foreignReason({ owner, storageId }: SnapshotDirectory, file: SnapshotFile): string | undefined {
   if (file.cluster !== owner.cluster) return `it belongs to cluster ${file.cluster}, not ${owner.cluster}`;
   if (storageId === undefined || file.storageId === undefined || file.storageId === storageId) return undefined;
-  return (
-    `it belongs to another log, with storage id ${file.storageId} instead of ${storageId}. Move it out of the directory. ` +
-    'To use its state, restore it as a backup (docs/operations/recovery.md#restoring-a-backup)'
-  );
+  return `it belongs to another log, with storage id ${file.storageId} instead of ${storageId}. ${FOREIGN_ADVICE}`;
 }
 
 /** Opens and verifies a file. With the checksums of an earlier verification, that usually takes only its head. */

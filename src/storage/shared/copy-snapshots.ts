@@ -52,6 +52,8 @@ export class CopySnapshots {
   readonly #found = new Map<LogIndex, string[]>();
   /** Their sizes, once {@link measureFound} has run. A copy that does not start still takes space. */
   #foundBytes: Map<LogIndex, number> | undefined;
+  /** The copies whose files could not be opened. An operator may have moved or replaced them since they were listed. */
+  readonly #failed = new Set<LogIndex>();
   readonly #files = new Map<LogIndex, SnapshotFiles>();
 
   /** @param names the files in the directory. It is listed once, and not for each of thousands of copies. */
@@ -74,14 +76,25 @@ export class CopySnapshots {
   }
 
   /** Returns the snapshots of a copy. The first call verifies the newest one, and rejects like `SnapshotFiles.open`. */
-  async open(key: SnapshotOwner, context?: Pick<SnapshotDirectory, 'entries' | 'skipped'>): Promise<SnapshotFiles> {
+  async open(
+    key: SnapshotOwner,
+    context?: Pick<SnapshotDirectory, 'entries' | 'progress' | 'skipped'>,
+  ): Promise<SnapshotFiles> {
     const { generation, storageId } = key;
     const log = { ...this.#log, ...context, storageId, prefix: prefixOf(key) };
-    const opened = this.get(key) ?? (await SnapshotFiles.open(log, this.#directory, this.#found.get(generation) ?? []));
+    const listing = this.#failed.has(generation) ? undefined : (this.#found.get(generation) ?? []);
+    let opened: SnapshotFiles;
+    try {
+      opened = this.get(key) ?? (await SnapshotFiles.open(log, this.#directory, listing));
+    } catch (error) {
+      this.#failed.add(generation);
+      throw error;
+    }
     // Two snapshots may begin at once, and must know of each other.
     const files = this.get(key) ?? opened;
     this.#files.set(generation, files);
     this.#found.delete(generation);
+    this.#failed.delete(generation);
     this.#foundBytes?.delete(generation);
     this.changes += 1;
     return files;
@@ -145,6 +158,7 @@ export class CopySnapshots {
 
   forget({ generation }: CopyKey): void {
     this.#found.delete(generation);
+    this.#failed.delete(generation);
     this.#foundBytes?.delete(generation);
     this.#files.delete(generation);
   }

@@ -1,10 +1,11 @@
+import { GraftError } from '../../base/errors.js';
 import type { GroupNumber } from '../../base/names.js';
-import { diagnose } from '../../base/remedies.js';
+import { diagnose, diagnosisOf } from '../../base/remedies.js';
 import { isUnfinishedRestore } from '../../core/raft/recovery.js';
 import type { SegmentFileSystem } from '../files/file-system.js';
 import type { Segment } from '../segments/log-directory.js';
 import type { LogOwner } from '../segments/log-storage.js';
-import { readSegments } from '../segments/read-segments.js';
+import { isCorruption, readSegments } from '../segments/read-segments.js';
 import { announce } from '../segments/segment-replay.js';
 import { readSnapshotPlaces } from '../segments/snapshot-files.js';
 import { parseCopyFile, prefixOf } from './copy-snapshots.js';
@@ -43,14 +44,16 @@ export async function inspectHostLog(fs: SegmentFileSystem, directory: string): 
   for (const [group, { state, bytes }] of index.copies) {
     liveBytes += bytes;
     const prefix = prefixOf({ group, generation: state.generation });
-    const log = { fs, directory, owner, prefix, storageId: state.storageId };
-    const found = withFiles.has(state.generation) ? await readSnapshotPlaces(log, names) : [];
+    const log = { fs, directory, owner, prefix, storageId: state.storageId, progress: state };
+    const found = withFiles.has(state.generation)
+      ? await readSnapshotPlaces(log, names).catch((error: unknown) => failAt(group, error))
+      : [];
     const snapshot = found.at(-1);
     if (state.firstIndex > (snapshot?.index ?? 0) + 1 && !isUnfinishedRestore({ ...state, snapshot })) {
       const text =
         `the log of group ${group} in ${directory} begins with entry ${state.firstIndex}, ` +
         `and the file ${prefix}*.snapshot with the state before that is missing`;
-      throw diagnose('LOG_CORRUPT', { text, remedy: 'replaceData' });
+      failAt(group, diagnose('LOG_CORRUPT', { text, remedy: 'replaceData' }));
     }
     for (const place of found) {
       snapshots.files += 1;
@@ -60,4 +63,13 @@ export async function inspectHostLog(fs: SegmentFileSystem, directory: string): 
   const groups = index.copies.size - (index.copies.has(0) ? 1 : 0);
   const isHeld = index.copies.get(0)?.state.voters?.roster?.isHeld === true;
   return { owner, storageId, groups, mark: index.mark, liveBytes, snapshots, segments, ...(isHeld && { isHeld }) };
+}
+
+/** Only damage to the catalogue is a reason to replace the whole directory. */
+function failAt(group: GroupNumber, error: unknown): never {
+  if (group === 0 || !isCorruption(error)) throw error;
+  const advice =
+    'That file belongs to one group, which the host reports by name. If its other copies are intact, refill it ' +
+    '(docs/operations/recovery.md#one-group-has-failed)';
+  throw new GraftError('LOG_CORRUPT', `${diagnosisOf(error).text}. ${advice}`);
 }

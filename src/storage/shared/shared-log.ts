@@ -236,7 +236,8 @@ export class SegmentedSharedLog implements SharedLog {
     const view = new GroupView({ group, copy, log, ports, snapshots: this.#snapshots, views: this.#views });
     this.#views.set(group, view);
     try {
-      if (this.#snapshots.has(view)) await this.#snapshots.open(view, { entries: copy.state, skipped: ports.skipped });
+      const context = { entries: copy.state, progress: copy.state, skipped: ports.skipped };
+      if (this.#snapshots.has(view)) await this.#snapshots.open(view, context);
       assertOpen();
       return view;
     } catch (error) {

@@ -108,11 +108,21 @@ export async function votersIn(pieces: AsyncIterable<Uint8Array>): Promise<SeatL
 /** Reads the first chunk of a state; undefined if the state is empty. @throws GraftError `MALFORMED_MESSAGE`. */
 export async function headerIn(pieces: AsyncIterable<Uint8Array>): Promise<StateHeader | undefined> {
   const splitter = new ChunkSplitter();
+  const header = await firstChunkOf(pieces, splitter);
+  if (header !== undefined) return decodeStateHeader(header);
+  splitter.end();
+  return undefined;
+}
+
+/** Reads no more than it needs. Undefined if the pieces end before the chunk does. */
+export async function firstChunkOf(
+  pieces: AsyncIterable<Uint8Array>,
+  splitter: ChunkSplitter,
+): Promise<Uint8Array | undefined> {
   for await (const piece of pieces) {
     splitter.push(piece);
-    const header = splitter.next();
-    if (header !== undefined) return decodeStateHeader(header);
+    const chunk = splitter.next();
+    if (chunk !== undefined) return chunk;
   }
-  splitter.end();
   return undefined;
 }

@@ -1,11 +1,14 @@
 // Rule 30, damage: intact files of another log, whose cluster and node have the same names.
 import { execFileSync } from 'node:child_process';
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test, vi } from 'vitest';
-import { forceNewCluster, restoreSnapshot } from '../../../src/host/index.js';
+import { isFromLaterRecovery } from '../../../src/core/raft/recovery.js';
+import { forceNewCluster, restoreSnapshot, verifySnapshot } from '../../../src/host/index.js';
+import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
 import { SnapshotFiles } from '../../../src/storage/segments/snapshot-files.js';
+import { SnapshotFile } from '../../../src/storage/segments/snapshot-format.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { Directories, filesIn } from './directories.js';
 
@@ -46,7 +49,50 @@ test('mutant: without a storage id it replaces the state', async () => {
   expect(await world.count(await world.start('a'))).toBe(9);
 });
 
-test('it can be restored as a backup', async () => {
+/** A directory with 3 commands, and with a snapshot of its clone, which was recovered and took 6 more. */
+async function withSnapshotOfClone() {
+  const [own, root] = [await closedAfter(3), await scratchDirectory()];
+  const [clone, directory] = [new Directories(root, ['a']), join(root, 'a')];
+  cpSync(own.directory, directory, { recursive: true });
+  await forceNewCluster({ directory });
+  const a = await clone.start('a');
+  await clone.add(a, 6);
+  await clone.settled(a.replica.takeSnapshot());
+  await clone.close();
+  const name = filesIn(directory, '.snapshot').at(-1);
+  const file = join(own.directory, name);
+  cpSync(join(directory, name), file);
+  return { ...own, file };
+}
+
+test('a snapshot of a recovered clone is refused, although it has the same storage id', async () => {
+  const { world, directory, file } = await withSnapshotOfClone();
+  const refusal = { code: 'LOG_CORRUPT', message: expect.stringContaining('a later recovery') };
+  await expect(world.start('a')).rejects.toMatchObject(refusal);
+  await expect(forceNewCluster({ directory })).rejects.toMatchObject(refusal);
+  rmSync(file);
+  expect(await world.count(await world.start('a'))).toBe(3);
+});
+
+test("mutant: unless it is compared with the log's term, it replaces the state", async () => {
+  const { open } = SnapshotFiles;
+  vi.spyOn(SnapshotFiles, 'open').mockImplementation((log, ...rest) => open({ ...log, progress: undefined }, ...rest));
+  const { world, directory } = await withSnapshotOfClone();
+  // With `directory`, the recovery would first inspect the files, which this mutant does not alter.
+  const storage = new DirectoryLogStorage({ directory, owner: { cluster: 'tally', id: 'a' } });
+  await forceNewCluster({ storage, name: 'tally', id: 'a' });
+  expect(await world.count(await world.start('a'))).toBe(9);
+});
+
+test.each([
+  ['an empty log', { term: 0, nextIndex: 1 }, 5_000],
+  ['a log that has joined the recovered cluster', { term: 5_000, nextIndex: 4 }, 5_000],
+  ['a cluster that was never recovered', { term: 1, nextIndex: 4 }, 0],
+])('that check accepts the snapshot of %s', (_case, { term, nextIndex }, recoveredAtMs) => {
+  expect(isFromLaterRecovery({ hardState: { term }, nextIndex }, { roster: { recoveredAtMs } })).toBe(false);
+});
+
+test('a foreign snapshot can be restored as a backup', async () => {
   const [{ file }, root] = [await withForeign('.snapshot'), await scratchDirectory()];
   const world = new Directories(root, ['b']);
   await restoreSnapshot({ file, directory: join(root, 'b'), id: 'b' });
@@ -74,4 +120,15 @@ test('a stored directory whose snapshot and marker have a storage id opens, and 
   await expect(world.start('a')).rejects.toThrow('was durable');
   execFileSync('tar', ['-xzf', archive, '-C', root]);
   expect(await world.count(await world.start('a'))).toBe(9);
+});
+
+test('a bad read of a verified backup is not blamed on the release that wrote it', async () => {
+  const { directory } = await closedAfter(3);
+  const file = join(directory, filesIn(directory, '.snapshot')[0]);
+  const { read } = SnapshotFile.prototype;
+  vi.spyOn(SnapshotFile.prototype, 'read').mockImplementation(function () {
+    truncateSync(file, 30);
+    return read.call(this);
+  });
+  await expect(verifySnapshot(file)).rejects.toThrow(/^backup \S+ is corrupt: its checksum/);
 });
