@@ -154,6 +154,10 @@ describe('grantVote', () => {
     // All requests have to arrive within one heartbeat interval.
     const node = await asker(handler, { timings: { electionTimeoutMinMs: 1000, heartbeatIntervalMs: 450 } });
     await untilFree();
+    // The node writes its vote file when that wait ends, and keeps only the newest response to each peer until the write is
+    // durable. Its own requests wait for that write too, so the next one shows that it has finished.
+    const freeAtMs = processClock.nowMs();
+    await vi.waitUntil(() => requests(node).some(({ atMs }) => atMs > freeAtMs), LIMIT);
     const rounds = Array.from({ length: 300 }, (_, index) => 201 + index);
     for (const round of rounds) ask(node, round);
     node.wire.blockUntil(() => rounds.every((round) => answers(node, round).length > 0));
