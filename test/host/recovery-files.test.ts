@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { forceNewCluster, ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
 import { SegmentReplay } from '../../src/storage/segments/segment-replay.js';
+import { SnapshotFiles } from '../../src/storage/segments/snapshot-files.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import { graftHere } from '../cli/graft-here.js';
 import { scratchDirectory } from '../storage/scratch.js';
@@ -56,11 +57,27 @@ async function expectAllData(directory: string): Promise<void> {
   expect([await tenant.get('early'), await tenant.get('late')]).toEqual(['production', 'production']);
 }
 
-test('a newer snapshot from a cluster of the same name replaces nothing', async () => {
-  const { directory, name, path, intact, recover } = await survivor();
+/** Puts the snapshot of staging beside the file `name`, and returns its path. */
+async function addForeign(directory: string, name: string): Promise<string> {
   const [theirs] = await snapshotsIn(join(templates, 'staging'));
   const foreign = join(directory, theirs.replace(/^[^.]+/, name.split('.')[0]));
   await copyFile(join(templates, 'staging', theirs), foreign);
+  return foreign;
+}
+
+test("mutant: without a storage id, another cluster's snapshot replaces the group", async () => {
+  const { open } = SnapshotFiles;
+  vi.spyOn(SnapshotFiles, 'open').mockImplementation((log, ...rest) => open({ ...log, storageId: undefined }, ...rest));
+  const { directory, name } = await survivor();
+  await addForeign(directory, name);
+  await forceNewCluster({ directory });
+  await using host = await startHost(directory);
+  expect(await (await host.open('tenant')).get('early')).toBe('staging');
+});
+
+test('a newer snapshot from a cluster of the same name replaces nothing', async () => {
+  const { directory, name, path, intact, recover } = await survivor();
+  const foreign = await addForeign(directory, name);
   const refusal = { code: 7, stderr: expect.stringContaining('belongs to another log') };
   expect(await graftHere(['log', directory])).toMatchObject(refusal);
   expect(await recover('--yes')).toMatchObject(refusal);

@@ -1,13 +1,15 @@
 // The file is intact, but one read returns a flipped bit. Callers act on a snapshot's position and on the start of its
 // state before they have read to its end, so both have to be checked.
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { SnapshotFiles } from '../../../src/storage/segments/snapshot-files.js';
+import { SnapshotFile } from '../../../src/storage/segments/snapshot-format.js';
 import { writeSnapshot } from '../../../src/storage/segments/snapshot-streams.js';
 import { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.js';
 import { seededRng } from '../../../src/testing/random.js';
 
 const PATH = '/0000000000000007.snapshot';
 const LAST = { term: 3, index: 7 };
+const BEYOND_FIRST_BLOCK = 5_000;
 
 async function directoryWith(state: Uint8Array) {
   const disk = new SimulatedDisk(seededRng(1));
@@ -30,6 +32,10 @@ async function directoryWith(state: Uint8Array) {
   const files = await open();
   await writeSnapshot(files, LAST, [state]);
   return { disk, fault, open, files };
+}
+
+async function firstPieceOf(files: SnapshotFiles): Promise<Uint8Array> {
+  return (await (await files.open()).read()[Symbol.asyncIterator]().next()).value;
 }
 
 async function startOf(files: SnapshotFiles) {
@@ -60,6 +66,24 @@ test.each([
   expect(errors).toBeGreaterThanOrEqual(positions.length);
 });
 
+test('mutant: if a verified file is trusted when it is opened again, callers get a wrong term and state', async () => {
+  const { disk, fault, files } = await directoryWith(new Uint8Array(1_100_000));
+  const intact = await startOf(files);
+  const verify = vi.spyOn(SnapshotFile.prototype, 'verify').mockImplementation(async (earlier) => earlier);
+  onTestFinished(() => verify.mockRestore());
+  const termAt = Buffer.from(disk.read(PATH)).indexOf('shop') + 5;
+  Object.assign(fault, { reads: 0, read: 1, position: termAt });
+  expect((await files.open()).term).toBe(intact.term ^ 2);
+  Object.assign(fault, { reads: 0, read: 2, position: BEYOND_FIRST_BLOCK });
+  expect(await firstPieceOf(files)).toContain(2);
+});
+
+test('a piece with a flipped bit is held back, although it is not the last', async () => {
+  const { fault, files } = await directoryWith(new Uint8Array(1_100_000));
+  Object.assign(fault, { reads: 0, read: 2, position: BEYOND_FIRST_BLOCK });
+  await expect(firstPieceOf(files).then(() => 'yielded')).rejects.toMatchObject({ code: 'LOG_CORRUPT' });
+});
+
 test('opening a snapshot that has been verified reads only its head', async () => {
   const { fault, open, files } = await directoryWith(new Uint8Array(10_000));
   for (const each of [files, await open()]) {
@@ -74,6 +98,5 @@ test('an intact file that has replaced the verified one is read', async () => {
   const { disk, files } = await directoryWith(new Uint8Array(10_000));
   const other = await directoryWith(new Uint8Array(10_000).fill(1, 9_000));
   disk.install(PATH, other.disk.read(PATH));
-  const { value } = await (await files.open()).read()[Symbol.asyncIterator]().next();
-  expect(value.at(-1)).toBe(1);
+  expect((await firstPieceOf(files)).at(-1)).toBe(1);
 });
