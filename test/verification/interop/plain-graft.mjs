@@ -3,7 +3,7 @@
 // real nodes of it did (plain-graft.test.ts). It shares no code with src/: a mistake of ours in the wire or the rules is
 // not repeated here. It is not nats-io/graft.
 // Says on stdout what test/verification/processes/entries.ts describes; `started` also carries its `id`, and the `term` and
-// `vote` of its log. SIGTERM closes it.
+// `vote` of its log, and `heartbeat` reports each heartbeat that it accepts as a follower. SIGTERM closes it.
 import { createHash, randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { connect } from 'nats';
@@ -171,7 +171,9 @@ function onHeartbeat({ Term, Leader }) {
     // A late heartbeat of an older term will do, even its own, and is not corrected by those of this term.
     follow(Leader);
   }
-  if (heard >= term) restartElectionTimer();
+  if (heard < term) return;
+  restartElectionTimer();
+  if (state === 'FOLLOWER') say({ kind: 'heartbeat', term, leader: Leader });
 }
 
 // ---------------------------------------------------------------- the application's position

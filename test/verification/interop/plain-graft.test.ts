@@ -96,7 +96,7 @@ class Interlocutor {
   }
 
   /** Does what a line says, and tells what came of it. */
-  async play(line: Extract<Line, Played>): Promise<Seen> {
+  async play(line: { readonly send: Message } | { readonly await: string }): Promise<Seen> {
     this.#said.length = 0;
     const awaitsHeartbeat = 'await' in line && line.await === 'its first heartbeat';
     if ('send' in line) this.#send(line.send);
@@ -166,4 +166,15 @@ test.each([
 
 test.each(['log-truncated.json', 'log-flipped-byte.json'])('as Go graft did: does not start with %s', async (log) => {
   expect((await startPeer(log)).isCrashed).toBe(true);
+});
+
+test('after its own late heartbeat, a peer names itself as leader while it follows the new one', async () => {
+  const peer = await startPeer(undefined, { isPatient: true });
+  const interlocutor = await Interlocutor.meet(peer);
+  const send = (type: string, fields: Message['fields']) => interlocutor.play({ send: { type, fields } });
+  await send('VoteRequest', { Term: 2, Candidate: 'a' });
+  await send('Heartbeat', { Term: 1, Leader: peer.id });
+  const seen = await send('Heartbeat', { Term: 2, Leader: 'a' });
+  expect(seen).toMatchObject({ state: 'FOLLOWER', term: 2, leader: peer.id });
+  await expect.poll(() => peer.leader, LIMIT).toMatchObject({ term: 2, leader: 'a' });
 });

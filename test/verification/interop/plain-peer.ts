@@ -32,6 +32,12 @@ interface Started {
   readonly vote: string;
 }
 
+interface AcceptedHeartbeat {
+  readonly kind: 'heartbeat';
+  readonly term: number;
+  readonly leader: string;
+}
+
 /** The model of a plain graft peer in a real process (plain-graft.mjs). Ends with the test process at the latest. */
 export class PlainPeer implements Life {
   readonly name: string;
@@ -39,6 +45,7 @@ export class PlainPeer implements Life {
   readonly entries: Entry[] = [];
   readonly #child: Subprocess;
   #started: Started | undefined;
+  #leader: PlainPeer['leader'];
   #isAskedToEnd = false;
 
   constructor(name: string, options: PlainGraftOptions) {
@@ -47,9 +54,10 @@ export class PlainPeer implements Life {
     this.#child = new Subprocess(process.execPath, [program, JSON.stringify(options)], {
       messages: 'json-lines',
       stderr: 'inherit',
-      onMessage: (entry: Entry & Started) => {
+      onMessage: (entry: (Entry & Started) | AcceptedHeartbeat) => {
         if (entry.kind === 'started') this.#started = entry;
-        this.entries.push(entry);
+        if (entry.kind === 'leader' || entry.kind === 'heartbeat') this.#leader = entry;
+        if (entry.kind !== 'heartbeat') this.entries.push(entry);
       },
     });
   }
@@ -77,8 +85,12 @@ export class PlainPeer implements Life {
     return this.entries.findLast((entry) => entry.kind === 'answer')?.term;
   }
 
+  /**
+   * The leader whose heartbeats it accepts. {@link ask} can name another: after a late heartbeat, Go graft names the
+   * previous leader for the whole term.
+   */
   get leader(): { readonly leader?: string; readonly term: number } | undefined {
-    return this.entries.findLast((entry) => entry.kind === 'leader');
+    return this.#leader;
   }
 
   /** It ended by itself. */
