@@ -59,6 +59,8 @@ export interface VoteResponse extends FromCluster {
   readonly granted: boolean;
   /** The vote includes a lease grant: no vote for anybody else for electionTimeoutMin (rules 7 and 8). */
   readonly standsBy: boolean;
+  /** With `standsBy`, how long that grant lasts. See {@link HeartbeatResponse.grantMs}. */
+  readonly grantMs?: number | undefined;
   /** The responding voter. Undefined from a plain Go graft peer, whose responses are anonymous (rule 15). */
   readonly voter: NodeId | undefined;
   readonly incarnation: Incarnation;
@@ -125,6 +127,11 @@ export interface HeartbeatResponse extends FromCluster {
   readonly newLog: boolean;
   /** A replica's storage id (rule 22, lost disk). Absent from other nodes, and from replicas of release 0.2. */
   readonly storageId?: number | undefined;
+  /**
+   * How long this voter's lease grants last: its `electionTimeoutMinMs`, in whole milliseconds (rule 8, lease). If it
+   * is absent, the leader assumes its own value, which is safe only if their timings are equal.
+   */
+  readonly grantMs?: number | undefined;
 }
 
 /** The leader of `term` has released its lease and asks the receiver to campaign immediately (rule 9, diss. 3.10). */

@@ -8,6 +8,7 @@ import { drawStorageId } from '../replica/replica-log.js';
 import type { Clock, Timer } from '../runtime/clock.js';
 import { Permits } from '../runtime/concurrency.js';
 import type { NewCopy, SharedLog } from '../storage/shared/host-storage.js';
+import type { Catalogue } from './catalogue.js';
 
 export interface CopyStoreListener {
   stored(kind: 'created' | 'deleted', number: GroupNumber): void;
@@ -19,6 +20,7 @@ export interface CopyStoreDeps {
   readonly log: SharedLog;
   readonly clock: Clock;
   readonly rng: Rng;
+  readonly catalogue: Pick<Catalogue, 'control'>;
 }
 
 const RETRY_AFTER_MS = 1_000;
@@ -43,7 +45,9 @@ export class CopyStore {
   create(number: GroupNumber, label: CopyLabel, founding: Listing | undefined): void {
     const { storageId } = this.#deps.log;
     if (this.#unwritten.size === 0) void this.#write();
-    const first = founding && { storageId, records: firstRecords(founding), raisesMark: true };
+    // A removed group of this name may rely on a grant from before a restart with shorter timings (rule G3).
+    const grantMs = this.#deps.catalogue.control.longestGrantMs;
+    const first = founding && { storageId, records: firstRecords(founding, grantMs), raisesMark: true };
     this.#unwritten.add({ ...this.emptyCopy(number, label), ...first });
   }
 
@@ -110,13 +114,13 @@ export class CopyStore {
 }
 
 /** The records with which every host begins a new group, instead of the first start of rule 22. */
-function firstRecords({ number, firstTerm, seats }: Listing): readonly LogRecord[] {
+function firstRecords({ number, firstTerm, seats }: Listing, grantMs: number | undefined): readonly LogRecord[] {
   const members = seats.map(
     ({ voter: id, storageId }) => ({ id, storageId, role: 'voter', address: undefined }) as const,
   );
   const roster = { clusterId: number, recoveredAtMs: 0, members, removed: [], isChanged: false };
   return [
-    { kind: 'hardState', term: firstTerm, votedFor: undefined },
+    { kind: 'hardState', term: firstTerm, votedFor: undefined, grantMs },
     { kind: 'voters', ...listOf(1, roster) },
   ];
 }

@@ -1,6 +1,5 @@
 import type { GraftError } from '../base/errors.js';
 import type { Instant } from '../base/instants.js';
-import { leaseDurationMs } from '../base/lease.js';
 import type { Incarnation } from '../base/messages.js';
 import type { GroupNumber, NodeId } from '../base/names.js';
 import type { Timings } from '../base/timings.js';
@@ -61,7 +60,7 @@ export class HostLinks {
       new BundleLane({ ...options, name, receive: (bundle) => this.#receive(name, bundle) });
     this.#options = options;
     this.beats = beats;
-    this.pace = new HostPace(leaseDurationMs(timings.electionTimeoutMinMs, timings.maxClockDrift));
+    this.pace = new HostPace(beats.shortestLeaseMs);
     this.lanes = { beats: lane('beats'), groups: lane('groups') };
     this.requests = new HostRequests({
       ...{ id, incarnation, clock, lane: this.lanes.groups },
@@ -77,6 +76,7 @@ export class HostLinks {
         // The timer also fires when a promise or a record runs out.
         if (beats.ownSupport.sent === this.#tickedAt) return;
         this.#tickedAt = beats.ownSupport.sent;
+        this.pace.leaseMs = beats.shortestLeaseMs;
         this.requests.tick();
         listener.onTick();
       },

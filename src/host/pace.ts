@@ -23,14 +23,15 @@ interface BeatTimes {
  */
 export class HostPace {
   slots = FIRST_SLOTS;
-  readonly #leaseMs: number;
+  /** The shortest lease that late beats would cost. It changes with the timings of the other hosts. */
+  leaseMs: number;
   readonly #peers = new Map<NodeId, BeatTimes>();
   /** A change shows in the beats only after a while. */
   #steadyUntilMs = Number.NEGATIVE_INFINITY;
   #longestDelayMs = 0;
 
   constructor(leaseMs: number) {
-    this.#leaseMs = leaseMs;
+    this.leaseMs = leaseMs;
   }
 
   /** Records a beat to a host that is reachable. */
@@ -69,12 +70,12 @@ export class HostPace {
     if (!isWanted) {
       // The next burst may find another load.
       this.slots += Math.sign(FIRST_SLOTS - this.slots) * Math.ceil(Math.abs(FIRST_SLOTS - this.slots) / 4);
-    } else if (lagMs < LATE_SHARE * this.#leaseMs) {
-      const isPrompt = 2 * lagMs < LATE_SHARE * this.#leaseMs;
+    } else if (lagMs < LATE_SHARE * this.leaseMs) {
+      const isPrompt = 2 * lagMs < LATE_SHARE * this.leaseMs;
       if (isPrompt) this.slots = Math.min(MAX_SLOTS, this.slots + Math.ceil(this.slots / 4));
     } else if (nowMs >= this.#steadyUntilMs) {
       this.slots = Math.max(MIN_SLOTS, Math.floor(this.slots / 2));
-      this.#steadyUntilMs = nowMs + LATE_SHARE * this.#leaseMs;
+      this.#steadyUntilMs = nowMs + LATE_SHARE * this.leaseMs;
     }
   }
 

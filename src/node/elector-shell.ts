@@ -112,10 +112,10 @@ export class ElectorShell extends Shell<Effect, WriteEnd> {
     }
   }
 
-  async #save({ term, votedFor, isNew }: HardState): Promise<void> {
+  async #save({ term, votedFor, isNew, grantMs }: HardState): Promise<void> {
     const ended = this.observeWrite({ term, votedFor });
     try {
-      await this.#options.log.save({ term, votedFor, isNew, nodeId: this.settings.id });
+      await this.#options.log.save({ term, votedFor, isNew, nodeId: this.settings.id, ...(grantMs && { grantMs }) });
       ended(undefined);
     } catch (cause) {
       ended(cause);
@@ -125,7 +125,7 @@ export class ElectorShell extends Shell<Effect, WriteEnd> {
   }
 }
 
-type HardState = Pick<DurableState, 'term' | 'votedFor' | 'isNew'>;
+type HardState = Pick<DurableState, 'term' | 'votedFor' | 'isNew' | 'grantMs'>;
 
 /**
  * Validates the result of a log's `open()`, which may be the user's code. Without a comparable term, a voter could vote
@@ -147,5 +147,6 @@ function checkRecovered(state: DurableState): DurableState {
   const isDigits = (typeof given === 'string' || typeof given === 'bigint') && /^\d+$/.test(`${given}`);
   if (!isDigits || !Number.isSafeInteger(Number(given))) throw error;
   warn(error);
-  return { term: Number(given), votedFor: state.votedFor, nodeId: state.nodeId, isNew: state.isNew };
+  const { votedFor, nodeId, isNew, grantMs } = state;
+  return { term: Number(given), votedFor, nodeId, isNew, grantMs };
 }

@@ -165,6 +165,11 @@ export class ReplicaControl {
     return this.shell.members.peek();
   }
 
+  /** The duration of the longest lease grant that this replica, or its previous process, may have outstanding. */
+  get longestGrantMs(): number | undefined {
+    return this.shell.elector.storedGrantMs;
+  }
+
   get clusterId(): number {
     return this.shell.group.clusterId;
   }

@@ -4,6 +4,7 @@ import type { Incarnation } from '../../base/messages.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import type { Timings } from '../../base/timings.js';
 import type { BeatSupport, ReceivedCover } from '../election/cover-port.js';
+import { heartbeatIntervalFor, leaseFromGrantMs } from '../election/grants.js';
 import { MAX_MEMBERS } from '../membership/roster.js';
 import { CoverEpoch, type EpochOptions } from './epoch.js';
 import { BeatRecord, type CoverHolders, EpochRecord } from './epoch-record.js';
@@ -49,6 +50,8 @@ interface BeatPeer {
   answeredSentAtMs: number;
   /** When its last answer arrived; undefined while it is unreachable. */
   heardAtMs: number | undefined;
+  /** The lease that its last answer supports. */
+  leaseMs: number;
 }
 
 /** Beats of further senders are ignored. */
@@ -77,7 +80,7 @@ export class Beats implements BeatState, CoverHolders {
   readonly #peers = new Map<NodeId, BeatPeer>();
   readonly #epochs = new Map<NodeId, CoverEpoch>();
   #epochCount = 0;
-  #own = new BeatRecord({ nowMs: Number.NEGATIVE_INFINITY, wallMs: Number.NEGATIVE_INFINITY });
+  #own: BeatRecord;
   #beatAtMs = Number.POSITIVE_INFINITY;
   #effects: BeatsEffect[] = [];
   readonly #changed = new Set<GroupNumber>();
@@ -87,6 +90,7 @@ export class Beats implements BeatState, CoverHolders {
     this.id = id;
     this.incarnation = incarnation;
     this.leaseMs = leaseDurationMs(timings.electionTimeoutMinMs, timings.maxClockDrift);
+    this.#own = new BeatRecord({ nowMs: Number.NEGATIVE_INFINITY, wallMs: Number.NEGATIVE_INFINITY }, this.leaseMs);
     this.#timings = timings;
     this.#maxNotices = maxNotices;
     this.#sent = new SentRounds(Math.ceil(this.leaseMs / timings.heartbeatIntervalMs) + 2);
@@ -103,6 +107,15 @@ export class Beats implements BeatState, CoverHolders {
     let atMs = Number.POSITIVE_INFINITY;
     for (const { untilMs } of this.#epochs.values()) atMs = Math.min(atMs, untilMs);
     return atMs;
+  }
+
+  /** The configured lease, or less while a reachable host has shorter timings. It sets the interval between beats. */
+  get shortestLeaseMs(): number {
+    let shortestMs = this.leaseMs;
+    for (const { heardAtMs, leaseMs } of this.#peers.values()) {
+      if (heardAtMs !== undefined) shortestMs = Math.min(shortestMs, leaseMs);
+    }
+    return shortestMs;
   }
 
   epochFor(leader: NodeId): CoverEpoch | undefined {
@@ -158,7 +171,7 @@ export class Beats implements BeatState, CoverHolders {
     if (this.#changed.size > 0) effects.push({ kind: 'changed', groups: takeAll(this.#changed) });
     let nextDeadlineMs = Math.min(this.#beatAtMs, this.promisesEndAtMs);
     for (const { record } of this.#peers.values()) {
-      if (record !== undefined) nextDeadlineMs = Math.min(nextDeadlineMs, record.sent.nowMs + this.leaseMs);
+      if (record !== undefined) nextDeadlineMs = Math.min(nextDeadlineMs, record.sent.nowMs + record.leaseMs);
     }
     return { effects, nextDeadlineMs };
   }
@@ -172,7 +185,13 @@ export class Beats implements BeatState, CoverHolders {
     for (const id of ids) {
       if (this.#peers.has(id)) continue;
       const answeredSentAtMs = Number.NEGATIVE_INFINITY;
-      this.#peers.set(id, { record: undefined, answered: 0, answeredSentAtMs, heardAtMs: undefined });
+      this.#peers.set(id, {
+        record: undefined,
+        answered: 0,
+        answeredSentAtMs,
+        heardAtMs: undefined,
+        leaseMs: this.leaseMs,
+      });
     }
     if (this.#beatAtMs === Number.POSITIVE_INFINITY) this.#beatAtMs = nowMs;
   }
@@ -214,12 +233,12 @@ export class Beats implements BeatState, CoverHolders {
   // ---------------------------------------------------------------- as a leader
 
   #sendBeats(sent: Instant): void {
-    const { heartbeatIntervalMs, electionTimeoutMinMs } = this.#timings;
+    const { electionTimeoutMinMs } = this.#timings;
     const number = this.#sent.add(sent);
-    this.#beatAtMs = sent.nowMs + heartbeatIntervalMs;
-    if (this.#own.hasRunOut(sent, this.leaseMs)) {
+    this.#beatAtMs = sent.nowMs + heartbeatIntervalFor(this.#timings, this.shortestLeaseMs);
+    if (this.#own.hasRunOut(sent)) {
       this.#own.isOver = true;
-      this.#own = new BeatRecord(sent);
+      this.#own = new BeatRecord(sent, this.leaseMs);
       for (const group of this.#groups.keys()) this.#ranOut.add(group);
     } else this.#own.sent = sent;
     for (const [to, peer] of this.#peers) {
@@ -243,7 +262,7 @@ export class Beats implements BeatState, CoverHolders {
   /** Rule G7: `isLeader()` may have returned false meanwhile, so such a record is never renewed. */
   protected dropRecordsThatRanOut(at: Instant): void {
     for (const peer of this.#peers.values()) {
-      if (peer.record?.hasRunOut(at, this.leaseMs) !== true) continue;
+      if (peer.record?.hasRunOut(at) !== true) continue;
       peer.record.drop(this.#ranOut);
       peer.record = undefined;
     }
@@ -254,9 +273,13 @@ export class Beats implements BeatState, CoverHolders {
     if (peer === undefined || !this.isForThisProcess(answer)) return;
     if (peer.heardAtMs === undefined) this.#effects.push({ kind: 'reachability' });
     peer.heardAtMs = at.nowMs;
+    peer.leaseMs = this.leaseFrom(answer);
+    // The next beat may have been scheduled for a longer lease.
+    this.#beatAtMs = Math.min(this.#beatAtMs, at.nowMs + heartbeatIntervalFor(this.#timings, peer.leaseMs));
     const sent = this.countsFrom(answer, at);
+    const support = new BeatRecord(sent, peer.leaseMs);
     peer.answeredSentAtMs = Math.max(peer.answeredSentAtMs, sent.nowMs);
-    if (!this.isNewer(answer, peer.answered) || new BeatRecord(sent).hasRunOut(at, this.leaseMs)) return;
+    if (!this.isNewer(answer, peer.answered) || support.hasRunOut(at)) return;
     // Two processes with one id must not take turns. A restarted one is accepted when the record has run out.
     if (peer.record !== undefined && peer.record.name.incarnation !== answer.epoch.incarnation) return;
     peer.answered = answer.beatNumber;
@@ -265,7 +288,7 @@ export class Beats implements BeatState, CoverHolders {
       peer.record = undefined;
     }
     // Without the first notices, a follower could cover a group unknown to this host. The next beat ends such an epoch.
-    if (answer.acknowledged === 0) peer.record ??= this.createRecord(from, answer.epoch, sent);
+    if (answer.acknowledged === 0) peer.record ??= this.createRecord(from, answer.epoch, support);
     peer.record?.count(answer, sent, this.#changed);
   }
 
@@ -289,8 +312,13 @@ export class Beats implements BeatState, CoverHolders {
     return { nowMs: this.#sent.sentAtMs(beatNumber), wallMs: this.#sent.sentAtWallMs(beatNumber) };
   }
 
-  protected createRecord(voter: NodeId, name: EpochName, sent: Instant): EpochRecord {
-    return new EpochRecord(voter, name, sent, this);
+  /** Rule G7: a lease is no longer than the follower has granted. */
+  protected leaseFrom({ grantMs }: BeatAnswer): number {
+    return leaseFromGrantMs(this.#timings, grantMs);
+  }
+
+  protected createRecord(voter: NodeId, name: EpochName, first: BeatSupport): EpochRecord {
+    return new EpochRecord(voter, name, first, this);
   }
 }
 

@@ -14,15 +14,17 @@ export interface CoverHolders {
 /** When the newest beat that counts was sent. Leases read it, so a beat touches no group (rule G7, leases). */
 export class BeatRecord implements BeatSupport {
   sent: Instant;
+  readonly leaseMs: number;
   isOver = false;
 
-  constructor(sent: Instant) {
+  constructor(sent: Instant, leaseMs: number) {
     this.sent = sent;
+    this.leaseMs = leaseMs;
   }
 
   /** Whether a lease that counts from it has expired, by either clock. */
-  hasRunOut({ nowMs, wallMs }: Instant, leaseMs: number): boolean {
-    return nowMs >= this.sent.nowMs + leaseMs || wallMs >= this.sent.wallMs + leaseMs;
+  hasRunOut({ nowMs, wallMs }: Instant): boolean {
+    return nowMs >= this.sent.nowMs + this.leaseMs || wallMs >= this.sent.wallMs + this.leaseMs;
   }
 }
 
@@ -37,8 +39,8 @@ export class EpochRecord extends BeatRecord {
   /** The covers that the follower still has to end, with their terms. */
   readonly #refused = new Map<GroupNumber, Term>();
 
-  constructor(voter: NodeId, name: EpochName, sent: Instant, holders: CoverHolders) {
-    super(sent);
+  constructor(voter: NodeId, name: EpochName, first: BeatSupport, holders: CoverHolders) {
+    super(first.sent, first.leaseMs);
     this.voter = voter;
     this.name = name;
     this.#holders = holders;
@@ -100,6 +102,7 @@ class RecordedCover implements ReceivedCover {
   readonly term: Term;
   readonly incarnation: Incarnation;
   readonly #group: GroupNumber;
+  readonly leaseMs: number;
   /** Undefined once the cover is over. */
   #record: EpochRecord | undefined;
   #finalSent: Instant;
@@ -109,6 +112,7 @@ class RecordedCover implements ReceivedCover {
     this.term = term;
     this.incarnation = incarnation;
     this.#group = group;
+    this.leaseMs = record.leaseMs;
     this.#record = record;
     this.#finalSent = record.sent;
   }

@@ -62,7 +62,14 @@ export class CoverEpoch {
     this.beat = beat.number;
     this.untilMs = nowMs + promiseMs;
     const notices = [...this.#notices];
-    return { beatIncarnation: leader, beatNumber: beat.number, epoch: name, acknowledged: this.#acknowledged, notices };
+    return {
+      beatIncarnation: leader,
+      beatNumber: beat.number,
+      epoch: name,
+      acknowledged: this.#acknowledged,
+      notices,
+      grantMs: Math.floor(promiseMs),
+    };
   }
 
   /** Tests override it to remove the rule. */

@@ -47,6 +47,8 @@ export interface BeatAnswer {
   readonly acknowledged: number;
   /** All that are not acknowledged yet, in order. */
   readonly notices: readonly CoverNotice[];
+  /** How long the covers last after a beat, as in a heartbeat response (rule 8, lease). */
+  readonly grantMs?: number | undefined;
 }
 
 /** The limit for the notices in an answer, and for the refusals in a beat. Either takes less than 32 KiB then. */

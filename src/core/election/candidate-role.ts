@@ -63,8 +63,10 @@ export class CandidateRole {
     if (position === 'unknown') return;
     // A node with a new vote file gets here only after its startup wait. Record that now, so that it is saved with the
     // vote and needs no write of its own.
-    if (voterState.isNew) voterState.settle();
-    deadlines.clear(DUE.settle);
+    if (voterState.isNew) {
+      voterState.settle();
+      deadlines.clear(DUE.settle);
+    }
     const transferTerm = transfer ? voterState.term : 0;
     state.enterTerm(voterState.nextTerm);
     voterState.cast(settings.id);
@@ -126,10 +128,15 @@ export class CandidateRole {
     } else {
       if (response.round !== candidacy.request.round) return;
       candidacy.tally.grant(response.voter);
-      if (response.standsBy) candidacy.grantors.add(response.voter);
+      if (this.grantsFullLease(response)) candidacy.grantors.add(response.voter);
     }
     if (response.preVote) this.#countPreVotes(at);
     else this.#countVotes(at);
+  }
+
+  /** A vote with a shorter grant than this node's own starts no lease. The first heartbeat does that instead (rule 8). */
+  grantsFullLease({ standsBy, grantMs }: VoteResponse): boolean {
+    return standsBy && (grantMs === undefined || grantMs >= this.state.settings.timings.electionTimeoutMinMs);
   }
 
   /**

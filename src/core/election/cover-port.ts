@@ -18,6 +18,8 @@ export interface GivenCover {
 export interface BeatSupport {
   /** When the newest beat that counts was sent. It stops advancing when the support is over. */
   readonly sent: Instant;
+  /** The lease that the grant supports, counted from `sent`. It never changes. */
+  readonly leaseMs: number;
   readonly isOver: boolean;
 }
 

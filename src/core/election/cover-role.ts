@@ -1,13 +1,15 @@
 import type { Instant } from '../../base/instants.js';
+import { leaseLeftMs } from '../../base/lease.js';
 import type { Message, Term } from '../../base/messages.js';
 import { quorumSize } from '../../base/quorum.js';
 import type { Seats } from '../membership/seats.js';
 import type { CoverPort, GivenCover, ReceivedCover } from './cover-port.js';
 import { DUE } from './effects.js';
 import type { ElectionState } from './election-state.js';
+import type { FollowerProgress } from './follower-progress.js';
 import type { Input } from './inputs.js';
 import type { LeaderRole } from './leader-role.js';
-import type { FollowerProgress, LeaderState } from './leader-state.js';
+import type { LeaderState } from './leader-state.js';
 import { Sleep } from './sleep.js';
 
 /** A follower's cover, and what it would have said in a heartbeat response when it gave that. */
@@ -168,7 +170,7 @@ export class CoverRole {
     const needed = quorumSize(electorate.size) - 1;
     const supports = needed === 0 ? [this.port.ownSupport] : covers.filter(({ voter }) => electorate.includes(voter));
     const sleep = new Sleep(covers, supports, Math.max(1, needed));
-    if (!this.isCurrent(sleep.quorumBeat, at)) return;
+    if (!this.isCurrent(sleep, at)) return;
     leaderState.sleep = sleep;
     deadlines.clear(DUE.heartbeat);
   }
@@ -177,9 +179,8 @@ export class CoverRole {
    * Rule G8: a sleeping leader has no timer for its lease. Unless the beats of a quorum back that, it would run out, and
    * the host might have nothing to report.
    */
-  protected isCurrent({ nowMs, wallMs }: Instant, at: Instant): boolean {
-    const { leaseMs } = this.state.settings;
-    return at.nowMs < nowMs + leaseMs && at.wallMs < wallMs + leaseMs;
+  protected isCurrent({ leaseEnd }: Sleep, at: Instant): boolean {
+    return leaseLeftMs(leaseEnd, at) > 0;
   }
 
   /**

@@ -25,6 +25,7 @@ export interface Persist {
   readonly term: Term;
   readonly votedFor: string | undefined;
   readonly isNew: boolean;
+  readonly grantMs: number;
 }
 
 /** An outgoing message, to one node or to all others. */
@@ -158,7 +159,7 @@ export const DUE = Object.freeze({
   lease: 0,
   /** Leader: the next heartbeat (rule 5). */
   heartbeat: 1,
-  /** Voter: the startup wait of a new vote file is over (rule 7). */
+  /** Voter: the startup wait of a new vote file, or for longer former grants, is over (rule 7). */
   settle: 2,
   /** Pre-candidate, candidate: retry the request (rule 6). */
   request: 3,

@@ -111,6 +111,11 @@ export class Elector {
     return this.#election.voterState.votedFor;
   }
 
+  /** {@inheritDoc VoterState.storedGrantMs} */
+  get storedGrantMs(): number | undefined {
+    return this.#election.voterState.storedGrantMs;
+  }
+
   /** The known leader of `term`. This node itself only while its state is LEADER. */
   get leader(): NodeId | undefined {
     return knownLeader(this.#election);
@@ -349,7 +354,7 @@ export class Elector {
     const { voterState, deadlines, settings } = election;
     if (settings.observer) return;
     const waitUntilMs = voterState.awaitFormerGrants(nowMs);
-    if (voterState.isNew) deadlines.set(DUE.settle, waitUntilMs);
+    if (voterState.isSettling) deadlines.set(DUE.settle, waitUntilMs);
     deadlines.set(DUE.presence, nowMs);
     // A pre-vote is harmless, so start one as soon as a live leader's heartbeat would have arrived; voting still waits
     // for the startup wait. Without pre-vote the node can only campaign, so it waits for the election timeout first.

@@ -35,7 +35,7 @@ export class LeaderRole {
   sendHeartbeat(at: Instant): void {
     const { voterState, deadlines, incarnation, leaderState, outbox, settings } = this.state;
     if (leaderState === undefined) return;
-    const { id, interop, timings } = settings;
+    const { id, interop } = settings;
     const round = interop ? 0 : leaderState.nextRound(at);
     leaderState.chooseHeir();
     outbox.broadcast({
@@ -46,7 +46,7 @@ export class LeaderRole {
       heir: interop ? undefined : leaderState.heir,
       incarnation,
     });
-    deadlines.set(DUE.heartbeat, at.nowMs + timings.heartbeatIntervalMs);
+    deadlines.set(DUE.heartbeat, at.nowMs + leaderState.intervalMs);
     this.#publishLease(at);
   }
 
@@ -61,7 +61,13 @@ export class LeaderRole {
       return;
     }
     if (!this.countsForLease(response)) return;
+    const { leaseMs } = leaderState;
     const result = leaderState.recordResponse(response, at);
+    // A lease that has just been shortened could expire before the heartbeat that was scheduled for the longer one.
+    if (leaderState.leaseMs < leaseMs && leaderState.sleep === undefined) {
+      const { rounds, intervalMs } = leaderState;
+      state.deadlines.set(DUE.heartbeat, Math.max(at.nowMs, rounds.sentAtMs(rounds.newest) + intervalMs));
+    }
     if (result === 'counts') this.#publishLease(at);
     else if (result === 'duplicate') this.#notifyDuplicates(response.voter);
   }

@@ -1,10 +1,12 @@
 import { type Instant, isPast } from '../../base/instants.js';
 import { type LeaseEnd, SentRounds } from '../../base/lease.js';
-import type { HeartbeatResponse, Incarnation, Term } from '../../base/messages.js';
+import type { HeartbeatResponse, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { Electorate } from '../membership/electorate.js';
-import type { RosterMember, StorageId } from '../membership/seats.js';
+import type { RosterMember } from '../membership/seats.js';
 import type { Candidacy } from './candidacy.js';
+import { FollowerProgress, type ResponseResult } from './follower-progress.js';
+import { heartbeatIntervalFor, leaseFromGrantMs } from './grants.js';
 import type { Settings } from './options.js';
 import type { Sleep } from './sleep.js';
 
@@ -14,6 +16,8 @@ export class LeaderState {
   leaseEndMs = Number.NEGATIVE_INFINITY;
   /** End of the lease by wall time, which keeps running while a machine is suspended. */
   leaseEndWallMs = Number.NEGATIVE_INFINITY;
+  /** The duration of the latest renewal: the configured lease, or less while a voter has shorter timings. */
+  leaseMs: number;
   /** The designated successor (rule 10, heir). */
   heir: NodeId | undefined;
   /** The latest round acknowledged by a quorum, counting this leader. */
@@ -35,6 +39,7 @@ export class LeaderState {
 
   constructor(settings: Settings, electorate: Electorate) {
     this.#settings = settings;
+    this.leaseMs = settings.leaseMs;
     this.#electorate = electorate;
     this.#isQuorumAlone = electorate.isQuorum([settings.id]);
     const { heartbeatIntervalMs, electionTimeoutMaxMs } = settings.timings;
@@ -43,6 +48,11 @@ export class LeaderState {
     for (const voter of electorate.voters ?? []) {
       if (voter !== settings.id) this.peers.push(new FollowerProgress(voter));
     }
+  }
+
+  /** The heartbeat interval that fits {@link LeaderState.leaseMs}. */
+  get intervalMs(): number {
+    return heartbeatIntervalFor(this.#settings.timings, this.leaseMs);
   }
 
   /** Counts by a new configuration from now on. The lease stays, since it fits that one too (rule 35). */
@@ -54,11 +64,12 @@ export class LeaderState {
     this.#grantors = this.#grantors.filter((id) => electorate.includes(id));
     this.peers = members
       .filter(({ id }) => id !== own)
-      .map(({ id, storageId }) => {
+      .map(({ id, storageId, role }) => {
         const known = this.#known(id);
         const peer =
           known !== undefined && (known.storageId ?? storageId) === storageId ? known : new FollowerProgress(id);
         peer.storageId = storageId;
+        peer.isLearner = role === 'learner';
         return peer;
       });
   }
@@ -71,6 +82,13 @@ export class LeaderState {
   /** The latest round that a member has acknowledged; 0 for none. */
   roundOf(id: NodeId): number {
     return this.#known(id)?.ackedRound ?? 0;
+  }
+
+  /** Whether a member's grant lasts until the lease ends. After a short grant, a longer lease first has to run down. */
+  isBackedBy(id: NodeId): boolean {
+    const peer = this.#known(id);
+    if (peer === undefined || peer.ackedRound < this.quorumRound) return false;
+    return this.rounds.sentAtMs(peer.ackedRound) + this.#leaseFrom(peer) >= this.leaseEndMs;
   }
 
   /** Whether a member has acknowledged none of the heartbeats of the last `electionTimeoutMaxMs`. */
@@ -91,8 +109,7 @@ export class LeaderState {
     if (cover !== undefined) return nowMs - cover.sent.nowMs;
     const round = this.roundOf(id);
     if (round === 0) return undefined;
-    const estimateMs =
-      rounds.sentAtMs(rounds.newest) - (rounds.newest - round) * this.#settings.timings.heartbeatIntervalMs;
+    const estimateMs = rounds.sentAtMs(rounds.newest) - (rounds.newest - round) * this.intervalMs;
     return nowMs - (Number.isFinite(rounds.sentAtMs(round)) ? rounds.sentAtMs(round) : estimateMs);
   }
 
@@ -105,11 +122,10 @@ export class LeaderState {
 
   /** The end of the lease. While this leader sleeps, it advances without any input (rule G7, leases). */
   get leaseEnd(): LeaseEnd {
-    const { leaseMs } = this.#settings;
-    const beat = this.sleep?.quorumBeat;
-    return beat === undefined || beat.nowMs + leaseMs <= this.leaseEndMs
+    const fromBeats = this.sleep?.leaseEnd;
+    return fromBeats === undefined || fromBeats.endMs <= this.leaseEndMs
       ? { endMs: this.leaseEndMs, endWallMs: this.leaseEndWallMs }
-      : { endMs: beat.nowMs + leaseMs, endWallMs: beat.wallMs + leaseMs };
+      : fromBeats;
   }
 
   /**
@@ -119,13 +135,13 @@ export class LeaderState {
   wake(): void {
     const { sleep, rounds, leaseEnd } = this;
     if (sleep === undefined) return;
-    const { quorumBeat } = sleep;
+    const quorumBeat = sleep.quorumSupport.sent;
     // A beat from before the last heartbeat counts as that one. A later round asks more of a change of members (rule 35).
     let quorumRound = rounds.newest;
     for (const { voter, sent } of [...sleep.covers].sort((one, other) => one.sent.nowMs - other.sent.nowMs)) {
       const elapsedMs = sent.nowMs - rounds.sentAtMs(rounds.newest);
       if (elapsedMs > 0) {
-        rounds.skip(Math.max(0, Math.floor(elapsedMs / this.#settings.timings.heartbeatIntervalMs) - 1));
+        rounds.skip(Math.max(0, Math.floor(elapsedMs / this.intervalMs) - 1));
         rounds.add(sent);
       }
       const peer = this.#known(voter);
@@ -235,8 +251,7 @@ export class LeaderState {
   }
 
   /**
-   * Extends the lease to `leaseMs` after the *send* time of the latest heartbeat acknowledged by a quorum (rule 8,
-   * lease).
+   * Extends the lease from the *send* time of the latest heartbeat acknowledged by a quorum (rule 8, lease).
    */
   protected extendLease({ nowMs }: Instant): void {
     if (!isPast(this.#pausedUntilMs, nowMs)) return;
@@ -261,10 +276,30 @@ export class LeaderState {
   }
 
   #countFrom(round: number): void {
-    const { leaseMs } = this.#settings;
     this.quorumRound = round;
-    this.leaseEndMs = this.rounds.sentAtMs(round) + leaseMs;
-    this.leaseEndWallMs = this.rounds.sentAtWallMs(round) + leaseMs;
+    this.leaseMs = this.#shortestLeaseMs(round);
+    const endMs = this.rounds.sentAtMs(round) + this.leaseMs;
+    // Earlier, longer grants still hold, and callers may rely on the remaining time that they were told.
+    if (endMs < this.leaseEndMs) return;
+    this.leaseEndMs = endMs;
+    this.leaseEndWallMs = this.rounds.sentAtWallMs(round) + this.leaseMs;
+  }
+
+  /**
+   * The lease that the shortest recent grant supports. Voters outside the quorum of `round` and staging members count
+   * too: they need heartbeats within their own timeouts, and the next configuration may depend on them (rule 35).
+   */
+  #shortestLeaseMs(round: number): number {
+    let { leaseMs } = this.#settings;
+    for (const peer of this.peers) {
+      if (peer.isLearner || round - peer.ackedRound > this.#doubtRounds) continue;
+      leaseMs = Math.min(leaseMs, this.#leaseFrom(peer));
+    }
+    return leaseMs;
+  }
+
+  #leaseFrom({ grantMs }: FollowerProgress): number {
+    return leaseFromGrantMs(this.#settings.timings, grantMs);
   }
 
   #newestAck(): number {
@@ -285,64 +320,6 @@ export class LeaderState {
     const { heir } = this;
     if (heir !== undefined && b.id === heir) return false;
     return (heir !== undefined && a.id === heir) || a.id < b.id;
-  }
-}
-
-/** How the leader treats a heartbeat response. */
-export type ResponseResult =
-  | 'counts'
-  /** It is older than another response, or was sent before the voter restarted (rule 4, identity). */
-  | 'stale'
-  /** Two live processes respond under this id (rule 4). */
-  | 'duplicate';
-
-/** What the leader knows about another voter from its heartbeat responses. */
-export class FollowerProgress {
-  readonly id: NodeId;
-  /** Its directory, in a configuration of format 2. */
-  storageId: StorageId | undefined;
-  /** The latest round it has acknowledged; 0 before the first response, and while its id is duplicated. */
-  ackedRound = 0;
-  /** Its priority as a successor (rule 10, heir). */
-  priority = 0;
-  /** The process that currently responds. */
-  incarnation: Incarnation = 0;
-  /** The process that responded before; 0 if there was none. */
-  formerIncarnation: Incarnation = 0;
-  /** The latest round sent when the current process first responded. */
-  #sinceRound = 0;
-  #doubtedUntilRound = 0;
-
-  constructor(id: NodeId) {
-    this.id = id;
-  }
-
-  /**
-   * Records a response. A restarted voter has a new incarnation, and late responses from the old process may still
-   * arrive. They are harmless if their round was sent before the new process first responded. If the old process
-   * acknowledges a later round, two live processes share the id.
-   *
-   * @param newestRound the latest round that the leader has sent.
-   * @param doubtRounds how many rounds must pass without a duplicate before this id's responses count again.
-   */
-  recordResponse(response: HeartbeatResponse, newestRound: number, doubtRounds: number): ResponseResult {
-    const { incarnation, round } = response;
-    if (incarnation !== this.incarnation) {
-      if (round <= this.#sinceRound) return 'stale';
-      if (incarnation === this.formerIncarnation) {
-        this.#doubtedUntilRound = newestRound + doubtRounds;
-        this.ackedRound = 0;
-        return 'duplicate';
-      }
-      this.formerIncarnation = this.incarnation;
-      this.incarnation = incarnation;
-      this.#sinceRound = newestRound;
-    }
-    if (round <= this.#doubtedUntilRound || round < this.ackedRound) return 'stale';
-    this.priority = response.priority;
-    if (round === this.ackedRound) return 'stale';
-    this.ackedRound = round;
-    return 'counts';
   }
 }
 

@@ -29,7 +29,7 @@ export type CheckedCluster =
 /** The options of an election. */
 export interface ElectionOptions {
   readonly cluster: Cluster;
-  /** A preset or individual values. Must be the same on every node of a cluster (rule 8). Default: `default`. */
+  /** A preset or individual values. While voters differ, the shortest lease applies (rule 8). Default: `default`. */
   readonly timings?: TimingsName | Partial<Timings> | undefined;
   /**
    * From 0 to 255. Among the voters that respond in time, the one with the highest priority takes over first (rule 10,

@@ -1,8 +1,10 @@
 import type { Instant } from '../../base/instants.js';
+import type { LeaseEnd } from '../../base/lease.js';
 import type { NodeId } from '../../base/names.js';
 import type { BeatSupport, ReceivedCover } from './cover-port.js';
 
 const NEVER: Instant = Object.freeze({ nowMs: Number.NEGATIVE_INFINITY, wallMs: Number.NEGATIVE_INFINITY });
+const NO_SUPPORT: BeatSupport = Object.freeze({ sent: NEVER, leaseMs: 0, isOver: true });
 
 /** The covers on which a leader relies while it sends no heartbeats (docs/internals/groups.md, rules G7 and G8). */
 export class Sleep {
@@ -25,16 +27,22 @@ export class Sleep {
     return this.covers.some(isOver) || this.#supports.some(isOver);
   }
 
-  /** When the newest beat was sent that a quorum has answered under its covers. It is read for every lease check. */
-  get quorumBeat(): Instant {
-    let newest = NEVER;
-    for (const { sent } of this.#supports) {
-      if (sent.nowMs <= newest.nowMs) continue;
+  /** The support that ends first among the quorum that lasts longest. It is read for every lease check. */
+  get quorumSupport(): BeatSupport {
+    let latest = NO_SUPPORT;
+    for (const support of this.#supports) {
+      const endMs = endOf(support);
+      if (endMs <= endOf(latest)) continue;
       let count = 0;
-      for (const other of this.#supports) if (other.sent.nowMs >= sent.nowMs) count += 1;
-      if (count >= this.#needed) newest = sent;
+      for (const other of this.#supports) if (endOf(other) >= endMs) count += 1;
+      if (count >= this.#needed) latest = support;
     }
-    return newest;
+    return latest;
+  }
+
+  get leaseEnd(): LeaseEnd {
+    const { sent, leaseMs } = this.quorumSupport;
+    return { endMs: sent.nowMs + leaseMs, endWallMs: sent.wallMs + leaseMs };
   }
 
   coverOf(id: NodeId): ReceivedCover | undefined {
@@ -44,4 +52,8 @@ export class Sleep {
 
 function isOver(support: BeatSupport): boolean {
   return support.isOver;
+}
+
+function endOf({ sent, leaseMs }: BeatSupport): number {
+  return sent.nowMs + leaseMs;
 }

@@ -2,6 +2,7 @@ import type { Instant } from '../../base/instants.js';
 import type { PreVoteRequest, VoteRefusal, VoteRequest, VoteResponse } from '../../base/messages.js';
 import { DUE } from './effects.js';
 import type { ElectionState } from './election-state.js';
+import { announcedGrantMs } from './grants.js';
 import type { LeaderRole } from './leader-role.js';
 
 /** The decision on a vote or pre-vote request. */
@@ -131,6 +132,7 @@ export class VoterRole {
       term: granted ? request.term : voterState.term,
       granted,
       standsBy,
+      ...(standsBy && { grantMs: announcedGrantMs(settings.timings) }),
       voter: settings.id,
       incarnation,
       round: request.round,

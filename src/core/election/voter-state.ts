@@ -3,6 +3,7 @@ import type { Incarnation, PreVoteRequest, Term, VoteRequest, WriteNumber } from
 import type { Timings } from '../../base/timings.js';
 import type { GivenCover } from './cover-port.js';
 import type { Persist } from './effects.js';
+import { announcedGrantMs } from './grants.js';
 import type { Settings } from './options.js';
 
 /** The hard state read from the vote file. */
@@ -14,6 +15,8 @@ export interface Recovered {
    * is over and the node has entered a term in which no lost file can have voted.
    */
   readonly isNew: boolean;
+  /** The longest lease grant that the previous process may have left outstanding (rule 7); undefined if unknown. */
+  readonly grantMs?: number | undefined;
   /**
    * Since when this voter is known to have granted nothing, by the monotonic clock. The startup wait counts from then. A
    * host knows that for its groups (rule G3, new groups). Default: the start.
@@ -39,6 +42,9 @@ export class VoterState {
   #isNew: boolean;
   /** See {@link VoterState.leastTerm}. */
   #leastTerm: Term;
+  /** The duration of the longest grant that may be outstanding, from this process or an earlier one. */
+  #longestGrantMs: number;
+  #storedGrantMs: number | undefined;
   #dirty = false;
   /** The latest write requested. */
   #write: WriteNumber = 0;
@@ -65,6 +71,9 @@ export class VoterState {
     this.#term = term;
     this.#votedFor = votedFor;
     this.#isNew = isNew;
+    this.#storedGrantMs = recovered.grantMs;
+    // A user's storage may return NaN for a column that is still empty, which must not cancel the startup wait.
+    this.#longestGrantMs = Math.max(announcedGrantMs(timings), Number(recovered.grantMs) || 0);
     this.#leastTerm = isNew && firstTerm > Math.max(term, 1) ? firstTerm : 0;
   }
 
@@ -94,7 +103,17 @@ export class VoterState {
     return this.#isNew;
   }
 
-  /** Whether term, vote or `isNew` have changed since the last requested write. */
+  /** Whether the hard state changes when the startup wait is over. See {@link VoterState.settle}. */
+  get isSettling(): boolean {
+    return this.#isNew || this.#longestGrantMs > this.#timings.electionTimeoutMinMs;
+  }
+
+  /** The grant duration in the last requested write, or the recovered one before the first. */
+  get storedGrantMs(): number | undefined {
+    return this.#storedGrantMs;
+  }
+
+  /** Whether the hard state has changed since the last requested write. */
   get dirty(): boolean {
     return this.#dirty;
   }
@@ -137,12 +156,12 @@ export class VoterState {
   }
 
   /**
-   * Starts the startup wait: the node may have granted a lease before it crashed. The wait is longer with a new vote
-   * file, because it may also have lost a vote.
+   * Starts the startup wait: the node may have granted a lease before it crashed, perhaps with longer timings.
+   * The wait is longer with a new vote file, because it may also have lost a vote.
    */
   awaitFormerGrants(nowMs: number): number {
     const { electionTimeoutMinMs, electionTimeoutMaxMs } = this.#timings;
-    const waitMs = this.#isNew ? electionTimeoutMaxMs : electionTimeoutMinMs;
+    const waitMs = Math.max(this.#isNew ? electionTimeoutMaxMs : electionTimeoutMinMs, this.#longestGrantMs);
     this.waitUntilMs = Math.max(nowMs, (this.#stoppedAtMs ?? nowMs) + waitMs);
     return this.waitUntilMs;
   }
@@ -152,9 +171,13 @@ export class VoterState {
     this.duplicateUntilMs = nowMs + this.#timings.electionTimeoutMinMs;
   }
 
-  /** Grants a lease: no vote for anybody else for `electionTimeoutMinMs` (rule 7, stickiness). */
+  /**
+   * Grants a lease: no vote for anybody else for `electionTimeoutMinMs` (rule 7, stickiness). The duration must be
+   * durable before the leader learns of the grant, because the next process may have shorter timings.
+   */
   grantLease(nowMs: number): void {
     this.stickyUntilMs = nowMs + this.#timings.electionTimeoutMinMs;
+    if (this.#storedGrantMs !== this.#longestGrantMs) this.#dirty = true;
   }
 
   /** Ends the lease grant early. The caller must have proof that its holder has stepped down (rule 9). */
@@ -163,11 +186,13 @@ export class VoterState {
   }
 
   /**
-   * Ends the startup wait of a new vote file. On disk the file stays marked as new until the node enters a term in
-   * which it may vote, because the next process must not vote in the lost file's terms either.
+   * Ends the startup wait, after which no grant of an earlier process is outstanding. On disk a new vote file stays
+   * marked as new until the node enters a term in which it may vote, because the next process must not vote in the lost
+   * file's terms either.
    */
   settle(): void {
     this.#isNew = false;
+    this.#longestGrantMs = announcedGrantMs(this.#timings);
     if (this.#leastTerm === 0) this.#dirty = true;
   }
 
@@ -207,11 +232,13 @@ export class VoterState {
   takeForPersist(): Omit<Persist, 'kind'> {
     this.#dirty = false;
     this.#write += 1;
+    this.#storedGrantMs = this.#longestGrantMs;
     return {
       write: this.#write,
       term: this.#term,
       votedFor: this.#votedFor,
       isNew: this.#isNew || this.#leastTerm > 0,
+      grantMs: this.#longestGrantMs,
     };
   }
 

@@ -372,7 +372,7 @@ export class MemberChanges {
   }
 
   /**
-   * Rule 35: a quorum of the new voters has answered the heartbeat from which the lease counts, or a later one. A member
+   * Rule 35: a quorum of the new voters has given grants that last until the lease ends. A member
    * of an older release could not store the configuration, so it does not count.
    */
   protected findSilentVoters(next: Roster, view: LeaderView): Obstacle | undefined {
@@ -391,7 +391,7 @@ export class MemberChanges {
   }
 
   protected hasAnswered(id: NodeId, { heartbeats }: LeaderView): boolean {
-    return heartbeats.roundOf(id) >= heartbeats.quorumRound;
+    return heartbeats.isBackedBy(id);
   }
 
   /** Rule 45: the first configuration of format 2 waits until every member that stays has said that it knows that format. */

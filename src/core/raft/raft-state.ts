@@ -125,13 +125,13 @@ export class RaftState {
   }
 
   stepReplicator(input: ReplicatorInput, at: Instant): void {
-    const { term, votedFor } = this.elector;
+    const { term, votedFor, storedGrantMs: grantMs } = this.elector;
     const leads = this.elector.isLeader(at);
     this.#leadsSinceMs = leads ? (this.#leadsSinceMs ?? at.nowMs) : undefined;
     if (this.#replicator === undefined) return;
     const covered = this.elector.heartbeats?.sleep?.covered;
     if (votedFor !== this.#votedFor) this.#votedFor = isNodeId(votedFor) ? votedFor : undefined;
-    const election = { term, votedFor: this.#votedFor, leads, covered };
+    const election = { term, votedFor: this.#votedFor, grantMs, leads, covered };
     const { effects, nextDeadlineMs } = this.#replicator.handle(input, election);
     this.#logDeadlineMs = nextDeadlineMs;
     this.emit(effects);

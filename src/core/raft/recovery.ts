@@ -1,7 +1,7 @@
 import type { Term } from '../../base/messages.js';
 import { listOf } from '../membership/roster.js';
 import type { ReplicaSeat, RosterMember, SeatList } from '../membership/seats.js';
-import type { HardState, LogIndex, LogPosition, LogRecord } from '../replication/log.js';
+import { type HardState, hardStateOf, type LogIndex, type LogPosition, type LogRecord } from '../replication/log.js';
 import { lineageAfter } from './lineage.js';
 
 // A recovery appends one entry to a closed log, with which a new cluster of one begins (docs/internals/replication.md,
@@ -46,7 +46,7 @@ export function recoveryRecords(plan: RecoveryPlan): RecoveryWrite {
   const voters = listOf((former?.version ?? 0) + 1, roster);
   const index = last.index + 1;
   const records: LogRecord[] = [
-    { kind: 'hardState', term, votedFor: undefined },
+    { kind: 'hardState', ...hardStateOf(hardState), term, votedFor: undefined },
     ...(isRestarted ? [{ kind: 'restart', next: index } as const] : []),
     { kind: 'entry', index, term, payload, voters },
     { kind: 'voters', ...voters },

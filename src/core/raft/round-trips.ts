@@ -44,7 +44,7 @@ export class RoundTrips {
   /** Whether a pause is needed for this member's response, and long enough. */
   needsPause(id: NodeId, view: LeaderView): boolean {
     const tookMs = this.#current(id, view)?.tookMs ?? 0;
-    return tookMs >= view.elector.settings.timings.heartbeatIntervalMs && tookMs < longestRoundTripMs(view);
+    return tookMs >= view.heartbeats.intervalMs && tookMs < longestRoundTripMs(view);
   }
 
   /** When a pause that begins now has to end. */
@@ -66,6 +66,6 @@ export class RoundTrips {
 }
 
 /** The longest round trip with which a lease survives the loss of one heartbeat. A pause leaves the same margin. */
-function longestRoundTripMs({ elector: { settings } }: LeaderView): number {
-  return settings.leaseMs - 2 * settings.timings.heartbeatIntervalMs;
+function longestRoundTripMs({ heartbeats }: LeaderView): number {
+  return heartbeats.leaseMs - 2 * heartbeats.intervalMs;
 }

@@ -20,12 +20,22 @@ export interface HardState {
   readonly term: Term;
   /** The one vote of `term`. */
   readonly votedFor: NodeId | undefined;
+  /**
+   * The duration of the longest lease grant that may be outstanding. The next start waits for it, even with shorter
+   * timings (rule 7, stickiness).
+   */
+  readonly grantMs?: number | undefined;
+}
+
+/** Copies the hard state out of a larger object, such as a record. */
+export function hardStateOf({ term, votedFor, grantMs }: HardState): HardState {
+  return grantMs === undefined ? { term, votedFor } : { term, votedFor, grantMs };
 }
 
 /**
  * A change of the log:
  *
- * - `hardState` replaces term and vote.
+ * - `hardState` replaces the whole hard state.
  * - `voters` replaces the stored configuration, which is either committed or proposed at the first start.
  * - `entry` appends an entry. Its index follows that of the last one.
  * - `truncate` removes the entry `from` and all after it. Another leader's entries take their place.

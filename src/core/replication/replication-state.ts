@@ -2,14 +2,12 @@ import type { Term, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { Configuration } from '../membership/configuration.js';
 import type { SeatList } from '../membership/seats.js';
-import type { HardState, LogEntry, LogIndex, LogPosition, LogRecord } from './log.js';
+import { type HardState, hardStateOf, type LogEntry, type LogIndex, type LogPosition, type LogRecord } from './log.js';
 import { LogView, type RecoveredLog } from './log-view.js';
 import type { LogMessage } from './messages.js';
 
 /** The state of the election at the instant of an input. */
-export interface ElectionFacts {
-  readonly term: Term;
-  readonly votedFor: NodeId | undefined;
+export interface ElectionFacts extends HardState {
   /** Whether this replica leads `term` and its lease holds. Once it has turned false, it stays false for that term. */
   readonly leads: boolean;
   /** The covered members while this leader sleeps (rule G8, idle groups). It is the same array for one sleep. */
@@ -163,7 +161,8 @@ export class ReplicationState {
   }
 
   get #isHardStateSaved(): boolean {
-    return this.#saved.term === this.election.term && this.#saved.votedFor === this.election.votedFor;
+    const { term, votedFor, grantMs } = this.election;
+    return this.#saved.term === term && this.#saved.votedFor === votedFor && this.#saved.grantMs === grantMs;
   }
 
   /**
@@ -226,12 +225,11 @@ export class ReplicationState {
   }
 
   #write(records: readonly LogRecord[]): void {
-    const { term, votedFor } = this.election;
     this.#newestWrite += 1;
     if (this.#stallsAtMs === Number.POSITIVE_INFINITY) this.#stallsAtMs = this.#nowMs + this.#stalledAfterMs;
-    const state: LogRecord[] = this.#isHardStateSaved ? [] : [{ kind: 'hardState', term, votedFor }];
+    const state: LogRecord[] = this.#isHardStateSaved ? [] : [{ kind: 'hardState', ...hardStateOf(this.election) }];
     if (state.length > 0) {
-      this.#saved = { term, votedFor };
+      this.#saved = hardStateOf(this.election);
       this.#hardStateWrite = this.#newestWrite;
     }
     this.flushed.begin(this.#newestWrite, this.log.last.index);

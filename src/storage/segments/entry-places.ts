@@ -1,5 +1,11 @@
 import type { SeatList } from '../../core/membership/seats.js';
-import type { HardState, LogEntry, LogIndex, LogRecord } from '../../core/replication/log.js';
+import {
+  type HardState,
+  hardStateOf,
+  type LogEntry,
+  type LogIndex,
+  type LogRecord,
+} from '../../core/replication/log.js';
 import type { BatchPlace } from '../wal/batch-file.js';
 
 /** The location of a write on disk. */
@@ -70,7 +76,7 @@ export class EntryPlaces {
   /** Applies a write that {@link indexAfter} has accepted. */
   apply(records: readonly LogRecord[], place: WritePlace): void {
     for (const record of records) {
-      if (record.kind === 'hardState') this.#hardState = { term: record.term, votedFor: record.votedFor };
+      if (record.kind === 'hardState') this.#hardState = hardStateOf(record);
       if (record.kind === 'voters') {
         const { version, seats, isInForce, roster } = record;
         this.#voters = { version, seats, isInForce, ...(roster && { roster }) };

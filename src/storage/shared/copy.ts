@@ -1,4 +1,4 @@
-import type { LogIndex } from '../../core/replication/log.js';
+import { hardStateOf, type LogIndex } from '../../core/replication/log.js';
 import type { Change, CopyState } from './records.js';
 
 /** Where the bytes of a change are. */
@@ -33,7 +33,7 @@ export function stateAfter(before: CopyState, { state = before, records, isMoved
   let { hardState, voters, firstIndex, nextIndex } = state;
   for (const record of records) {
     if (record.kind === 'entry') nextIndex = record.index + 1;
-    else if (record.kind === 'hardState') hardState = { term: record.term, votedFor: record.votedFor };
+    else if (record.kind === 'hardState') hardState = hardStateOf(record);
     else if (record.kind === 'truncate') [firstIndex, nextIndex] = [Math.min(firstIndex, record.from), record.from];
     else if (record.kind === 'restart') [firstIndex, nextIndex] = [record.next, record.next];
     else {

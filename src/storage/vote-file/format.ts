@@ -179,6 +179,7 @@ export function encodeEnvelope({ state, save }: Enveloped): string {
     VotedFor: state.votedFor ?? '',
     NodeId: state.nodeId,
     New: state.isNew || undefined,
+    GrantMs: state.grantMs,
     Save: save,
   });
   return `{"SHA":"${sha1Base64(data)}","Data":"${Buffer.from(data).toString('base64')}"}`;
@@ -197,13 +198,15 @@ export function decodeEnvelope(bytes: Uint8Array, file: string): Enveloped {
   checkDigest(digest, data, file);
 
   const { fields, text } = parseObject(data, file, 'Data');
+  const grantMs = parsePositive(fields['GrantMs'], file, 'GrantMs');
   const state = {
     term: parseTerm(fields['CurrentTerm'], text, file),
     votedFor: parseVote(fields['VotedFor'], file),
     nodeId: parseOwnerId(fields['NodeId'], file),
     isNew: parseNew(fields['New'], file),
+    ...(grantMs !== undefined && { grantMs }),
   };
-  return { state, save: parseSave(fields['Save'], file) };
+  return { state, save: parsePositive(fields['Save'], file, 'Save') };
 }
 
 /** Escapes five characters that Go escapes and JSON.stringify does not. A vote written by Go graft can contain them. */
@@ -303,9 +306,9 @@ function parseNew(value: unknown, file: string): boolean {
   throw corrupt(file, 'no New or a boolean one', describe(value));
 }
 
-function parseSave(value: unknown, file: string): number | undefined {
+function parsePositive(value: unknown, file: string, field: string): number | undefined {
   if (value === undefined || (typeof value === 'number' && Number.isSafeInteger(value) && value > 0)) return value;
-  throw corrupt(file, 'no Save or a whole number from 1', describe(value));
+  throw corrupt(file, `no ${field} or a whole number from 1`, describe(value));
 }
 
 function corrupt(file: string, expected: string, found: string, cause?: unknown): GraftError {

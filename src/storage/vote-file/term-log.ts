@@ -16,6 +16,11 @@ export interface DurableState {
    * has entered a term in which the lost log cannot have voted. Persisted, so that it survives a crash.
    */
   readonly isNew: boolean;
+  /**
+   * The duration of the longest lease grant that may be outstanding. The next start waits for it, even with shorter
+   * timings (rule 7, stickiness).
+   */
+  readonly grantMs?: number | undefined;
 }
 
 /**

@@ -38,6 +38,7 @@ function toFields(message: Message): JsonObject {
         node_id: message.voter,
         granted: message.granted,
         stands_by: message.standsBy,
+        grant_ms: message.grantMs,
         pre_vote: message.preVote,
         round,
         incarnation,
@@ -47,8 +48,17 @@ function toFields(message: Message): JsonObject {
     case 'heartbeat':
       return { term, leader_id: message.leader, heir_id: message.heir, round, incarnation, format: message.format };
     case 'heartbeatResponse': {
-      const { voter, priority, newLog, storageId } = message;
-      return { term, node_id: voter, round, incarnation, priority, new_log: newLog, storage_id: storageId };
+      const { voter, priority, newLog, storageId, grantMs } = message;
+      return {
+        term,
+        node_id: voter,
+        round,
+        incarnation,
+        priority,
+        new_log: newLog,
+        storage_id: storageId,
+        grant_ms: grantMs,
+      };
     }
   }
 }
@@ -97,6 +107,7 @@ function fromFields(kind: MessageKind, fields: Fields): Message {
         term: granted ? fields.term() : fields.integer('term'),
         granted,
         standsBy: fields.flag('stands_by'),
+        ...fields.grant(),
         voter: fields.id('node_id'),
         incarnation,
         round,
@@ -127,6 +138,7 @@ function fromFields(kind: MessageKind, fields: Fields): Message {
         priority: readPriority(kind, fields.integer('priority')),
         newLog: fields.flag('new_log'),
         ...(fields.integer('storage_id') !== 0 && { storageId: fields.integer('storage_id') }),
+        ...fields.grant(),
       };
   }
 }
@@ -177,6 +189,11 @@ class Fields {
   optionalId(name: string): NodeId | undefined {
     const value = this.#values[name] ?? undefined;
     return value === undefined || value === '' ? undefined : this.id(name);
+  }
+
+  grant(): { readonly grantMs: number } | undefined {
+    const grantMs = this.integer('grant_ms');
+    return grantMs === 0 ? undefined : { grantMs };
   }
 
   /** Empty bytes count as absent, as in protobuf. */

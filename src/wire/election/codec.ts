@@ -173,6 +173,7 @@ function fromVoteResponse(fields: wire.RawVoteResponse): VoteResponse | Presence
     term: fields.granted ? readTerm(kind, fields.term) : readInteger(kind, 'Term', fields.term),
     granted: fields.granted,
     standsBy: fields.standsBy,
+    ...(fields.grantMs !== 0 && { grantMs: fields.grantMs }),
     voter: isPlainGraft && fields.voter === '' ? undefined : readId(kind, 'Voter', fields.voter),
     incarnation: readInteger(kind, 'Incarnation', fields.incarnation),
     round,

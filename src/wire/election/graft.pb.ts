@@ -46,12 +46,12 @@ export function readVoteRequest(r: WireReader, m?: RawVoteRequest): RawVoteReque
 export interface VoteResponse {
   term: number; granted: boolean; voter?: string | undefined; preVote: boolean; incarnation: number; round: number;
   retryAfterMs: number; standsBy: boolean; host?: string | undefined; pid?: number | undefined; leastTerm: number;
-  presence?: boolean | undefined; clusterId?: number | undefined;
+  presence?: boolean | undefined; clusterId?: number | undefined; grantMs?: number | undefined;
 }
 export interface RawVoteResponse {
   term: WireInteger; granted: boolean; voter: string; preVote: boolean; incarnation: WireInteger; round: WireInteger;
   retryAfterMs: number; standsBy: boolean; host: string; pid: number; leastTerm: WireInteger; presence: boolean;
-  clusterId: WireInteger;
+  clusterId: WireInteger; grantMs: number;
 }
 export function writeVoteResponse(w: WireWriter, m: VoteResponse): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
@@ -67,12 +67,13 @@ export function writeVoteResponse(w: WireWriter, m: VoteResponse): WireWriter {
   if (m.leastTerm) w.tag(128).integer(m.leastTerm);
   if (m.presence) w.tag(136).bool(m.presence);
   if (m.clusterId) w.tag(144).integer(m.clusterId);
+  if (m.grantMs) w.tag(152).uint32(m.grantMs);
   return w;
 }
 export function readVoteResponse(r: WireReader, m?: RawVoteResponse): RawVoteResponse {
   m ??= {
     term: 0, granted: false, voter: '', preVote: false, incarnation: 0, round: 0, retryAfterMs: 0, standsBy: false,
-    host: '', pid: 0, leastTerm: 0, presence: false, clusterId: 0,
+    host: '', pid: 0, leastTerm: 0, presence: false, clusterId: 0, grantMs: 0,
   };
   while (r.pos < r.len) {
     const tag = r.tag();
@@ -89,6 +90,7 @@ export function readVoteResponse(r: WireReader, m?: RawVoteResponse): RawVoteRes
     else if (tag === 128) m.leastTerm = r.integer();
     else if (tag === 136) m.presence = r.bool();
     else if (tag === 144) m.clusterId = r.integer();
+    else if (tag === 152) m.grantMs = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -139,11 +141,11 @@ export function checkHeartbeat(what: string, m: RawHeartbeat) {
 
 export interface HeartbeatResponse {
   term: number; voter: string; round: number; incarnation: number; priority: number; newLog: boolean;
-  storageId?: number | undefined; clusterId?: number | undefined;
+  storageId?: number | undefined; clusterId?: number | undefined; grantMs?: number | undefined;
 }
 export interface RawHeartbeatResponse {
   term: WireInteger; voter: string; round: WireInteger; incarnation: WireInteger; priority: number; newLog: boolean;
-  storageId: WireInteger; clusterId: WireInteger;
+  storageId: WireInteger; clusterId: WireInteger; grantMs: number;
 }
 export function writeHeartbeatResponse(w: WireWriter, m: HeartbeatResponse): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
@@ -154,10 +156,13 @@ export function writeHeartbeatResponse(w: WireWriter, m: HeartbeatResponse): Wir
   if (m.newLog) w.tag(48).bool(m.newLog);
   if (m.storageId) w.tag(56).integer(m.storageId);
   if (m.clusterId) w.tag(64).integer(m.clusterId);
+  if (m.grantMs) w.tag(72).uint32(m.grantMs);
   return w;
 }
 export function readHeartbeatResponse(r: WireReader, m?: RawHeartbeatResponse): RawHeartbeatResponse {
-  m ??= { term: 0, voter: '', round: 0, incarnation: 0, priority: 0, newLog: false, storageId: 0, clusterId: 0 };
+  m ??= {
+    term: 0, voter: '', round: 0, incarnation: 0, priority: 0, newLog: false, storageId: 0, clusterId: 0, grantMs: 0,
+  };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.term = r.integer();
@@ -168,6 +173,7 @@ export function readHeartbeatResponse(r: WireReader, m?: RawHeartbeatResponse): 
     else if (tag === 48) m.newLog = r.bool();
     else if (tag === 56) m.storageId = r.integer();
     else if (tag === 64) m.clusterId = r.integer();
+    else if (tag === 72) m.grantMs = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -179,6 +185,7 @@ export function checkHeartbeatResponse(what: string, m: RawHeartbeatResponse) {
     priority: readPriority(what, m.priority), newLog: m.newLog,
     ...(m.storageId ? { storageId: readInteger(what, 'StorageId', m.storageId) } : undefined),
     ...(m.clusterId ? { clusterId: readInteger(what, 'ClusterId', m.clusterId) } : undefined),
+    ...(m.grantMs ? { grantMs: m.grantMs } : undefined),
   };
 }
 

@@ -148,11 +148,11 @@ export function checkCoverRefusal(what: string, m: RawCoverRefusal) {
 
 export interface BeatAnswer {
   beatIncarnation: number; beatNumber: number; epoch: EpochName; acknowledged: number; notices: readonly CoverNotice[];
-  session?: number | undefined;
+  session?: number | undefined; grantMs?: number | undefined;
 }
 export interface RawBeatAnswer {
   beatIncarnation: WireInteger; beatNumber: WireInteger; epoch: RawEpochName | undefined; acknowledged: WireInteger;
-  notices: RawCoverNotice[]; session: WireInteger;
+  notices: RawCoverNotice[]; session: WireInteger; grantMs: number;
 }
 export function writeBeatAnswer(w: WireWriter, m: BeatAnswer): WireWriter {
   if (m.beatIncarnation) w.tag(8).integer(m.beatIncarnation);
@@ -161,10 +161,11 @@ export function writeBeatAnswer(w: WireWriter, m: BeatAnswer): WireWriter {
   if (m.acknowledged) w.tag(32).integer(m.acknowledged);
   for (const each of m.notices) writeCoverNotice(w.begin(42), each).ldelim();
   if (m.session) w.tag(48).integer(m.session);
+  if (m.grantMs) w.tag(56).uint32(m.grantMs);
   return w;
 }
 export function readBeatAnswer(r: WireReader, m?: RawBeatAnswer): RawBeatAnswer {
-  m ??= { beatIncarnation: 0, beatNumber: 0, epoch: undefined, acknowledged: 0, notices: [], session: 0 };
+  m ??= { beatIncarnation: 0, beatNumber: 0, epoch: undefined, acknowledged: 0, notices: [], session: 0, grantMs: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.beatIncarnation = r.integer();
@@ -173,6 +174,7 @@ export function readBeatAnswer(r: WireReader, m?: RawBeatAnswer): RawBeatAnswer 
     else if (tag === 32) m.acknowledged = r.integer();
     else if (tag === 42) m.notices.push(r.nested(readCoverNotice, undefined));
     else if (tag === 48) m.session = r.integer();
+    else if (tag === 56) m.grantMs = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -185,6 +187,7 @@ export function checkBeatAnswer(what: string, m: RawBeatAnswer) {
     acknowledged: readInteger(what, 'Acknowledged', m.acknowledged),
     notices: m.notices.map((each) => checkCoverNotice(what, each)),
     session: m.session ? readInteger(what, 'Session', m.session) : undefined,
+    ...(m.grantMs ? { grantMs: m.grantMs } : undefined),
   };
 }
 

@@ -226,19 +226,21 @@ export function checkCopyState(what: string, m: RawCopyState) {
   };
 }
 
-export interface HardState { term: number; votedFor?: string | undefined }
-export interface RawHardState { term: WireInteger; votedFor: string }
+export interface HardState { term: number; votedFor?: string | undefined; grantMs?: number | undefined }
+export interface RawHardState { term: WireInteger; votedFor: string; grantMs: number }
 export function writeHardState(w: WireWriter, m: HardState): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
   if (m.votedFor) w.tag(18).string(m.votedFor);
+  if (m.grantMs) w.tag(24).uint32(m.grantMs);
   return w;
 }
 export function readHardState(r: WireReader, m?: RawHardState): RawHardState {
-  m ??= { term: 0, votedFor: '' };
+  m ??= { term: 0, votedFor: '', grantMs: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.term = r.integer();
     else if (tag === 18) m.votedFor = r.text();
+    else if (tag === 24) m.grantMs = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -246,6 +248,7 @@ export function readHardState(r: WireReader, m?: RawHardState): RawHardState {
 export function checkHardState(what: string, m: RawHardState) {
   return {
     term: readInteger(what, 'Term', m.term), votedFor: m.votedFor ? readId(what, 'VotedFor', m.votedFor) : undefined,
+    ...(m.grantMs ? { grantMs: m.grantMs } : undefined),
   };
 }
 

@@ -9,7 +9,7 @@ import { A, B, BeatPair } from './beat-pair.js';
 const EPOCH = { incarnation: 2, number: 1 };
 const SECOND_EPOCH = { incarnation: 2, number: 2 };
 const BEAT = { incarnation: 1, epoch: EPOCH, applied: 0, refusals: [] };
-const ANSWER = { beatIncarnation: 1, epoch: EPOCH, acknowledged: 0, notices: [] };
+const ANSWER = { beatIncarnation: 1, epoch: EPOCH, acknowledged: 0, notices: [], grantMs: 500 };
 const begins = (group: number) => ({ group, term: 5, incarnation: 20 });
 const ends = (group: number) => ({ group, term: 0, incarnation: 0 });
 

@@ -40,7 +40,7 @@ type Command = Input extends infer One ? (One extends Instant ? Omit<One, keyof 
 
 interface Member {
   readonly id: string;
-  readonly options: NodeOptions;
+  options: NodeOptions;
   stored: Stored;
   disk: Disk | undefined;
   elector: Elector | undefined;
@@ -81,9 +81,11 @@ export class Cluster {
     return this;
   }
 
-  /** Starts a process; its log is what it was. */
-  start(id: string): this {
+  /** Starts a process; its log is what it was, unless `changes` say that it is new. */
+  start(id: string, changes: NodeOptions = {}): this {
     const member = this.#member(id);
+    member.options = { ...member.options, ...changes };
+    if (changes.isNew) member.stored = { term: 0, votedFor: undefined, isNew: true };
     const { make = (start: ElectorOptions) => new Elector(start), draw = 0, writeMs = 0, ...options } = member.options;
     member.starts += 1;
     this.transcript.tell(`${id} starts`);
@@ -96,8 +98,8 @@ export class Cluster {
     member.disk = new Disk({
       timeline: this.#timeline,
       fate: () => ({ lastsMs: writeMs, fails: false, isStored: true }),
-      store: ({ term, votedFor, isNew }) => {
-        member.stored = { term, votedFor, isNew };
+      store: ({ term, votedFor, isNew, grantMs }) => {
+        member.stored = { term, votedFor, isNew, grantMs };
       },
       carry: (sending) => this.#carry(member, sending),
       ended: (end) => this.#handle(member, end),

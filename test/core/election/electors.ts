@@ -37,6 +37,8 @@ export interface SubjectOptions extends Partial<Omit<ElectionOptions, 'cluster'>
   readonly term?: Term;
   readonly votedFor?: string;
   readonly isNew?: boolean;
+  /** Default: the log was written with the same timings. */
+  readonly storedGrantMs?: number;
   readonly incarnation?: number;
   /** All that the generator ever draws, or what it draws next; by default 0, which gives the shortest of all waits. */
   readonly draw?: number | (() => number);
@@ -67,7 +69,12 @@ export class Subject {
       settings: settle(parseNodeId(id), { ...options, cluster }),
       rng: drawing(options.draw ?? 0),
       incarnation: options.incarnation ?? incarnationOf(id),
-      recovered: { term: options.term ?? 4, votedFor: options.votedFor, isNew: options.isNew ?? false },
+      recovered: {
+        term: options.term ?? 4,
+        votedFor: options.votedFor,
+        isNew: options.isNew ?? false,
+        grantMs: options.storedGrantMs ?? options.timings?.electionTimeoutMinMs ?? 500,
+      },
     });
   }
 
@@ -265,6 +272,7 @@ export interface AnswerFields {
   readonly retryAfterMs?: number;
   readonly leastTerm?: Term;
   readonly standsBy?: boolean;
+  readonly grantMs?: number;
   readonly incarnation?: number;
 }
 
@@ -291,6 +299,7 @@ function answer(fields: AnswerFields, verdict: { readonly preVote: boolean; read
     kind: 'voteResponse',
     ...verdict,
     standsBy,
+    ...(standsBy && { grantMs: fields.grantMs ?? 500 }),
     term,
     voter: parseNodeId(voter),
     incarnation,
@@ -337,9 +346,11 @@ export function heartbeatResponse(fields: {
   readonly priority?: number;
   readonly incarnation?: number;
   readonly newLog?: boolean;
+  readonly grantMs?: number;
 }): HeartbeatResponse {
   const { term, voter = 'a', round = 1, priority = 1, newLog = false, incarnation = incarnationOf(voter) } = fields;
-  return { kind: 'heartbeatResponse', term, voter: parseNodeId(voter), round, incarnation, priority, newLog };
+  const { grantMs = 500 } = fields;
+  return { kind: 'heartbeatResponse', term, voter: parseNodeId(voter), round, incarnation, priority, newLog, grantMs };
 }
 
 export function timeoutNow(fields: { readonly term: Term; readonly leader?: string }): TimeoutNow {
@@ -348,8 +359,8 @@ export function timeoutNow(fields: { readonly term: Term; readonly leader?: stri
 
 // ------------------------------------------------------------------ effects
 
-export function persist(term: Term, votedFor?: string, { isNew = false }: { readonly isNew?: boolean } = {}): Effect {
-  return { kind: 'persist', write: expect.any(Number), term, votedFor, isNew };
+export function persist(term: Term, votedFor?: string, { isNew = false, grantMs = 500 } = {}): Effect {
+  return { kind: 'persist', write: expect.any(Number), term, votedFor, isNew, grantMs };
 }
 
 export function broadcast(message: Message): Effect {

@@ -90,7 +90,7 @@ test('a vote whose write has failed is never sent, and is written again when the
   receive(voteRequest(1));
   expect(step({ kind: 'logFailed' })).toMatchObject([{ kind: 'report', code: 'LOG_WRITE_FAILED' }]);
   expect(step({ kind: 'logReopened', log: recoveredLogOf(A, ONE_ENTRY) })).toEqual([
-    { kind: 'write', write: 1, records: [{ kind: 'hardState', term: 2, votedFor: B }] },
+    { kind: 'write', write: 1, records: [{ kind: 'hardState', term: 2, votedFor: B, grantMs: 500 }] },
   ]);
   expect(step({ kind: 'written', write: 1 })).toEqual([]);
 });

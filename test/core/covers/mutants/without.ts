@@ -5,10 +5,11 @@ import { Beats } from '../../../../src/core/covers/beats.js';
 import { CoverEpoch, type EpochOptions } from '../../../../src/core/covers/epoch.js';
 import { EpochRecord } from '../../../../src/core/covers/epoch-record.js';
 import type { BeatAnswer, EpochName } from '../../../../src/core/covers/messages.js';
-import type { ReceivedCover } from '../../../../src/core/election/cover-port.js';
+import type { BeatSupport, ReceivedCover } from '../../../../src/core/election/cover-port.js';
 import { CoverRole, type StandingAnswer } from '../../../../src/core/election/cover-role.js';
 import { ELECTOR_PARTS, type ElectorParts } from '../../../../src/core/election/elector.js';
-import { type FollowerProgress, LeaderState } from '../../../../src/core/election/leader-state.js';
+import type { FollowerProgress } from '../../../../src/core/election/follower-progress.js';
+import { LeaderState } from '../../../../src/core/election/leader-state.js';
 import { VoterState } from '../../../../src/core/election/voter-state.js';
 import { HOST_PARTS, type HostParts } from '../cover-host.js';
 
@@ -43,8 +44,8 @@ class RecordThatCountsFirst extends EpochRecord {
 
 export const COUNTS_BEFORE_NOTICES = withBeats(
   class extends Beats {
-    protected override createRecord(voter: NodeId, name: EpochName, sent: Instant): EpochRecord {
-      return new RecordThatCountsFirst(voter, name, sent, this);
+    protected override createRecord(voter: NodeId, name: EpochName, first: BeatSupport): EpochRecord {
+      return new RecordThatCountsFirst(voter, name, first, this);
     }
   },
 );

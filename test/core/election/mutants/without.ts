@@ -20,10 +20,10 @@ import {
   type ElectorOptions,
   type ElectorParts,
 } from '../../../../src/core/election/elector.js';
+import type { ResponseResult } from '../../../../src/core/election/follower-progress.js';
 import { FollowerRole } from '../../../../src/core/election/follower-role.js';
 import type { Input } from '../../../../src/core/election/inputs.js';
 import { LeaderRole } from '../../../../src/core/election/leader-role.js';
-import type { ResponseResult } from '../../../../src/core/election/leader-state.js';
 import { LeaderState } from '../../../../src/core/election/leader-state.js';
 import type { Settings } from '../../../../src/core/election/options.js';
 import { SenderCheck } from '../../../../src/core/election/sender-check.js';

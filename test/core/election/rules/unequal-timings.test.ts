@@ -1,0 +1,91 @@
+// Rules 7 and 8: the duration of a grant travels with it, and is stored.
+import { describe, expect, test } from 'vitest';
+import { Cluster } from '../cluster.js';
+import {
+  elected,
+  heartbeat,
+  heartbeatResponse,
+  LEASE_MS,
+  leader,
+  leaderKnown,
+  persist,
+  preVoteRefusal,
+  preVoteRequest,
+  send,
+  started,
+} from '../electors.js';
+
+const leftMs = ({ elector, instant }) => elector.leaseLeftMs(instant);
+
+describe('a leader with the default timings', () => {
+  test.each([
+    ['a shorter grant', 250, LEASE_MS / 2],
+    ['a longer grant', 3_000, LEASE_MS],
+    ['a grant of unknown duration', undefined, LEASE_MS],
+  ])('takes no more than is safe from %s', (_what, grantMs, leaseMs) => {
+    const subject = elected();
+    subject.hears({ ...heartbeatResponse({ term: 5, voter: 'b' }), grantMs });
+    expect(leftMs(subject)).toBeCloseTo(leaseMs);
+  });
+
+  test('keeps the lease that it has when a voter returns with a shorter grant, which does not back that lease', () => {
+    const subject = leader();
+    subject.wakesUntil(600);
+    subject.hears(heartbeatResponse({ term: 5, voter: 'b', round: 2, incarnation: 7, grantMs: 100 }));
+    expect(leftMs(subject)).toBeCloseTo(LEASE_MS - 100);
+    expect(subject.elector.heartbeats.isBackedBy('b')).toBe(false);
+    expect(subject.nextDeadlineMs).toBeCloseTo(620);
+  });
+});
+
+describe('a leader whose heartbeat interval exceeds the timeout of its voters', () => {
+  const SLOW = { timings: { electionTimeoutMinMs: 10_000, electionTimeoutMaxMs: 20_000, heartbeatIntervalMs: 2_000 } };
+
+  function ledBySlowNode() {
+    const cluster = new Cluster({ nodes: { a: SLOW, b: {}, c: {} } }).startAll().runTo(2_000);
+    return cluster.command(cluster.leaders[0], { kind: 'transfer', to: 'a' }).runTo(2_100);
+  }
+
+  test('sends heartbeats often enough to keep its term', () => {
+    const cluster = ledBySlowNode();
+    const { term } = cluster.elector('a');
+    expect([cluster.runTo(30_000).leaders, cluster.elector('a').term]).toEqual([['a'], term]);
+  });
+
+  test.each([
+    ['has the same timings', (cluster) => cluster.start('c', SLOW)],
+    ['stays down', (cluster) => cluster],
+  ])('returns to its own timings when the last of them %s', (_what, change) => {
+    const cluster = change(ledBySlowNode().kill('b').start('b', SLOW).runTo(3_000).kill('c')).runTo(6_000);
+    const { leaseMs, intervalMs } = cluster.elector('a').heartbeats;
+    expect([leaseMs, intervalMs]).toEqual([expect.closeTo(20 * LEASE_MS), 2_000]);
+  });
+});
+
+describe('a restarted voter', () => {
+  test('stores a longer duration once, before its first grant', () => {
+    const subject = started({ storedGrantMs: 100 });
+    const response = (round, after) => ({ ...send('b', heartbeatResponse({ term: 4, round })), after });
+    expect(subject.hears(heartbeat({ term: 4 }))).toEqual([persist(4), response(1, 1), leaderKnown('b', 4)]);
+    expect(subject.hears(heartbeat({ term: 4, round: 2 }))).toEqual([response(2, 0)]);
+  });
+
+  test('stores a shorter duration only when the former one has passed', () => {
+    const subject = started({ storedGrantMs: 3_000 });
+    const writesIn = (effects) => effects.filter(({ kind }) => kind === 'persist');
+    expect(writesIn(subject.hears(heartbeat({ term: 5 })))).toEqual([persist(5, undefined, { grantMs: 3_000 })]);
+    expect(writesIn(subject.wakesUntil(2_999))).toEqual([]);
+    expect(writesIn(subject.wakesUntil(3_000))).toEqual([persist(5)]);
+  });
+
+  test.each([
+    [3_000, 3_000],
+    ['3000', 3_000],
+    [3_000n, 3_000],
+    [Number.NaN, 500],
+  ])('whose storage returns the duration %o waits %i ms', (storedGrantMs, retryAfterMs) => {
+    expect(started({ storedGrantMs }).hears(preVoteRequest({ term: 5 }))).toEqual([
+      send('b', preVoteRefusal({ term: 4, retryAfterMs })),
+    ]);
+  });
+});
