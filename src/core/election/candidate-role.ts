@@ -1,4 +1,4 @@
-import type { Instant } from '../../base/instants.js';
+import { type Instant, isPast } from '../../base/instants.js';
 import type { PreVoteRequest, VoteRequest, VoteResponse } from '../../base/messages.js';
 import type { ChangeReason } from '../../base/states.js';
 import { Candidacy } from './candidacy.js';
@@ -6,6 +6,9 @@ import { DUE } from './effects.js';
 import type { ElectionState } from './election-state.js';
 import type { InputContext } from './inputs.js';
 import type { LeaderRole } from './leader-role.js';
+
+/** The longest election timeout of Go graft, which cannot be configured. */
+const GO_TIMEOUT_MAX_MS = 1_000;
 
 /** A candidate or pre-candidate requests votes and counts them (rules 2, 5 and 6). */
 export class CandidateRole {
@@ -26,7 +29,9 @@ export class CandidateRole {
       if (!state.leading) state.loseLeadership(reason, at);
       return;
     }
-    if (!this.mayCampaign()) {
+    if (reason === 'electionTimeout' && !isPast(state.yieldsUntilMs, at.nowMs)) {
+      state.deadlines.set(DUE.election, at.nowMs + state.randomTimeoutMs());
+    } else if (!this.mayCampaign()) {
       if (voterState.term >= Number.MAX_SAFE_INTEGER) {
         const text = `term ${voterState.term} is the last one: this cluster can never elect another leader`;
         state.outbox.report('TERM_EXHAUSTED', text);
@@ -255,6 +260,11 @@ export class CandidateRole {
         this.#becomePreCandidate('newerTerm', at.nowMs + state.requestDelayMs(), at);
       }
       return;
+    }
+    if (role === 'candidate' && response.voter === undefined && response.term < voterState.term) {
+      // A Go peer has rejected this node's position without adopting its term, and can only win by counting past it. All
+      // lagging nodes together, fewer than half of the cluster, must raise the term more slowly than it does (rule 15).
+      state.yieldsUntilMs = at.nowMs + (state.electorate.size - 1) * GO_TIMEOUT_MAX_MS;
     }
     if (candidacy === undefined || response.round !== candidacy.request.round || response.voter === undefined) return;
     if (response.leastTerm > candidacy.request.term) {

@@ -97,6 +97,8 @@ export class ElectionState {
   receivedRound = 0;
   /** Elections lost since the last contact with a leader. */
   lossesInRow = 0;
+  /** Until then, no election timeout starts a campaign, so that a Go peer can catch up with the term (rule 15). */
+  yieldsUntilMs: number | undefined;
 
   constructor(
     { settings, rng, incarnation, location = UNKNOWN_LOCATION, recovered }: ElectorOptions,
