@@ -1,5 +1,6 @@
 import { MAX_FIRST_TERM } from '../../core/election/options.js';
 import { NodeMetrics, type Watched } from '../../metrics/index.js';
+import { ElectorShell } from '../../node/elector-shell.js';
 import { Node } from '../../node/node.js';
 import type { Command, CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
@@ -10,7 +11,7 @@ import { serveMetrics } from '../http/status-server.js';
 import { findProgram } from './find-program.js';
 import type { Margins } from './guard/watchdog.js';
 import { type JoinOptions, ProgramRun } from './program-run.js';
-import { PROGRAM_FLAGS, readMarginFlags } from './run-flags.js';
+import { fitMargins, PROGRAM_FLAGS, readMarginFlags } from './run-flags.js';
 import { RunLog } from './run-log.js';
 import { readScheduleFlags, SCHEDULE_DETAILS, SCHEDULE_FLAGS } from './schedule-flags.js';
 import type { Participant } from './supervisor.js';
@@ -80,7 +81,7 @@ async function joinCluster(
 ): Promise<Participant> {
   const { flags } = call;
   const cluster = readClusterFlags(flags);
-  const node = await Node.start({
+  const shell = await ElectorShell.start({
     ...options,
     cluster,
     id: flags.required('id'),
@@ -91,12 +92,15 @@ async function joinCluster(
     rpc: await createDriver(call, 'run'),
     logger: log.logger,
   });
+  const node = Node.over(shell);
+  const { elector } = shell;
+  const configuredMs = elector.settings.leaseMs;
   metrics?.watch(node);
   node.on('leaderChange', ({ leader, term }) => log.note({ what: 'leader', leader, term }));
   return {
     electionOf: () => ({
       env: { GRAFT_NODE_ID: node.id, GRAFT_CLUSTER: cluster.name },
-      margins: () => margins,
+      margins: () => fitMargins(margins, { configuredMs, currentMs: elector.heartbeats?.leaseMs ?? configuredMs }),
       leaseLeftMs: () => node.status().leaseLeftMs,
       onDeposed: (callback) => node.on('deposed', callback),
       stepDown: () => node.stepDown(),

@@ -139,7 +139,7 @@ function participantOf({ pool, candidacy, log, marginsOf }: ParticipantOptions):
       const env = { GRAFT_POOL: pool.name, GRAFT_ELECTION: election, GRAFT_MEMBER: pool.member };
       return {
         env: shard === undefined ? env : { ...env, GRAFT_SHARD: String(shard) },
-        margins: () => marginsOf(pool.status().leaseMs),
+        margins: () => marginsOf(leases.durationMs),
         leaseLeftMs: () => leases.leftMs(election),
         onDeposed: (callback) =>
           pool.on('deposed', (lost) => {
@@ -166,6 +166,7 @@ const STATUS_CACHE_MS = 10;
 class PoolLeases {
   readonly #pool: Pick<Pool, 'status'>;
   #cachedMs = Number.NEGATIVE_INFINITY;
+  #durationMs = 0;
   #leftMs: ReadonlyMap<string, number> = new Map();
 
   constructor(pool: Pick<Pool, 'status'>) {
@@ -175,10 +176,20 @@ class PoolLeases {
   /** The time left on the lease, never overestimated; 0 if this instance does not lead the election. */
   leftMs(election: string): number {
     const nowMs = performance.now();
-    if (nowMs - this.#cachedMs >= STATUS_CACHE_MS) {
-      this.#cachedMs = nowMs;
-      this.#leftMs = new Map(this.#pool.status().elections.map((each) => [each.election, each.leaseLeftMs]));
-    }
+    this.#refresh(nowMs);
     return Math.max(0, (this.#leftMs.get(election) ?? 0) - (nowMs - this.#cachedMs));
+  }
+
+  get durationMs(): number {
+    this.#refresh(performance.now());
+    return this.#durationMs;
+  }
+
+  #refresh(nowMs: number): void {
+    if (nowMs - this.#cachedMs < STATUS_CACHE_MS) return;
+    const { elections, leaseMs } = this.#pool.status();
+    this.#cachedMs = nowMs;
+    this.#durationMs = leaseMs;
+    this.#leftMs = new Map(elections.map((each) => [each.election, each.leaseLeftMs]));
   }
 }

@@ -43,6 +43,19 @@ export function marginsOnJetstream(leaseMs: number): Margins {
   return { warnMs: Math.max(MIN_KILL_MS, leaseMs * 0.15), killMs: Math.max(MIN_KILL_MS, leaseMs * 0.1) };
 }
 
+/**
+ * Fits the margins to a lease that a voter with shorter timings has cut down (rule 8). The configured ones could exceed
+ * that whole lease, and the program would never run.
+ */
+export function fitMargins(
+  margins: Margins,
+  lease: { readonly configuredMs: number; readonly currentMs: number },
+): Margins {
+  if (lease.currentMs >= lease.configuredMs) return margins;
+  const limits = defaultMargins(lease.currentMs);
+  return { warnMs: Math.min(margins.warnMs, limits.warnMs), killMs: Math.min(margins.killMs, limits.killMs) };
+}
+
 /** @throws UsageError if the margins leave no time to kill the program, or would stop it in a healthy cluster. */
 export function readMarginFlags(flags: FlagValues, timings: Partial<Timings>): Margins {
   const { electionTimeoutMinMs, maxClockDrift, heartbeatIntervalMs } = { ...DEFAULT_TIMINGS, ...timings };

@@ -61,7 +61,7 @@ export interface ProgramLeadership extends Leadership {
 interface ProgramElection {
   /** The environment variables for the program, besides `GRAFT_TERM`. */
   readonly env: Readonly<Record<string, string>>;
-  /** Returns how long before the end of the lease the program has to end. Called at each start of the program. */
+  /** Returns how long before the end of the lease the program has to end. It follows the duration of the lease. */
   readonly margins: () => Margins;
   /** The time left on the lease; 0 unless this participant leads. */
   readonly leaseLeftMs: () => number;
@@ -240,7 +240,9 @@ export class Supervisor {
     const healthyAtMs = performance.now() + HEALTHY_RUN_MS;
     const feed = new Ticker(FEED_EVERY_MS, () => {
       if (!isLeader()) return;
-      program.renew(leaseEnd());
+      // Read first, so that the margins of a longer lease never meet the end of a shorter one.
+      const margins = election.margins();
+      program.renew(leaseEnd(), margins);
       if (performance.now() >= healthyAtMs) this.#failedRuns.reset();
       setFailing(this.#failedRuns.isFailing || program.isGuardSilent);
     });

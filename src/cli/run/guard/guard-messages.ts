@@ -14,8 +14,9 @@ export interface RunSpec {
 /** Identifies one run of a program, so that one guard can manage many. */
 export type RunNumber = number;
 
-interface RenewedRun {
+export interface RenewedRun {
   readonly run: RunNumber;
+  readonly margins: Margins;
   readonly leaseEnd: ProgramLeaseEnd;
 }
 

@@ -3,15 +3,15 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { GraftError } from '../../../base/errors.js';
 import { deferred } from '../../../runtime/deferred.js';
-import type { FromGuard, ProgramEnd, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
-import { type ProgramLeaseEnd, signalGroup, Watchdog } from './watchdog.js';
+import type { FromGuard, ProgramEnd, RenewedRun, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
+import { type Margins, type ProgramLeaseEnd, signalGroup, Watchdog } from './watchdog.js';
 
 /** The guard process, as the supervisors of its programs see it. */
 export class GuardProcess {
   readonly #child: ChildProcess;
   readonly #runs = new Map<RunNumber, (event: RunEvent) => void>();
   /** Lease renewals that have not been sent yet. */
-  readonly #renewed = new Map<RunNumber, ProgramLeaseEnd>();
+  readonly #renewed = new Map<RunNumber, RenewedRun>();
   #lastRun: RunNumber = 0;
   #isSending = false;
   #lastMessageMs = performance.now();
@@ -69,15 +69,15 @@ export class GuardProcess {
    * Sends a renewed lease to the guard. While a message is in flight only the newest end of each lease is kept:
    * otherwise a stopped guard would make the queue grow.
    */
-  renew(run: RunNumber, leaseEnd: ProgramLeaseEnd): void {
-    this.#renewed.set(run, leaseEnd);
+  renew(renewed: RenewedRun): void {
+    this.#renewed.set(renewed.run, renewed);
     this.#sendLeases();
   }
 
   #sendLeases(): void {
     if (this.#isSending || this.#renewed.size === 0) return;
     this.#isSending = true;
-    const runs = [...this.#renewed].map(([run, leaseEnd]) => ({ run, leaseEnd }));
+    const runs = [...this.#renewed.values()];
     this.#renewed.clear();
     this.#child.send({ kind: 'leases', runs } satisfies ToGuard, () => {
       this.#isSending = false;
@@ -157,9 +157,9 @@ export class GuardedProgram {
     return Math.min(this.#guard.silentMs, performance.now() - this.#begunMs) > SILENCE_MS;
   }
 
-  renew(leaseEnd: ProgramLeaseEnd): void {
-    this.#watchdog.renew(leaseEnd);
-    this.#guard.renew(this.#run, leaseEnd);
+  renew(leaseEnd: ProgramLeaseEnd, margins: Margins): void {
+    this.#watchdog.renew(leaseEnd, { ...margins, warnMs: 0 });
+    this.#guard.renew({ run: this.#run, leaseEnd, margins });
   }
 
   /** Asks the program to end within its grace period. */

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
-import type { FromGuard, ProgramEnd, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
-import { type ProgramLeaseEnd, signalGroup, Watchdog } from './watchdog.js';
+import type { FromGuard, ProgramEnd, RenewedRun, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
+import { signalGroup, Watchdog } from './watchdog.js';
 
 const ALIVE_EVERY_MS = 1_000;
 
@@ -37,8 +37,8 @@ class GuardedRun {
     });
   }
 
-  renew(leaseEnd: ProgramLeaseEnd): void {
-    this.#watchdog.renew(leaseEnd);
+  renew({ leaseEnd, margins }: RenewedRun): void {
+    this.#watchdog.renew(leaseEnd, margins);
   }
 
   terminate(graceMs: number): void {
@@ -90,7 +90,7 @@ class Guard {
         this.#start(message.run, message.spec);
         return;
       case 'leases':
-        for (const { run, leaseEnd } of message.runs) this.#runs.get(run)?.renew(leaseEnd);
+        for (const renewed of message.runs) this.#runs.get(renewed.run)?.renew(renewed);
         this.#sendAlive();
         return;
       case 'terminate':

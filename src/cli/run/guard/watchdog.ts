@@ -30,12 +30,14 @@ export class Watchdog {
   readonly #now: typeof readClocks;
   readonly #ticker: Ticker;
   #leaseEnd: ProgramLeaseEnd;
+  #margins: Margins;
   #endByMs = Number.POSITIVE_INFINITY;
   #isTerminating = false;
 
   constructor(options: WatchdogOptions) {
     this.#options = options;
     this.#leaseEnd = options.leaseEnd;
+    this.#margins = options.margins;
     this.#now = options.now ?? readClocks;
     this.#ticker = new Ticker(CHECK_EVERY_MS, () => this.check());
   }
@@ -45,8 +47,12 @@ export class Watchdog {
     return this.#isTerminating;
   }
 
-  /** Extends the lease. An earlier end comes from a stale message, and is ignored. */
-  renew(leaseEnd: ProgramLeaseEnd): void {
+  /**
+   * Extends the lease. An earlier end comes from a stale message, and is ignored. The margins change with the duration
+   * of the lease, when voters change their timings.
+   */
+  renew(leaseEnd: ProgramLeaseEnd, margins = this.#margins): void {
+    this.#margins = margins;
     if (leaseEnd.monotonicMs > this.#leaseEnd.monotonicMs) this.#leaseEnd = leaseEnd;
   }
 
@@ -60,7 +66,7 @@ export class Watchdog {
 
   /** Does what is due at this instant. */
   check(): DueAction {
-    const { margins } = this.#options;
+    const margins = this.#margins;
     const action = dueActionOf({ leaseEnd: this.#leaseEnd, margins, endByMs: this.#endByMs }, this.#read());
     if (action === 'kill') this.#options.kill();
     else if (action === 'terminate' && !this.#isTerminating) this.terminate();
