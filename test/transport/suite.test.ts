@@ -2,7 +2,7 @@
 import { AssertionError } from 'node:assert';
 import type { EventEmitter } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { type DriverCapabilities, describeRpcDriver, MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import type { RpcDriver } from '../../src/transport/index.js';
 import * as broken from './minimal/broken-drivers.js';
@@ -35,6 +35,7 @@ describeRpcDriver({
 describe('a driver that breaks the contract fails the case for it', () => {
   const breaks: readonly (readonly [BrokenDriver, string])[] = [
     [broken.DropsResponses, 'every field of a voteResponse arrives'],
+    [broken.DropsResponses, 'a driver gets a warning unless it carries'],
     [broken.DropsOneInAThousand, '2,000 messages sent in one go arrive'],
     [broken.RepeatsEverything, 'no message arrives twice'],
     [broken.SwapsNeighbours, 'messages of one node arrive in the order'],
@@ -92,6 +93,22 @@ describe('a driver that breaks the contract fails the case for it', () => {
 });
 
 describe('the suite names the mistake of the driver', () => {
+  class DropsGrants extends broken.Wrapped {
+    override send(to, message) {
+      super.send(to, { ...message, grantMs: undefined });
+    }
+  }
+
+  test.each([
+    { Driver: broken.Wrapped, warnings: 0 },
+    { Driver: DropsGrants, warnings: 2 },
+  ])('$Driver.name passes, with $warnings warnings about grantMs', async ({ Driver, warnings }) => {
+    using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const cases = collect((hub) => new Driver(hub), {});
+    await cases.find(({ title }) => title.includes('lease grant')).run();
+    expect(warning).toHaveBeenCalledTimes(warnings);
+  });
+
   test('a driver whose init never resolves fails at the limit, and does not hang', async () => {
     class NeverOpens extends broken.Wrapped {
       override init(): Promise<void> {

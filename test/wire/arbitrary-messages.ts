@@ -57,6 +57,7 @@ export const arbitraryMessages = {
       term,
       granted: fc.boolean(),
       standsBy: fc.boolean(),
+      grantMs: fc.integer({ min: 1, max: 600_000 }),
       voter: id,
       incarnation: integer,
       round: integer,
@@ -101,6 +102,7 @@ export const arbitraryMessages = {
     incarnation: integer,
     priority: fc.nat({ max: 255 }),
     newLog: fc.boolean(),
+    grantMs: fc.integer({ min: 1, max: 600_000 }),
   }),
   timeoutNow: record({
     kind: fc.constant('timeoutNow' as const),

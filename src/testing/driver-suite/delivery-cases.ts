@@ -1,5 +1,7 @@
 import assert from 'node:assert';
+import { GraftError } from '../../base/errors.js';
 import type { MessageKind } from '../../base/messages.js';
+import { warn } from '../../runtime/warnings.js';
 import { warmUpDriver } from '../../transport/rpc-driver.js';
 import type { Bench, DriverCase, RecordingPeer } from './bench.js';
 import { heartbeat, isSame, roundOf, SAMPLES, voteRequest, voteResponse } from './samples.js';
@@ -144,6 +146,23 @@ export const CONTENT_CASES: readonly DriverCase[] = [
       },
     }),
   ),
+  {
+    title: 'a driver gets a warning unless it carries the duration of a lease grant',
+    async run(bench) {
+      const [from, to] = [await bench.join({ id: 'sender' }), await bench.join({ id: 'receiver' })];
+      for (const sample of [{ ...voteResponse(1), standsBy: true }, ...SAMPLES.heartbeatResponse.slice(0, 1)]) {
+        const message = { ...sample, grantMs: 3_000 };
+        const hasArrived = (): boolean => to.received.some(({ kind }) => kind === message.kind);
+        await bench.attempt(() => from.driver.send(to.id, message), hasArrived, message.kind);
+        if (to.hasReceived(message)) continue;
+        // A driver with its own encoding may be older than the field, and has to keep passing.
+        const text =
+          `the driver does not carry grantMs in a ${message.kind}, so nodes with different timings can lead at once: ` +
+          'add the field, or use encodeFrame and decodeFrame';
+        warn(new GraftError('DRIVER_FAILED', text));
+      }
+    },
+  },
   {
     title: 'binary positions arrive unchanged: empty, one zero, every byte value, the largest',
     async run(bench) {

@@ -194,6 +194,21 @@ export const STORAGE_CASES: readonly StorageCase[] = [
     },
   },
   {
+    title: 'a storage gets a warning unless it keeps the duration of lease grants',
+    async run(subject) {
+      let user = await LogUser.open(subject.storage);
+      await user.write({ kind: 'hardState', term: 1, votedFor: voter, grantMs: 3_000 });
+      user = await reopened(user, subject);
+      const { grantMs } = user.log.hardState;
+      await user.log.close();
+      if (grantMs === 3_000) return;
+      const text =
+        'the LogStorage drops grantMs from the hard state, so a restart with shorter timings can break a lease: ' +
+        'store it with term and vote';
+      warn(new GraftError('INVALID_OPTION', text));
+    },
+  },
+  {
     title: 'dropPrefix keeps every entry after the given one, and can be repeated',
     async run(subject) {
       let user = await LogUser.open(subject.storage);

@@ -70,3 +70,15 @@ test.each([[[]], [['isHeld']], [['former', 'lineage', 'isHeld', 'isReplaced', 'q
     expect(named).toEqual(fields);
   },
 );
+
+test.each([false, true])('a storage passes, and gets a warning if it drops grantMs: %s', async (drops) => {
+  using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const { storage } = simulated();
+  const open = async (ports) => {
+    const log = await storage.open(ports);
+    if (drops) delete log.hardState.grantMs;
+    return log;
+  };
+  await STORAGE_CASES.find(({ title }) => title.includes('lease grants')).run({ storage: { open } });
+  expect(warning).toHaveBeenCalledTimes(Number(drops));
+});
