@@ -16,6 +16,7 @@ import { checkGrpc, prepareGrpc } from './package/grpc.mjs';
 import { checkInstalls, prepareInstalls } from './package/install.mjs';
 import { checkAsNewcomer, prepareNewcomer } from './package/newcomer.mjs';
 import { checkRecipes, prepareRecipes } from './package/recipes.mjs';
+import { checkRollingTimings, prepareRollingTimings } from './package/rolling-timings.mjs';
 import { checkSuccessors, prepareSuccessors } from './package/successors.mjs';
 import { checkTypes, prepareTypes } from './package/types.mjs';
 import { project } from './package/user-project.mjs';
@@ -29,6 +30,7 @@ const PARTS = {
   grpc: [prepareGrpc, checkGrpc],
   newcomer: [prepareNewcomer, checkAsNewcomer],
   recipes: [prepareRecipes, checkRecipes],
+  'rolling-timings': [prepareRollingTimings, checkRollingTimings],
   // Last, since it installs in the background until it is checked.
   install: [prepareInstalls, checkInstalls],
 };
