@@ -1,6 +1,6 @@
 // `npm run build`: makes dist/ as it is published. Each entry point is bundled, with shared chunks, as ES modules and,
-// in dist/cjs, as CommonJS. Functions keep their names and line breaks, and a comment names the source file of each part,
-// so stack traces can be read without source maps.
+// in dist/cjs, as CommonJS. The code keeps its names and indentation, and a comment names the source file of each part,
+// so it can be debugged without source maps.
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative, resolve, sep } from 'node:path';
@@ -50,7 +50,6 @@ await writeDeclarations();
 await bundle([...ENTRIES, ...PROGRAMS], {
   dir: dist,
   format: 'esm',
-  plugins: [shortenPrivateFields(), dropBlanks()],
   codeSplitting: sharedChunks(['thread/user/threaded-node', 'chunks/cli']),
 });
 await bundle([GUARD], { dir: dist, format: 'esm' });
@@ -61,7 +60,6 @@ await bundle(ENTRIES, {
   exports: 'named',
   strict: true,
   dynamicImportInCjs: false,
-  plugins: [inlineRuntime(), shortenPrivateFields(), dropBlanks()],
   codeSplitting: sharedChunks([]),
 });
 write('cjs/package.json', '{ "type": "commonjs" }\n');
@@ -87,9 +85,7 @@ async function writeDeclarations() {
   await rollUp(everything, rolledUp);
   // Only the types of the HTTP and gRPC drivers need @types/node. Projects that use another entry point must compile without it.
   const optional = '// @ts-ignore: optional, for the HTTP and gRPC drivers\n$&';
-  const declarations = readFileSync(rolledUp, 'utf8').replace(/^(?: {4})+/gm, (indent) =>
-    '\t'.repeat(indent.length / 4),
-  );
+  const declarations = readFileSync(rolledUp, 'utf8');
   write('cjs/declarations.d.ts', declarations.replace(/^import .* from 'node:/gm, optional));
   for (const entry of ENTRIES) {
     const text = readFileSync(join(scratch, `${entry}.d.ts`), 'utf8');
@@ -144,13 +140,7 @@ async function bundle(entries, output) {
     resolve: { extensionAlias: { '.js': ['.ts'] } },
     external: (name) =>
       name.startsWith('node:') || (name !== 'croner' && PACKAGES.some((each) => `${name}/`.startsWith(`${each}/`))),
-    plugins: [
-      inlineCroner(),
-      serveBundledPage(),
-      relocateUrls(output.dir),
-      dropCommandFacades(),
-      compactChunkExports(),
-    ],
+    plugins: [inlineCroner(), serveBundledPage(), relocateUrls(output.dir)],
   });
   await build.write({
     chunkFileNames: ({ name }) => (name in CHUNKS ? '[name].js' : 'chunks/[name].js'),
@@ -189,22 +179,6 @@ function inlineCroner() {
   };
 }
 
-/** A shared CommonJS chunk exports hundreds of names to the other files, and each would take six lines. */
-function compactChunkExports() {
-  const GETTER =
-    /^Object\.defineProperty\(exports, ("[\w$]+"), \{\s+enumerable: true,\s+get: function\(\) \{\s+return ([\w$]+);\s+\}\s+\}\);$/gm;
-  return {
-    name: 'compact-chunk-exports',
-    generateBundle(_, chunks) {
-      for (const chunk of Object.values(chunks).filter(({ isEntry }) => !isEntry)) {
-        const code = chunk.code.replace(GETTER, '__share($1, () => $2);');
-        if (code === chunk.code) continue;
-        chunk.code = `${code}function __share(name, get) {\n\tObject.defineProperty(exports, name, { enumerable: true, get });\n}\n`;
-      }
-    },
-  };
-}
-
 /** The page's bundle contains the modules that it shares with the command, so the server has no such files to read. */
 function serveBundledPage() {
   const SHARED = /(?<=^const SHARED\b[^=]*= )\[[^\]]*\]/m;
@@ -214,94 +188,6 @@ function serveBundledPage() {
       if (id !== join(source, 'cli/dashboard/assets.ts')) return null;
       if (!SHARED.test(code)) throw new Error(`${id} has no list SHARED: update serveBundledPage()`);
       return code.replace(SHARED, '[]');
-    },
-  };
-}
-
-/** The bundler's CommonJS helpers would get a file of their own. They go into the chunk that every entry point loads. */
-function inlineRuntime() {
-  const [RUNTIME, HOME] = ['chunks/rolldown-runtime.js', 'chunks/election.js'];
-  return {
-    name: 'inline-runtime',
-    generateBundle(_, chunks) {
-      const helpers = `((exports) => {\n${chunks[RUNTIME].code}return exports;\n})(exports)`;
-      delete chunks[RUNTIME];
-      for (const [file, chunk] of Object.entries(chunks)) {
-        const load = (target) => `require("${pathFrom(file, target)}")`;
-        chunk.code = chunk.code.replace(load(RUNTIME), () => (file === HOME ? helpers : load(HOME)));
-      }
-    },
-  };
-}
-
-/** Numbers the private fields that hold data. Methods and functions keep their names, since stack traces show those. */
-function shortenPrivateFields() {
-  return {
-    name: 'shorten-private-fields',
-    async generateBundle(_, chunks) {
-      const { parseSync, Visitor } = await import('rolldown/utils');
-      for (const chunk of Object.values(chunks)) {
-        const [uses, functions, shortNames] = [[], new Set(), new Map()];
-        const noteFunction = ({ key, value }) => {
-          if (key.type === 'PrivateIdentifier' && value?.type.endsWith('FunctionExpression')) functions.add(key.name);
-        };
-        new Visitor({
-          PrivateIdentifier: (node) => uses.push(node),
-          MethodDefinition: noteFunction,
-          PropertyDefinition: noteFunction,
-        }).visit(parseSync(chunk.fileName, chunk.code).program);
-        const fields = uses.filter(({ name }) => !functions.has(name)).sort((one, other) => one.start - other.start);
-        const parts = fields.map(({ name, start }, at) => {
-          if (!shortNames.has(name)) shortNames.set(name, `#$${shortNames.size.toString(36)}`);
-          return chunk.code.slice(fields[at - 1]?.end ?? 0, start) + shortNames.get(name);
-        });
-        chunk.code = parts.join('') + chunk.code.slice(fields.at(-1)?.end ?? 0);
-      }
-    },
-  };
-}
-
-/** Drops indentation and the spaces around operators, and shortens the bundler's own names for chunks. */
-function dropBlanks() {
-  const squeeze = (code) =>
-    code
-      .replace(/\t/g, '')
-      .replace(/ ?([=,:;{}()[\]?|&<>*%]|[!+-]=) ?/g, '$1')
-      // `a - -b` needs its space.
-      .replace(/(?<![+-]) ?([+-]) (?![+-])/g, '$1')
-      .replace(/\brequire_chunks_election\b/g, '$$e')
-      .replace(/\brequire_chunks_/g, '$$');
-  return {
-    name: 'drop-blanks',
-    async generateBundle({ format }, chunks) {
-      const { parseSync, Visitor } = await import('rolldown/utils');
-      for (const chunk of Object.values(chunks)) {
-        // Bundlers take the ES modules, and need the annotations for tree shaking.
-        const code = chunk.code.replaceAll('/* @__PURE__ */ ', format === 'cjs' ? '' : '/*@__PURE__*/');
-        const { program, comments } = parseSync(chunk.fileName, code);
-        const verbatim = [...comments];
-        const keep = (node) => verbatim.push(node);
-        new Visitor({ Literal: keep, TemplateElement: keep }).visit(program);
-        verbatim.sort((one, other) => one.start - other.start).push({ start: code.length, end: code.length });
-        chunk.code = verbatim
-          .map(({ start, end }, at) => squeeze(code.slice(verbatim[at - 1]?.end ?? 0, start)) + code.slice(start, end))
-          .join('');
-      }
-    },
-  };
-}
-
-/** Each command that is imported on demand would get a file that only re-exports it from the CLI's chunk. */
-function dropCommandFacades() {
-  return {
-    name: 'drop-command-facades',
-    generateBundle(_, chunks) {
-      const cli = chunks['chunks/cli.js'];
-      for (const [file, { code }] of Object.entries(chunks)) {
-        if (!/^export \{ \w+(?:, \w+)* \} from "\.\/cli\.js";\s*$/.test(code)) continue;
-        cli.code = cli.code.replaceAll(`import("./${posix.basename(file)}")`, 'import("./cli.js")');
-        delete chunks[file];
-      }
     },
   };
 }

@@ -68,6 +68,11 @@ export async function checkAlone(user) {
       [],
     );
   });
+  await check('the published code keeps its indentation and the names of private fields', async () => {
+    const scripts = (await user.node('loaded.mjs')).split('\n').filter((url) => url.includes('/graft-election/dist/'));
+    const code = scripts.map((url) => readFileSync(fileURLToPath(url), 'utf8')).join('\n');
+    expectEqual(/^\t+this\.#clock = clock;$/m.test(code), true);
+  });
   await check('a node that was imported takes a driver that was required, and knows its errors', async () => {
     user.write('copies.mjs', BOTH_COPIES);
     expectEqual(await user.node('copies.mjs'), 'a leads; DRIVER_IN_USE\n');

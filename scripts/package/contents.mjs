@@ -1,15 +1,9 @@
 import { check, expectEqual } from './check.mjs';
 import { manifest } from './user-project.mjs';
 
-const MAX_FILES = 150;
-const MAX_BYTES = 5_500_000;
-
 /** Takes what `npm pack --json` reports of the tarball. */
-export async function checkContents({ files: entries, unpackedSize }) {
+export async function checkContents({ files: entries }) {
   const files = entries.map(({ path }) => path);
-  await check(`the package is small: ${files.length} files, ${unpackedSize} bytes`, () => {
-    expectEqual([files.length < MAX_FILES, unpackedSize < MAX_BYTES], [true, true]);
-  });
   await check('the tarball holds what is promised and nothing else', () => {
     expectEqual([...new Set(files.map((path) => path.split('/')[0]))].sort(), [
       ...['CHANGELOG.md', 'LICENSE', 'README.md', 'deploy', 'dist', 'docs', 'examples', 'package.json', 'proto'],

@@ -102,8 +102,6 @@ export function typeReport(project) {
 /** Drops the comments that say whether an item is documented, so that writing a doc comment does not change the report. */
 function compact(report) {
   const code = codeOf(report)
-    // The package indents with tabs, which API Extractor keeps after its own indentation.
-    .replace(/^ *(\t+)/gm, (_, tabs) => '    '.repeat(tabs.length))
     .replace(/ \(undocumented\)|(?<=\/\/) @public/g, '')
     .replace(/^ *\/\/( \(No @packageDocumentation.*)?\n/gm, '')
     .replace(/\n{2,}/g, '\n')
