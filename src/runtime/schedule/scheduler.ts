@@ -269,10 +269,9 @@ export class Scheduler {
 
   #showHealth(): void {
     const { problem, error, overdueMs, retryAtMs, last } = this.status();
-    // Failing work pages an operator, which is too early while a retry may still succeed.
+    // Failing work pages an operator, which is too early while a retry may still succeed and delays no other run.
     const isRetried = retryAtMs !== undefined || (last?.state === 'running' && last.attempt > 1);
-    const overdue = overdueMs === undefined ? undefined : (error ?? 'a run is overdue');
-    const reason = problem ?? overdue ?? (isRetried ? undefined : error);
+    const reason = problem ?? (isRetried && overdueMs === undefined ? undefined : error);
     if (reason === this.#failingReason) return;
     this.#failingReason = reason;
     const setFailing: SetFailing = this.#leadership.setFailing;

@@ -1,5 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
+import { shortLine } from '../../base/printable.js';
 import { encodeScheduleRecord, parseScheduleRecord, type ScheduleRecord } from '../../base/schedule.js';
 import type { Timers } from '../clock.js';
 import { ChildSignal, sleepUnlessAborted, type Waiting } from '../timeouts.js';
@@ -13,10 +14,6 @@ const MAX_CONFLICTS = 5;
 const CONFLICT_DELAY_MS = 50;
 /** A store that was written for release 0.3 may have a `VARCHAR(255)` column, which was enough then. */
 const SHORT_COLUMN = 255;
-/** After this many failed writes in a row, a longer record is written without the fields that no run depends on. */
-const SHORTEN_AFTER = 3;
-/** Enough for one run. Then the whole record is tried again, since the store may only have been down. */
-const SHORT_WRITES = 3;
 
 /** The value in the store. `record` is undefined if there is none, or if `text` is not a record. */
 export interface StoredValue {
@@ -36,8 +33,8 @@ export class StoredRecord {
   readonly #timers: Timers;
   #cached: StoredValue | undefined;
   #conflicts = 0;
-  #failedLongWrites = 0;
-  #shortWritesLeft = 0;
+  /** The length that the store is known to hold. */
+  #width = SHORT_COLUMN;
 
   constructor(name: string, store: ScheduleStore, timers: Timers) {
     this.#name = name;
@@ -56,10 +53,7 @@ export class StoredRecord {
 
   async read(stop: AbortSignal): Promise<StoredValue> {
     if (this.#cached !== undefined) return this.#cached;
-    const text: unknown = (await this.#call((waiting) => this.#store.read(this.#name, waiting), stop)) ?? undefined;
-    if (text !== undefined && typeof text !== 'string') {
-      throw new GraftError('INVALID_VALUE', `read() returned ${describe(text)}: return the string, or undefined`);
-    }
+    const text = await this.#readText(stop);
     this.latest = text === undefined ? undefined : parseScheduleRecord(text);
     this.#cached = { text, record: this.latest };
     return this.#cached;
@@ -67,18 +61,14 @@ export class StoredRecord {
 
   /** @returns false if the store holds something other than what was last read or written. */
   async write(record: ScheduleRecord, stop: AbortSignal): Promise<boolean> {
-    const [expected, whole] = [this.#cached?.text, textOf(record)];
-    const isLong = whole.length > SHORT_COLUMN;
-    if (this.#failedLongWrites >= SHORTEN_AFTER) this.#shortWritesLeft = SHORT_WRITES;
-    const text = isLong && this.#shortWritesLeft > 0 ? textOf(essentialsOf(record)) : whole;
+    let expected = this.#cached?.text;
     this.invalidate();
-    if (isLong) this.#failedLongWrites += 1;
+    if (expected !== undefined) expected = await this.#probeWidth(record, expected, stop);
+    const text = fittedText(record, this.#width);
     const isWritten: unknown = await this.#call(
       (waiting) => this.#store.replace(this.#name, expected, text, waiting),
       stop,
     );
-    if (isLong) this.#failedLongWrites = 0;
-    if (this.#shortWritesLeft > 0) this.#shortWritesLeft -= 1;
     if (typeof isWritten !== 'boolean') {
       throw new GraftError('INVALID_VALUE', `replace() returned ${describe(isWritten)}: return true or false`);
     }
@@ -102,6 +92,36 @@ export class StoredRecord {
     await sleepUnlessAborted(this.#timers, CONFLICT_DELAY_MS, stop);
   }
 
+  async #readText(stop: AbortSignal): Promise<string | undefined> {
+    const text: unknown = (await this.#call((waiting) => this.#store.read(this.#name, waiting), stop)) ?? undefined;
+    if (text !== undefined && typeof text !== 'string') {
+      throw new GraftError('INVALID_VALUE', `read() returned ${describe(text)}: return the string, or undefined`);
+    }
+    this.#width = Math.max(this.#width, text?.length ?? 0);
+    return text;
+  }
+
+  /**
+   * Finds out whether `record` fits, by padding the stored text to its length and reading that back. Trying the record itself
+   * would leave invalid JSON in a column that truncates silently, whereas losing blanks is harmless.
+   * @returns the text that the next write has to expect.
+   */
+  async #probeWidth(record: ScheduleRecord, expected: string, stop: AbortSignal): Promise<string> {
+    const bytes = Buffer.byteLength(textOf(record));
+    if (bytes <= this.#width) return expected;
+    const pad = (waiting: Waiting) => this.#store.replace(this.#name, expected, expected.padEnd(bytes), waiting);
+    // A narrow column may reject it. If the store is down instead, the next calls fail too.
+    await this.#call(pad, stop).catch(() => undefined);
+    const stored = await this.#readText(stop);
+    // Any other record may be a successor's, so the write must fail on it.
+    if (stored?.trimEnd() !== expected.trimEnd()) return expected;
+    const isTruncated = stored.length === SHORT_COLUMN && stored.endsWith(' ');
+    if (isTruncated && fittedText(record, this.#width).length > this.#width) {
+      throw new GraftError('INVALID_VALUE', `it keeps only ${SHORT_COLUMN} characters of a record: widen it to 2,048`);
+    }
+    return stored;
+  }
+
   async #call<Result>(call: (waiting: Waiting) => Promise<Result>, stop: AbortSignal): Promise<Result> {
     const timeoutMs = stop.aborted ? LAST_TRY_MS : STORE_TIMEOUT_MS;
     const child = new ChildSignal(stop.aborted ? undefined : stop);
@@ -121,8 +141,18 @@ export class StoredRecord {
   }
 }
 
-function essentialsOf(record: ScheduleRecord): ScheduleRecord {
-  return { ...record, error: undefined, gaps: undefined, lastSuccessMs: undefined, lastSkipMs: undefined };
+/** Shortens the error, and then drops the fields that no run depends on. Counts bytes, as some columns do. */
+function fittedText(record: ScheduleRecord, maxBytes: number): string {
+  let fitted = record;
+  const fits = (): boolean => Buffer.byteLength(textOf(fitted)) <= maxBytes;
+  const { error = '' } = record;
+  for (let length = error.length - 1; length > 0 && !fits(); length--) {
+    fitted = { ...record, error: shortLine(error, length) };
+  }
+  for (const field of ['error', 'gaps', 'lastSkipMs', 'lastSuccessMs'] as const) {
+    if (!fits()) fitted = { ...fitted, [field]: undefined };
+  }
+  return textOf(fitted);
 }
 
 /** A short column must reject a request itself. If that just fitted, the start of its run would not, nor any later one. */

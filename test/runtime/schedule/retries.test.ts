@@ -133,7 +133,7 @@ test('without a timeout, a hung run shows as overdue a minute after the next one
   await stage.until(79);
   expect([one.status.overdueMs, one.tasks.state, one.warnings]).toEqual([undefined, 'running', []]);
   await stage.until(200);
-  expect([one.status.overdueMs, one.tasks.state]).toEqual([180_000, 'failing']);
+  expect([one.status.overdueMs, one.tasks.state]).toEqual([180_000, 'running']);
   expect(one.warnings).toEqual([expect.stringMatching(/is overdue, since its run for \S+00:00:10.000Z has not ended/)]);
 });
 
@@ -144,13 +144,25 @@ test('the stored error is one short line without the password of a URL', async (
   expect(stage.store.record.error).toMatch(/^smtp:\/\/\*\*\*@mail x{183}…$/);
 });
 
-test('a store with a column of 255 characters, which was enough for release 0.3, still records every run', async () => {
+test.each(['latest', 'all'])(
+  'a job that succeeds but outlasts its interval is never failing: missed %s',
+  async (missed) => {
+    const stage = new Stage();
+    const one = stage.start({ pattern: every(60), missed, job: (_run, self) => self.work(200_000) }).elect();
+    for (let second = 50; second <= 650; second += 50) {
+      await stage.until(second);
+      expect(one.tasks.state).toBe('running');
+    }
+    expect(one.status.overdueMs).toBeGreaterThan(60_000);
+  },
+);
+
+test('a retry that delays the next run by a minute makes the work failing', async () => {
   const stage = new Stage();
-  const store = {
-    read: () => stage.store.read(),
-    replace: (...args) => (args[2].length > 255 ? Promise.reject(new Error('too long')) : stage.store.replace(...args)),
-  };
-  stage.start({ pattern: every(10), store, job: () => Promise.reject(new Error('x'.repeat(200))) }).elect();
-  await stage.until(45);
-  expect([stage.started, stage.store.record.last.state]).toEqual([[10, 20, 30, 40], 'failed']);
+  const job = () => Promise.reject(new Error('no mail'));
+  const one = stage.start({ pattern: every(10), retries: 1, retryDelayMs: 200_000, job }).elect();
+  await stage.until(70);
+  expect(one.tasks.state).toBe('running');
+  await stage.until(90);
+  expect(one.tasks.state).toBe('failing');
 });
