@@ -32,10 +32,13 @@ export class CacheSweeper implements CacheBudget {
     this.#timers = timers;
   }
 
-  /** An estimate of the heap that all groups take. */
-  get heapBytes(): number {
-    let bytes = 0;
-    for (const group of this.#all) bytes += group.heapBytes;
+  /** An estimate of the heap that the groups take. */
+  get heapBytes(): { readonly all: number; readonly defaultMaps: number } {
+    const bytes = { all: 0, defaultMaps: 0 };
+    for (const { heapBytes, isDefaultMap } of this.#all) {
+      bytes.all += heapBytes;
+      if (isDefaultMap) bytes.defaultMaps += heapBytes;
+    }
     return bytes;
   }
 

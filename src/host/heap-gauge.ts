@@ -57,7 +57,7 @@ export class HeapGauge {
 
   #onCollected(): void {
     if (this.#isClosed || (this.#isSmall && this.#isCollecting)) return;
-    const reading = this.#read();
+    const reading = this.read();
     // What is allocated during an incremental collection survives it, and that can be much of a small heap.
     if (this.#isSmall && !this.#isHigh && this.#options.isHigh(reading)) void this.#collect();
     else this.#publish(reading, BACKOFF.minMs);
@@ -72,7 +72,7 @@ export class HeapGauge {
     this.#isCollecting = false;
     if (this.#isClosed) return;
     const pauseMs = this.#isSmall && isCollected ? clock.nowMs() - startMs : 0;
-    this.#publish(this.#read(), Math.min(BACKOFF.maxMs, Math.max(BACKOFF.minMs, BACKOFF.pauses * pauseMs)));
+    this.#publish(this.read(), Math.min(BACKOFF.maxMs, Math.max(BACKOFF.minMs, BACKOFF.pauses * pauseMs)));
   }
 
   #publish(reading: HeapReading, backoffMs: number): void {
@@ -86,7 +86,7 @@ export class HeapGauge {
   }
 
   /** The young generation is left out, since it holds what has been allocated after the collection. */
-  #read(): HeapReading {
+  read(): HeapReading {
     const old = getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('new_'));
     const usedBytes = old.reduce((sum, space) => sum + space.space_used_size, 0);
     return { usage: usedBytes / this.#limitBytes, limitBytes: this.#limitBytes };

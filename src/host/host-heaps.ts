@@ -1,21 +1,21 @@
 import type { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
-import { SHORTAGE } from '../core/replication/disk-budget.js';
-import { type HeapShortage, type Heaps, heapFull } from '../replica/limits.js';
+import { HEAP_SHORTAGE, type HeapShortage, type Heaps, heapFull } from '../replica/limits.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Reporter } from '../runtime/reporter.js';
+import type { CacheSweeper } from './cache-sweeper.js';
 import { HeapGauge, type HeapReading } from './heap-gauge.js';
 
 /**
- * The live part of the heap at which each shortage begins. V8 starts the next collection at most halfway to the limit, so a
+ * The live part of the heap at which each shortage can begin. V8 starts the next collection at most halfway to the limit, so a
  * heap that was just below `full` is measured again before it is `exhausted`.
  */
-const USAGE = { full: 0.6, exhausted: 0.8 } as const;
+const USAGE = { tight: 0.6, full: 0.75, exhausted: 0.9 } as const;
 /**
  * Groups that take less than this share of the free heap are not what fills it, so refusing them would only break the program.
- * Their size is an estimate, which is not trusted from `maxUsage`.
+ * Their size is an estimate, which is not trusted once the heap is `exhausted`.
  */
-const SMALL_GROUPS = { share: 1 / 4, maxUsage: 0.9 } as const;
+const SMALL_GROUPS_SHARE = 1 / 4;
 /** A host with a full heap may pause for several beats, but a dead one must not block growth for good. */
 const FORGET_AFTER_MS = 10_000;
 
@@ -25,19 +25,21 @@ const FORGET_AFTER_MS = 10_000;
  */
 export class HostHeaps implements Heaps {
   readonly #clock: Clock;
-  readonly #groups: { readonly heapBytes: number };
+  readonly #groups: Pick<CacheSweeper, 'heapBytes'>;
   /** At most one entry for each other host. */
   readonly #ofPeers = new Map<NodeId, HeapShortage & { readonly atMs: number }>();
   #own: HeapShortage | undefined;
+  /** The lowest usage since the groups were last small. They cannot have added more than what lies above it. */
+  #baseUsage = 0;
   #gauge: HeapGauge | undefined;
 
-  constructor(clock: Clock, groups: { readonly heapBytes: number }) {
+  constructor(clock: Clock, groups: Pick<CacheSweeper, 'heapBytes'>) {
     this.#groups = groups;
     this.#clock = clock;
   }
 
   get ownLevel(): number {
-    return this.#own?.level ?? SHORTAGE.none;
+    return this.#own?.level ?? HEAP_SHORTAGE.none;
   }
 
   /** Starts to measure the heap, except in simulated time, where only the seed may determine an outcome. */
@@ -48,10 +50,13 @@ export class HostHeaps implements Heaps {
       this.measured(id, reading);
       if (this.ownLevel === before) return;
       const text = `the heap is ${Math.floor(100 * reading.usage)}% full`;
+      const refusing = this.ownLevel === HEAP_SHORTAGE.tight ? 'maps with the default maxBytes' : 'groups';
       if (this.#own === undefined) reporter.log('info', `${text}, and has room again`);
-      else reporter.log('warn', `${text}, so the groups of this host refuse to grow`);
+      else reporter.log('warn', `${text}, so the ${refusing} of this host refuse to grow`);
     };
-    this.#gauge = new HeapGauge({ clock: this.#clock, isHigh: (reading) => this.#isShort(reading), onUsage });
+    const isHigh = (reading: HeapReading): boolean => this.#levelOf(reading) > HEAP_SHORTAGE.none;
+    this.#gauge = new HeapGauge({ clock: this.#clock, isHigh, onUsage });
+    this.#baseUsage = this.#gauge.read().usage;
   }
 
   close(): void {
@@ -60,18 +65,26 @@ export class HostHeaps implements Heaps {
 
   /** Records the live part of this host's own heap. */
   measured(host: NodeId, reading: HeapReading): void {
-    const level = reading.usage >= USAGE.exhausted ? SHORTAGE.exhausted : SHORTAGE.full;
-    this.#own = this.#isShort(reading) ? { host, level } : undefined;
+    if (reading.usage < this.#baseUsage || isSmall(this.#groups.heapBytes.all, reading))
+      this.#baseUsage = reading.usage;
+    const level = this.#levelOf(reading);
+    this.#own = level === HEAP_SHORTAGE.none ? undefined : { host, level };
   }
 
-  #isShort({ usage, limitBytes }: HeapReading): boolean {
-    if (usage < USAGE.full) return false;
-    return usage >= SMALL_GROUPS.maxUsage || this.#groups.heapBytes >= SMALL_GROUPS.share * (1 - usage) * limitBytes;
+  #levelOf(reading: HeapReading): number {
+    const { usage } = reading;
+    if (usage < USAGE.tight) return HEAP_SHORTAGE.none;
+    if (usage >= USAGE.exhausted) return HEAP_SHORTAGE.exhausted;
+    const { all, defaultMaps } = this.#groups.heapBytes;
+    // A counter with a long log has a large estimate too, so the heap must really have grown, by as much as is left of it.
+    const hasGrown = !isSmall(all, reading) && usage - this.#baseUsage >= 1 - usage;
+    if (hasGrown && usage >= USAGE.full) return HEAP_SHORTAGE.full;
+    return isSmall(defaultMaps, reading) ? HEAP_SHORTAGE.none : HEAP_SHORTAGE.tight;
   }
 
   /** Records the shortage in a beat of another host. */
-  received(host: NodeId, level: number = SHORTAGE.none): void {
-    if (level === SHORTAGE.none) this.#ofPeers.delete(host);
+  received(host: NodeId, level: number = HEAP_SHORTAGE.none): void {
+    if (level === HEAP_SHORTAGE.none) this.#ofPeers.delete(host);
     else this.#ofPeers.set(host, { host, level, atMs: this.#clock.nowMs() });
   }
 
@@ -80,7 +93,7 @@ export class HostHeaps implements Heaps {
     if (this.#ofPeers.size === 0) return worst;
     for (const known of this.#ofPeers.values()) {
       if (this.#clock.nowMs() - known.atMs >= FORGET_AFTER_MS) this.#ofPeers.delete(known.host);
-      else if (known.level > (worst?.level ?? SHORTAGE.none) && isMember(known.host)) worst = known;
+      else if (known.level > (worst?.level ?? HEAP_SHORTAGE.none) && isMember(known.host)) worst = known;
     }
     return worst;
   }
@@ -94,4 +107,8 @@ export class HostHeaps implements Heaps {
     const shortage = this.shortageOf((host) => hosts?.includes(host) ?? true);
     return shortage && heapFull('BUSY', what, shortage);
   }
+}
+
+function isSmall(bytes: number, { usage, limitBytes }: HeapReading): boolean {
+  return bytes < SMALL_GROUPS_SHARE * (1 - usage) * limitBytes;
 }

@@ -51,6 +51,10 @@ export class ReplicaCaches implements Reclaimable {
     return REPLICA_BYTES + HEAP_PER_BYTE.snapshot * (log.snapshot?.bytes ?? 0) + recentBytes;
   }
 
+  get isDefaultMap(): boolean {
+    return this.#deps.guard.sizedState?.isDefaultMap === true;
+  }
+
   release(): void {
     const { group, queue, checksums, proposals } = this.#deps;
     group.replicator?.evict(queue.applied);

@@ -17,7 +17,9 @@ export interface DiskGuardDeps
 export interface Guard {
   /** Called after each input of the replica. */
   afterStep?(): void;
-  sizedState: { readonly bytes: number; readonly history?: { readonly bytes: number } } | undefined;
+  sizedState:
+    | { readonly bytes: number; readonly history?: { readonly bytes: number }; readonly isDefaultMap?: boolean }
+    | undefined;
   readonly budget: DiskVerdict | undefined;
   readonly isPaused: boolean;
   /** On a shared disk, the unapplied bytes of other replicas that cannot commit. The disk has measured them already. */

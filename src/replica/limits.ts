@@ -1,6 +1,5 @@
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
-import { SHORTAGE } from '../core/replication/disk-budget.js';
 import type { Clock } from '../runtime/clock.js';
 import { Permits } from '../runtime/concurrency.js';
 import { nextTurn } from '../runtime/timeouts.js';
@@ -60,6 +59,8 @@ export interface Reclaimable {
   readonly progress: number;
   /** An estimate of the heap that the replica and its state take. */
   readonly heapBytes: number;
+  /** Whether it is a map whose size the user has not limited. */
+  readonly isDefaultMap: boolean;
   /** Empties the caches. */
   release(): void;
   /** Replaces the whole log by a snapshot, if it is long enough to be worth one. */
@@ -76,15 +77,26 @@ export interface CacheBudget {
   forget(replica: Reclaimable): void;
 }
 
+/** How short of heap a host is. The numbers are sent to peers, and each level also refuses what the lower ones do. */
+export const HEAP_SHORTAGE = Object.freeze({
+  none: 0,
+  /** Maps with the default `maxBytes` must not grow, and no group is added. */
+  tight: 1,
+  /** No map may grow, and other machines get only commands that are small enough to be deletes. */
+  full: 2,
+  /** Other machines get no commands. */
+  exhausted: 3,
+});
+
 export interface HeapShortage {
   readonly host: NodeId;
-  /** `full` or `exhausted` of `SHORTAGE`. */
+  /** One of `HEAP_SHORTAGE`, other than `none`. */
   readonly level: number;
 }
 
 /** What is known about the heaps of this process and its peers. */
 export interface Heaps {
-  /** The shortage of this process, as one of `SHORTAGE`. */
+  /** The shortage of this process, as one of `HEAP_SHORTAGE`. */
   readonly ownLevel: number;
   /** Returns the worst shortage among the members; undefined if all have room. */
   shortageOf(isMember: (host: NodeId) => boolean): HeapShortage | undefined;
@@ -106,7 +118,7 @@ export function ownLimits(clock: Pick<Clock, 'afterPendingInput'>): ReplicaLimit
     },
     // Its caches and its state have bounds of their own.
     caches: { applied: () => undefined, forget: () => undefined },
-    heaps: { ownLevel: SHORTAGE.none, shortageOf: () => undefined },
+    heaps: { ownLevel: HEAP_SHORTAGE.none, shortageOf: () => undefined },
     taking: new Permits(Number.POSITIVE_INFINITY),
     sending: new TransferPermits(Number.POSITIVE_INFINITY),
   };

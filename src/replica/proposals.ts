@@ -2,7 +2,6 @@ import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { PostedRaftInput } from '../core/raft/raft-io.js';
-import { SHORTAGE } from '../core/replication/disk-budget.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { CommandBatch, Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
 import { ProposalQueue } from '../core/replication/proposal-queue.js';
@@ -15,7 +14,7 @@ import type { Backlog } from './disk-guard.js';
 import type { ReplicaSpace } from './disk-space.js';
 import { LeaderDate, type LogTime } from './leader-date.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
-import { hasBudget, heapFull, type ReplicaLimits } from './limits.js';
+import { HEAP_SHORTAGE, hasBudget, heapFull, type ReplicaLimits } from './limits.js';
 import { ProposalPacer } from './proposal-pacer.js';
 import type { Reads } from './reads.js';
 import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
@@ -185,7 +184,8 @@ export class Proposals<Result> implements Backlog {
     const { limits, space } = this.#deps;
     const shortage = limits.heaps.shortageOf(this.#isMember);
     if (shortage === undefined || space?.guard.sizedState !== undefined) return undefined;
-    if (length <= SMALL_COMMAND_BYTES && shortage.level < SHORTAGE.exhausted) return undefined;
+    if (shortage.level < (length <= SMALL_COMMAND_BYTES ? HEAP_SHORTAGE.exhausted : HEAP_SHORTAGE.full))
+      return undefined;
     return heapFull('BUSY', `the command of ${length} bytes`, shortage);
   }
 

@@ -7,7 +7,23 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { compiledSourceDir } from '../support/compiled.js';
 
-const PROGRAM = fileURLToPath(new URL('fill-heap.mjs', import.meta.url));
+async function outputOf(program: string, flags: string[], ...more: string[]): Promise<string[]> {
+  const directory = await mkdtemp(join(tmpdir(), 'graft-heap-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const args = [
+    ...flags,
+    fileURLToPath(new URL(program, import.meta.url)),
+    await compiledSourceDir(),
+    directory,
+    ...more,
+  ];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 280_000 });
+  return stdout.trim().split('\n');
+}
+
+test('groups that do not grow keep working in a real heap that other data mostly fills', async () => {
+  expect(await outputOf('steady-heap.mjs', ['--max-old-space-size=128', '--expose-gc'])).toEqual(['10']);
+}, 300_000);
 
 test.each([
   ['map', 'MAP_FULL'],
@@ -16,10 +32,7 @@ test.each([
   'a real heap full of %s groups, but not of garbage, causes %s until keys or groups are removed',
   { timeout: 300_000 },
   async (kind, code) => {
-    const directory = await mkdtemp(join(tmpdir(), 'graft-heap-'));
-    onTestFinished(() => rm(directory, { recursive: true }));
-    const args = ['--max-old-space-size=96', PROGRAM, await compiledSourceDir(), directory, kind];
-    const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 280_000 });
-    expect(stdout.trim().split('\n')).toEqual([code, '100000', 'resumed', code, 'resumed']);
+    const lines = await outputOf('fill-heap.mjs', ['--max-old-space-size=96'], kind);
+    expect(lines).toEqual([code, '100000', 'resumed', code, 'resumed']);
   },
 );

@@ -47,6 +47,7 @@ async function withHeaps() {
     const chunks = [];
     const apply = (text) => void chunks.push(Buffer.from(text));
     const machine = { apply, snapshot: () => chunks, restore: (all) => void chunks.splice(0, Infinity, ...all) };
+    if (name === 'bounded') return ReplicatedMap.start({ ...options, maxBytes: 10_000_000 });
     return name === 'own' ? Replica.start({ ...options, machine }) : ReplicatedMap.start(options);
   };
   const hosts = await Hosts.start({ start });
@@ -71,7 +72,7 @@ test.each(['a', 'c'])('while the heap of %s is full, host a refuses only growth,
     await outcome(host.open('new')),
     await outcome(host.restore('restored', backup)),
   ];
-  await fill(id, 0.7);
+  await fill(id, 0.8);
   expect(await grow()).toEqual(['MAP_FULL', 'BUSY', 'BUSY', 'BUSY']);
   await expect(hosts.settle(map.set('new', 1))).rejects.toThrow(`the heap of host ${id} is nearly full`);
   expect(await outcome(own.propose('delete'))).toBe('ok');
@@ -121,6 +122,33 @@ test.each([
     expect(await growAt(0.85, 'd')).toBe(code);
   },
 );
+
+test.each(['a', 'c'])('as the heap of %s fills, default maps stop growing before the other groups do', async (id) => {
+  const { hosts, host, map, own, fill, outcome } = await withHeaps();
+  const bounded = await hosts.settle(host.open('bounded'));
+  const growAt = async (usage) => {
+    await fill(id, usage);
+    const key = `${usage}`;
+    return [
+      await outcome(map.set(key, 1)),
+      await outcome(bounded.set(key, 1)),
+      await outcome(own.propose('x'.repeat(300))),
+    ];
+  };
+  expect(await growAt(0.62)).toEqual(['MAP_FULL', 'ok', 'ok']);
+  expect(await growAt(0.76)).toEqual(['MAP_FULL', 'MAP_FULL', 'BUSY']);
+});
+
+test('a long log causes no refusal until the heap has really grown by as much as is left', async () => {
+  const { host, own, fill, outcome } = await withHeaps();
+  const writeAt = async (usage) => {
+    await fill('a', usage, 8 * 1_048_576);
+    return await outcome(own.propose('x'.repeat(100_000)));
+  };
+  for (let count = 0; count < 8; count++) expect(await writeAt(0.76)).toBe('ok');
+  expect(await outcome(host.open('new'))).toBe('ok');
+  expect([await writeAt(0.87), await writeAt(0.89)]).toEqual(['ok', 'BUSY']);
+});
 
 test.each([
   ['keeps its log while its members differ, so that corrected code can replay it', true, 0],

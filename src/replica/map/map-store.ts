@@ -6,7 +6,7 @@ import { Runtime } from '../../runtime/runtime.js';
 import { nextTurn, timePassed, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { disksFull } from '../disk-space.js';
 import { jsonCodec, stringifyData } from '../json-codec.js';
-import { type HeapShortage, heapFull } from '../limits.js';
+import { HEAP_SHORTAGE, type HeapShortage, heapFull } from '../limits.js';
 import { Replica } from '../replica.js';
 import type { ChangeCursor, CursorOptions } from './change-history.js';
 import {
@@ -21,7 +21,7 @@ import {
 import { ExpiryTimer } from './expiry.js';
 import { MapMachine } from './map-machine.js';
 import { type MapOptions, parseMapOptions } from './map-options.js';
-import { DEADLINE_BYTES, type MapUsage, mapFull } from './map-size.js';
+import { DEADLINE_BYTES, defaultMaxBytes, type MapUsage, mapFull } from './map-size.js';
 import type { MapEntry, MapPage, MapView, PageRequest, RetentionMeter } from './map-state.js';
 
 export type MapReplica<Value> = Replica<MapCommand<Value>, MapOutcome, MapMachine<Value>>;
@@ -85,13 +85,25 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     const codec = jsonCodec<MapCommand<Value>>({ stringify: stringifyData });
     const replica: MapReplica<Value> = await Replica.start({ codec, ...replication, machine });
     const space = Replica.spaceOf(replica);
-    space.guard.sizedState = machine;
+    // Compared by value, because a host without `start` passes the default explicitly.
+    const isDefaultMap = maxBytes === defaultMaxBytes();
+    space.guard.sizedState = {
+      get bytes() {
+        return machine.bytes;
+      },
+      history: machine.history,
+      isDefaultMap,
+    };
     Replica.reportMapSize(replica, machine);
     const { heaps } = Replica.limitsOf(replica);
     const isMember = (host: string): boolean => replica.members.peek().some(({ id }) => id === host);
-    machine.history.isHeapShort = () => heaps.ownLevel > SHORTAGE.none;
+    const refusingLevel = isDefaultMap ? HEAP_SHORTAGE.tight : HEAP_SHORTAGE.full;
+    machine.history.isHeapShort = () => heaps.ownLevel >= refusingLevel;
     return new MapStore({
-      heapShortage: () => heaps.shortageOf(isMember),
+      heapShortage: () => {
+        const shortage = heaps.shortageOf(isMember);
+        return shortage !== undefined && shortage.level >= refusingLevel ? shortage : undefined;
+      },
       space,
       replica,
       machine,
