@@ -66,6 +66,21 @@ test('every GroupProblem has a count, which excludes a double without underRepli
   expect(await rejectedLines(source, await builtPackage())).toEqual([4, 6]);
 }, 900_000);
 
+// `Parameters` sees one overload. Its machine either has the hooks, or may use their names for members of its own.
+test('a wrapper of Replica.start takes any machine, which excludes looking up hooks in its parameter', async () => {
+  const source = [
+    "import type { Replica, ReplicaOptions, StateMachine } from 'graft-election/replica';",
+    "type Machine = Parameters<typeof Replica.start>[0]['machine'];",
+    "export type Version = Machine['machineVersion'];",
+    "type Basic = Pick<StateMachine<unknown, unknown>, 'apply' | 'snapshot' | 'restore'>;",
+    'export const pass = (machine: Basic & { machineVersion: string }): Machine => machine;',
+    "export type Portable = ReplicaOptions<unknown, unknown>['machine']['machineVersion'];",
+  ];
+  expect(await rejectedLines(source, builtRelease('413ddf5'))).toEqual([5]);
+  expect(await rejectedLines(source, builtRelease('d0b6a89'))).toEqual([3]);
+  expect(await rejectedLines(source, await builtPackage())).toEqual([3]);
+}, 900_000);
+
 describe.each(RELEASES)('a program for release %s', { timeout: TEST_LIMIT_MS }, (release) => {
   let own: ConsumerProject;
   let current: ConsumerProject;
