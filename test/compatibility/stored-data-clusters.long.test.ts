@@ -1,7 +1,7 @@
-// Changed memberships, machine versions, backups and hosts of release 413ddf5 open in this one.
+// Changed memberships, machine versions, backups and hosts of releases 0.3 and 0.4 open in this one.
 //
 // As in stored-data-replicas.test.ts, each directory is first checked without a peer that could refill it. The terms and
-// last indexes here are those that 413ddf5 reports; expected.json does not list them.
+// last indexes here are those that each release reports; expected.json does not list them.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,16 +13,39 @@ import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { graftHere } from '../cli/graft-here.js';
 import { GraftProcess } from '../cli/graft-process.js';
 import {
+  afterRestore,
   EVENTUALLY,
+  expectToContinue,
   FIXTURES,
+  lastVersion,
   Running,
   SAMPLES_413DDF5,
+  SAMPLES_D0B6A89,
   setWallClock,
   UnpackedSample,
 } from './stored-data-fixtures.js';
 
-// The clocks of these samples are within a minute of each other, and no key expires in between.
-const clockEnv = setWallClock(Math.max(...['members', 'host'].map((name) => SAMPLES_413DDF5[name].clockMs)));
+// The clocks of one release's samples are within two minutes of each other, and no key expires in between.
+const RELEASES = [
+  {
+    release: '0.3',
+    clockMs: Math.max(SAMPLES_413DDF5.members.clockMs, SAMPLES_413DDF5.host.clockMs),
+    members: { ...SAMPLES_413DDF5.members, lastIndex: 21 },
+    machine: SAMPLES_413DDF5.machine,
+    grown: { ...SAMPLES_413DDF5['kv-grown'], lastIndex: 12 },
+    restored: SAMPLES_413DDF5.restored,
+    backup: SAMPLES_413DDF5.backup,
+  },
+  {
+    release: '0.4',
+    clockMs: SAMPLES_D0B6A89['kv-grown'].clockMs,
+    members: { ...SAMPLES_D0B6A89.members, lastIndex: 28 },
+    machine: SAMPLES_D0B6A89.machine,
+    grown: { ...SAMPLES_D0B6A89['kv-grown'], lastIndex: 15 },
+    restored: SAMPLES_D0B6A89.restored,
+    backup: SAMPLES_D0B6A89.backup,
+  },
+];
 
 const optionsOf = (server: NatsServer, id: string, directory: string) => ({
   id,
@@ -32,22 +55,12 @@ const optionsOf = (server: NatsServer, id: string, directory: string) => ({
 });
 const rolesOf = (members) => Object.fromEntries(members.map(({ id, role }) => [id, role]));
 const logOf = ({ term, replica }) => ({ term, lastIndex: replica.lastIndex, role: replica.role });
-const lastVersion = (entries) => Math.max(0, ...entries.map(({ version }) => version));
 
-/** A restore keeps values and deadlines, and raises every version above the stored ones. */
-function afterRestore(entries) {
-  return entries.map((entry) => ({ ...entry, version: expect.toSatisfy((version) => version > lastVersion(entries)) }));
-}
+describe.each(RELEASES)('Replicas of $release', (samples) => {
+  setWallClock(samples.clockMs);
 
-async function expectToContinue(map: ReplicatedMap<unknown>, { entries, term }): Promise<void> {
-  await map.set('next', 1);
-  expect((await map.getEntry('next'))?.version).toBeGreaterThan(lastVersion(entries));
-  expect(map.replica.election.term).toBeGreaterThan(term);
-}
-
-describe.concurrent('Replicas', () => {
-  test('whose members have changed keep their roles, entries, versions and deadlines', async () => {
-    const sample = SAMPLES_413DDF5.members;
+  test.concurrent('whose members have changed keep their roles, entries, versions and deadlines', async () => {
+    const sample = samples.members;
     const { cluster: name, founders, roles } = sample;
     await using files = await UnpackedSample.of(sample);
     await using server = await NatsServer.start();
@@ -58,7 +71,11 @@ describe.concurrent('Replicas', () => {
       });
     for (const [id, role] of Object.entries(roles)) {
       await using map = await start(id);
-      expect(logOf(map.replica.election.status()), id).toEqual({ term: sample.term, lastIndex: 21, role });
+      expect(logOf(map.replica.election.status()), id).toEqual({
+        term: sample.term,
+        lastIndex: sample.lastIndex,
+        role,
+      });
     }
 
     await using maps = new Running<ReplicatedMap<unknown>>();
@@ -70,8 +87,8 @@ describe.concurrent('Replicas', () => {
     await expectToContinue(maps.all[0], sample);
   });
 
-  test('apply each command with its stored index, time and machine version', async () => {
-    const sample = SAMPLES_413DDF5.machine;
+  test.concurrent('apply each command with its stored index, time and machine version', async () => {
+    const sample = samples.machine;
     let rows: unknown[] = [];
     const machine = {
       machineVersion: sample.machineVersion,
@@ -90,7 +107,8 @@ describe.concurrent('Replicas', () => {
   });
 });
 
-describe.concurrent('`graft kv`', () => {
+describe.each(RELEASES)('`graft kv` on the data of $release', (samples) => {
+  const clockEnv = setWallClock(samples.clockMs);
   const SERVES = /serves (http:\S+\/kv)/;
 
   async function startKv(server: NatsServer, cluster: string, id: string, flags: string[]): Promise<GraftProcess> {
@@ -119,10 +137,10 @@ describe.concurrent('`graft kv`', () => {
     expect(version).toBeGreaterThan(stored);
   }
 
-  test.each([
-    { sample: SAMPLES_413DDF5['kv-grown'], log: { term: 1, lastIndex: 12 } },
+  test.concurrent.each([
+    { sample: samples.grown, log: { term: 1, lastIndex: samples.grown.lastIndex } },
     // A single voter has nobody to refill it, and begins a new term by itself.
-    { sample: SAMPLES_413DDF5.restored, log: {} },
+    { sample: samples.restored, log: {} },
   ])('serves $sample.file with its roles, entries, versions and deadlines', async ({ sample, log }) => {
     await using files = await UnpackedSample.of(sample);
     await using server = await NatsServer.start();
@@ -145,8 +163,8 @@ describe.concurrent('`graft kv`', () => {
     expect(rolesOf(await client.members.list())).toEqual(sample.roles);
   });
 
-  test('serves a backup after `graft snapshot verify` and `restore`', async ({ onTestFinished }) => {
-    const sample = SAMPLES_413DDF5.backup;
+  test.concurrent('serves a backup after `graft snapshot verify` and `restore`', async ({ onTestFinished }) => {
+    const sample = samples.backup;
     const file = join(FIXTURES, sample.file);
     const directory = await mkdtemp(join(tmpdir(), 'graft-stored-'));
     onTestFinished(() => rm(directory, { recursive: true }));
@@ -159,7 +177,8 @@ describe.concurrent('`graft kv`', () => {
   });
 });
 
-describe.concurrent('Hosts', () => {
+describe('Hosts of 0.3', () => {
+  setWallClock(RELEASES[0].clockMs);
   const cluster = { name: 'shop', voters: ['a', 'b', 'c'] };
   const LAST_INDEXES = {
     a: { 'tenant-1': 19, 'Zoë/日本 #2': 14, empty: 6, reused: 10, moved: 20 },
@@ -185,7 +204,7 @@ describe.concurrent('Hosts', () => {
     }
   }
 
-  test('each open their shared log whole, and serve exactly their groups', async () => {
+  test.concurrent('each open their shared log whole, and serve exactly their groups', async () => {
     const sample = SAMPLES_413DDF5.host;
     await using files = await UnpackedSample.of(sample);
     await using server = await NatsServer.start();
@@ -204,7 +223,7 @@ describe.concurrent('Hosts', () => {
     await expectGroups(hosts.all, sample.groups);
   });
 
-  test('restore every group of a backup, on the hosts that it had', async () => {
+  test.concurrent('restore every group of a backup, on the hosts that it had', async () => {
     const sample = SAMPLES_413DDF5['host-backup'];
     await using files = await UnpackedSample.of(sample);
     await using server = await NatsServer.start();

@@ -1,4 +1,4 @@
-// Access to test/fixtures/stored-03c27d7 and stored-413ddf5, whose READMEs describe the samples.
+// Access to test/fixtures/stored-03c27d7, stored-413ddf5 and stored-d0b6a89, whose READMEs describe the samples.
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll } from 'vitest';
+import { afterAll, beforeAll, expect } from 'vitest';
 
 export const FIXTURES = fileURLToPath(new URL('../fixtures', import.meta.url));
 const DAY_MS = 86_400_000;
@@ -55,6 +55,7 @@ export const SAMPLES: {
 } = readSamples('stored-03c27d7');
 
 export const SAMPLES_413DDF5 = readSamples('stored-413ddf5');
+export const SAMPLES_D0B6A89 = readSamples('stored-d0b6a89');
 
 function readSamples(folder: string) {
   const samples = JSON.parse(readFixture(join(folder, 'expected.json')));
@@ -67,6 +68,19 @@ export const EVENTUALLY = { timeout: 40_000, interval: 20 };
 
 export function readFixture(file: string): string {
   return readFileSync(join(FIXTURES, file), 'utf8');
+}
+
+export const lastVersion = (entries) => Math.max(0, ...entries.map(({ version }) => version));
+
+/** A restore keeps values and deadlines, and raises every version above the stored ones. */
+export function afterRestore(entries) {
+  return entries.map((entry) => ({ ...entry, version: expect.toSatisfy((version) => version > lastVersion(entries)) }));
+}
+
+export async function expectToContinue(map, { entries, term }): Promise<void> {
+  await map.set('next', 1);
+  expect((await map.getEntry('next'))?.version).toBeGreaterThan(lastVersion(entries));
+  expect(map.replica.election.term).toBeGreaterThan(term);
 }
 
 /** A private copy of a sample in a temporary directory. */

@@ -9,6 +9,7 @@ import {
   Running,
   SAMPLES,
   SAMPLES_413DDF5,
+  SAMPLES_D0B6A89,
   setWallClockBack,
   UnpackedSample,
 } from './stored-data-fixtures.js';
@@ -50,6 +51,7 @@ function storedToken({ logs }: NodeSample): number {
 }
 
 describe.concurrent.each([
+  { release: 'd0b6a89', sample: SAMPLES_D0B6A89.node },
   { release: '413ddf5', sample: SAMPLES_413DDF5.node },
   { release: '03c27d7', sample: SAMPLES.node },
   { release: 'd0ad369', sample: SAMPLES['node-d0ad369'] },

@@ -7,6 +7,7 @@ import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { type Leadership, Pool, type PoolOptions, Voter } from '../../src/pool/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
+import { runsAll } from '../support/rounds.js';
 import {
   EVENTUALLY,
   type PoolSample,
@@ -14,10 +15,17 @@ import {
   readFixture,
   SAMPLES,
   SAMPLES_413DDF5,
+  SAMPLES_D0B6A89,
   setWallClock,
   setWallClockBack,
   UnpackedSample,
 } from './stored-data-fixtures.js';
+
+/** A voter's status has the stored form of a shard's name, which is escaped and padded with underscores. */
+const UNESCAPED = {
+  'tenant.acme_2ecom': 'tenant.acme.com',
+  'tenant.ann_2beu_40example_2eorg': 'tenant.ann+eu@example.org',
+};
 
 /** Takes part in all elections and shards of the sample. Resolves when the pool has been closed. */
 async function leadAll(pool: Pool, { elections, shards, tenants }: PoolSample): Promise<void> {
@@ -50,11 +58,42 @@ async function createBucket(server: JetstreamCluster, { bucket, stream, keys }):
   }
 }
 
-describe('Stored schedules', () => {
-  const sample = SAMPLES_413DDF5.schedules;
+/** Each sample takes several seconds, so `npm test` leaves some to `--all`. */
+const withAll = (sample) => (runsAll ? [sample] : []);
+
+describe.each([SAMPLES_D0B6A89.schedules, ...withAll(SAMPLES_413DDF5.schedules)])(
+  'The schedules in $file',
+  (sample) => {
+    setWallClock(sample.clockMs);
+
+    test('repeat an interrupted run, and make up the missed ones after a finished or failed run', async () => {
+      const stored = JSON.parse(readFixture(sample.file));
+      await using server = await JetstreamCluster.start(1);
+      await createBucket(server, stored);
+      await using pool = await Pool.join({
+        name: sample.pool,
+        bucket: stored.bucket,
+        jetstream: { servers: server.urls },
+      });
+      const checks = Object.entries(sample.schedules).map(async ([name, { pattern, timezone, firstRun }]) => {
+        const stop = new AbortController();
+        const { scheduledAt, attempt } = await new Promise((resolve, reject) => {
+          pool
+            .schedule(name, pattern, resolve, { timezone, catchUpMs: 2 * 86_400_000, signal: stop.signal })
+            .catch(reject);
+        });
+        stop.abort();
+        expect({ atMs: scheduledAt.getTime(), attempt }, name).toEqual(firstRun);
+      });
+      await Promise.all(checks);
+    });
+  },
+);
+
+describe.each(withAll(SAMPLES_D0B6A89.retries))('The schedules in $file', (sample) => {
   setWallClock(sample.clockMs);
 
-  test('repeat an interrupted run, and make up the missed ones after a finished or failed run', async () => {
+  test('keep a pending last retry, and an interrupted and a waiting manual run', async () => {
     const stored = JSON.parse(readFixture(sample.file));
     await using server = await JetstreamCluster.start(1);
     await createBucket(server, stored);
@@ -63,94 +102,106 @@ describe('Stored schedules', () => {
       bucket: stored.bucket,
       jetstream: { servers: server.urls },
     });
-    const checks = Object.entries(sample.schedules).map(async ([name, { pattern, timezone, firstRun }]) => {
-      const stop = new AbortController();
-      const { scheduledAt, attempt } = await new Promise((resolve, reject) => {
-        pool
-          .schedule(name, pattern, resolve, { timezone, catchUpMs: 2 * 86_400_000, signal: stop.signal })
-          .catch(reject);
-      });
-      stop.abort();
-      expect({ atMs: scheduledAt.getTime(), attempt }, name).toEqual(firstRun);
-    });
-    await Promise.all(checks);
+    pool.on('asyncError', () => undefined);
+    const runs = { retrying: [], requested: [] };
+    for (const name of Object.keys(runs)) {
+      const job = ({ scheduledAt, attempt }) => {
+        runs[name].push({ atMs: scheduledAt.getTime(), attempt });
+        if (name === 'retrying') throw new Error('still away');
+      };
+      void pool.schedule(name, sample.pattern, job, sample.options);
+    }
+    const retrying = () => pool.status().schedules.find(({ name }) => name === 'retrying');
+    await vi.waitFor(() => expect(retrying()).toMatchObject(sample.retrying), EVENTUALLY);
+    await vi.waitFor(() => expect(runs).toEqual({ ...sample.runs, retrying: [] }), EVENTUALLY);
+    await pool.trigger('retrying');
+    await vi.waitFor(() => expect(retrying().error).toBe('still away'), EVENTUALLY);
+    expect([runs, retrying().retryAtMs]).toEqual([sample.runs, undefined]);
   });
 });
 
 describe.concurrent('Stored pools', () => {
   setWallClockBack();
 
-  describe.each([SAMPLES.voters, SAMPLES_413DDF5.voters])('The voter directories in $file', (sample) => {
-    const voters = ['v1', 'v2', 'v3'];
+  describe.each([SAMPLES.voters, SAMPLES_D0B6A89.voters, ...withAll(SAMPLES_413DDF5.voters)])(
+    'The voter directories in $file',
+    (sample) => {
+      const voters = ['v1', 'v2', 'v3'];
 
-    function startVoter(server: NatsServer, files: UnpackedSample, id: string): Promise<Voter> {
-      const rpc = new NatsRpcDriver({ servers: server.url });
-      return Voter.start({ id, voters, directory: files.path(id), rpc, promiseMs: 3000 });
-    }
+      function startVoter(server: NatsServer, files: UnpackedSample, id: string): Promise<Voter> {
+        const rpc = new NatsRpcDriver({ servers: server.url });
+        return Voter.start({ id, voters, directory: files.path(id), rpc, promiseMs: 3000 });
+      }
 
-    /** Starts a voter without its peers. In a cluster, two good directories would hide a third that was not read. */
-    async function expectToOpenAlone(files: UnpackedSample, id: string): Promise<void> {
-      await using server = await NatsServer.start();
-      await using voter = await startVoter(server, files, id);
-      const { membership, list } = voter.status();
-      const stored = { membership, voters: list?.seats.map((seat) => seat.voter) };
-      expect(stored, `the configuration of ${id}`).toEqual({ membership: 'listed', voters });
+      /** Starts a voter without its peers. In a cluster, two good directories would hide a third that was not read. */
+      async function expectToOpenAlone(files: UnpackedSample, id: string): Promise<void> {
+        await using server = await NatsServer.start();
+        await using voter = await startVoter(server, files, id);
+        const { membership, list } = voter.status();
+        const stored = { membership, voters: list?.seats.map((seat) => seat.voter) };
+        expect(stored, `the configuration of ${id}`).toEqual({ membership: 'listed', voters });
 
-      // A voter's status lists only the elections that a member asks for. Without a quorum, the member starts no term.
-      await using pool = await Pool.join({ name: sample.pool, rpc: new NatsRpcDriver({ servers: server.url }) });
-      const leading = leadAll(pool, sample);
-      const elections = () => voter.status().pools.flatMap((status) => status.elections);
-      await vi.waitFor(() => expect(elections()).toHaveLength(Object.keys(sample.tokens).length), EVENTUALLY);
-      const terms = Object.fromEntries(elections().map(({ election, term }) => [election, term]));
-      await Promise.all([pool.close(), leading]);
-      expect(terms, `the terms of ${id}`).toEqual(sample.tokens);
-    }
+        // A voter's status lists only the elections that a member asks for. Without a quorum, the member starts no term.
+        await using pool = await Pool.join({ name: sample.pool, rpc: new NatsRpcDriver({ servers: server.url }) });
+        const leading = leadAll(pool, sample);
+        const elections = () => voter.status().pools.flatMap((status) => status.elections);
+        await vi.waitFor(() => expect(elections()).toHaveLength(Object.keys(sample.tokens).length), EVENTUALLY);
+        const terms = Object.fromEntries(
+          elections().map(({ election, term }) => [UNESCAPED[election.replace(/_+$/, '')] ?? election, term]),
+        );
+        await Promise.all([pool.close(), leading]);
+        expect(terms, `the terms of ${id}`).toEqual(sample.tokens);
+      }
 
-    async function electWithVoters(files: UnpackedSample): Promise<string[]> {
-      await using server = await NatsServer.start();
-      await using running = new Running<Voter>();
-      for (const id of voters) running.add(await startVoter(server, files, id));
-      return await electionsWithGreaterToken(sample, { rpc: new NatsRpcDriver({ servers: server.url }) });
-    }
+      async function electWithVoters(files: UnpackedSample): Promise<string[]> {
+        await using server = await NatsServer.start();
+        await using running = new Running<Voter>();
+        for (const id of voters) running.add(await startVoter(server, files, id));
+        return await electionsWithGreaterToken(sample, { rpc: new NatsRpcDriver({ servers: server.url }) });
+      }
 
-    test.each(voters)('give %s the list of voters and the term of every election and shard', async (id) => {
-      await using files = await UnpackedSample.of(sample);
-      await expectToOpenAlone(files, id);
-    });
+      test.each(voters)('give %s the list of voters and the term of every election and shard', async (id) => {
+        await using files = await UnpackedSample.of(sample);
+        await expectToOpenAlone(files, id);
+      });
 
-    test('control: a single missing directory is noticed', async () => {
-      await using files = await UnpackedSample.of(sample);
-      await files.empty('v3');
-      await expect(expectToOpenAlone(files, 'v3')).rejects.toThrow('the configuration of v3');
-    });
+      test('control: a single missing directory is noticed', async () => {
+        await using files = await UnpackedSample.of(sample);
+        await files.empty('v3');
+        await expect(expectToOpenAlone(files, 'v3')).rejects.toThrow('the configuration of v3');
+      });
 
-    test('give every election and shard a greater token', async () => {
-      await using files = await UnpackedSample.of(sample);
-      expect(await electWithVoters(files)).toEqual(Object.keys(sample.tokens));
-    });
+      test('give every election and shard a greater token', async () => {
+        await using files = await UnpackedSample.of(sample);
+        expect(await electWithVoters(files)).toEqual(Object.keys(sample.tokens));
+      });
 
-    test('control: without the directories, no token is greater', async () => {
-      await using files = await UnpackedSample.of(sample);
-      await files.empty();
-      expect(await electWithVoters(files)).toEqual([]);
-    });
-  });
+      test('control: without the directories, no token is greater', async () => {
+        await using files = await UnpackedSample.of(sample);
+        await files.empty();
+        expect(await electWithVoters(files)).toEqual([]);
+      });
+    },
+  );
 
-  describe.each([SAMPLES.bucket, SAMPLES_413DDF5.bucket])('The JetStream bucket in $file', (sample) => {
-    const { bucket, stream, keys } = JSON.parse(readFixture(sample.file));
+  describe.each([SAMPLES.bucket, SAMPLES_D0B6A89.bucket, ...withAll(SAMPLES_413DDF5.bucket)])(
+    'The JetStream bucket in $file',
+    (sample) => {
+      const { bucket, stream, keys } = JSON.parse(readFixture(sample.file));
 
-    async function electInBucket(values: Readonly<Record<string, string>>): Promise<string[]> {
-      await using server = await JetstreamCluster.start(1);
-      await createBucket(server, { bucket, stream, keys: values });
-      return await electionsWithGreaterToken(sample, { jetstream: { servers: server.urls }, promiseMs: 1000 });
-    }
+      async function electInBucket(values: Readonly<Record<string, string>>): Promise<string[]> {
+        await using server = await JetstreamCluster.start(1);
+        await createBucket(server, { bucket, stream, keys: values });
+        return await electionsWithGreaterToken(sample, { jetstream: { servers: server.urls }, promiseMs: 1000 });
+      }
 
-    test('gives every election and shard a greater token, after a leader that died', async () => {
-      expect(await electInBucket(keys)).toEqual(Object.keys(sample.tokens));
-    });
+      test('gives every election and shard a greater token, after a leader that died', async () => {
+        expect(await electInBucket(keys)).toEqual(Object.keys(sample.tokens));
+      });
 
-    test('control: without the keys, no token is greater', async () => {
-      expect(await electInBucket({})).toEqual([]);
-    });
-  });
+      test('control: without the keys, no token is greater', async () => {
+        expect(await electInBucket({})).toEqual([]);
+      });
+    },
+  );
 });

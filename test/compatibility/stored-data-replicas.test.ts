@@ -16,6 +16,7 @@ import {
   Running,
   SAMPLES,
   SAMPLES_413DDF5,
+  SAMPLES_D0B6A89,
   setWallClockBack,
   UnpackedSample,
 } from './stored-data-fixtures.js';
@@ -55,6 +56,7 @@ function storedToken(sample: { readonly term: number }, logs: StoredLogs): numbe
 describe.concurrent.each([
   { sample: SAMPLES.map, logs: MAP_LOGS, votes: MAP_VOTES },
   { sample: SAMPLES_413DDF5.map, logs: onAll({ term: 3, lastIndex: 30 }), votes: { a: 'a', c: 'a' } },
+  { sample: SAMPLES_D0B6A89.map, logs: onAll({ term: 3, lastIndex: 30 }), votes: { a: 'a', c: 'a' } },
 ])('The ReplicatedMap directories in $sample.file', ({ sample, logs, votes }) => {
   function startMap(server: NatsServer, files: UnpackedSample, id: string): Promise<ReplicatedMap<unknown>> {
     return ReplicatedMap.start({
