@@ -78,13 +78,17 @@ async function upgradeReplicas(release: Installation, program: 'replica' | 'host
   await upgrade.end();
 }
 
-describe('A rolling upgrade of what 413ddf5 added', () => {
-  const release = useRelease('413ddf5');
+describe.each(['d0b6a89', '413ddf5'])('In a rolling upgrade from %s', (commit) => {
+  const release = useRelease(commit);
 
   test('three hosts lose no acknowledged write, and each group has one acting leader at a time', LIMIT, async () => {
     await using server = await NatsServer.start();
     await upgradeReplicas(release(), 'host', { servers: server.url });
   });
+});
+
+describe('A rolling upgrade of what 413ddf5 added', () => {
+  const release = useRelease('413ddf5');
 
   test('three replicas over gRPC lose no acknowledged write', LIMIT, async () => {
     const peers: Record<string, string> = {};
@@ -115,7 +119,7 @@ describe('A rolling upgrade of what 413ddf5 added', () => {
   });
 });
 
-describe.each(['413ddf5', '03c27d7'])('A rolling upgrade from %s', (commit) => {
+describe.each(['d0b6a89', '413ddf5', '03c27d7'])('A rolling upgrade from %s', (commit) => {
   const release = useRelease(commit);
 
   test('of three nodes keeps one acting leader at a time, with rising tokens', LIMIT, () => upgradeNodes(release()));
