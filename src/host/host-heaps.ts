@@ -7,15 +7,17 @@ import type { CacheSweeper } from './cache-sweeper.js';
 import { HeapGauge, type HeapReading } from './heap-gauge.js';
 
 /**
- * The live part of the heap at which each shortage can begin. V8 starts the next collection at most halfway to the limit, so a
- * heap that was just below `full` is measured again before it is `exhausted`.
+ * The live part of the heap at which each shortage can begin. Growth has to end below 80%: from there, V8 aborts a process that
+ * spends most of its time on garbage collection. The heap grows by a few percent between two measurements.
  */
-const USAGE = { tight: 0.6, full: 0.75, exhausted: 0.9 } as const;
+const USAGE = { tight: 0.6, full: 0.68, exhausted: 0.76, max: 0.9 } as const;
 /**
  * Groups that take less than this share of the free heap are not what fills it, so refusing them would only break the program.
- * Their size is an estimate, which is not trusted once the heap is `exhausted`.
+ * Their size is an estimate, which is not trusted from `USAGE.max`.
  */
 const SMALL_GROUPS_SHARE = 1 / 4;
+/** The groups may take this many times their estimate, as when short commands create many objects. */
+const MAX_UNDERESTIMATE = 4;
 /** A host with a full heap may pause for several beats, but a dead one must not block growth for good. */
 const FORGET_AFTER_MS = 10_000;
 
@@ -29,7 +31,7 @@ export class HostHeaps implements Heaps {
   /** At most one entry for each other host. */
   readonly #ofPeers = new Map<NodeId, HeapShortage & { readonly atMs: number }>();
   #own: HeapShortage | undefined;
-  /** The lowest usage since the groups were last small. They cannot have added more than what lies above it. */
+  /** The usage that is attributed to the rest of the program. It rises only by what the groups cannot account for. */
   #baseUsage = 0;
   #gauge: HeapGauge | undefined;
 
@@ -65,8 +67,9 @@ export class HostHeaps implements Heaps {
 
   /** Records the live part of this host's own heap. */
   measured(host: NodeId, reading: HeapReading): void {
-    if (reading.usage < this.#baseUsage || isSmall(this.#groups.heapBytes.all, reading))
-      this.#baseUsage = reading.usage;
+    const { usage, limitBytes } = reading;
+    const unexplained = usage - (MAX_UNDERESTIMATE * this.#groups.heapBytes.all) / limitBytes;
+    this.#baseUsage = Math.max(unexplained, Math.min(this.#baseUsage, usage));
     const level = this.#levelOf(reading);
     this.#own = level === HEAP_SHORTAGE.none ? undefined : { host, level };
   }
@@ -74,10 +77,11 @@ export class HostHeaps implements Heaps {
   #levelOf(reading: HeapReading): number {
     const { usage } = reading;
     if (usage < USAGE.tight) return HEAP_SHORTAGE.none;
-    if (usage >= USAGE.exhausted) return HEAP_SHORTAGE.exhausted;
+    if (usage >= USAGE.max) return HEAP_SHORTAGE.exhausted;
     const { all, defaultMaps } = this.#groups.heapBytes;
-    // A counter with a long log has a large estimate too, so the heap must really have grown, by as much as is left of it.
-    const hasGrown = !isSmall(all, reading) && usage - this.#baseUsage >= 1 - usage;
+    // A counter with a long log has a large estimate too, so the heap must really have grown.
+    const hasGrown = !isSmall(all, reading) && usage - this.#baseUsage >= (1 - usage) / 2;
+    if (hasGrown && usage >= USAGE.exhausted) return HEAP_SHORTAGE.exhausted;
     if (hasGrown && usage >= USAGE.full) return HEAP_SHORTAGE.full;
     return isSmall(defaultMaps, reading) ? HEAP_SHORTAGE.none : HEAP_SHORTAGE.tight;
   }

@@ -72,11 +72,11 @@ test.each(['a', 'c'])('while the heap of %s is full, host a refuses only growth,
     await outcome(host.open('new')),
     await outcome(host.restore('restored', backup)),
   ];
-  await fill(id, 0.8);
+  await fill(id, 0.7);
   expect(await grow()).toEqual(['MAP_FULL', 'BUSY', 'BUSY', 'BUSY']);
   await expect(hosts.settle(map.set('new', 1))).rejects.toThrow(`the heap of host ${id} is nearly full`);
   expect(await outcome(own.propose('delete'))).toBe('ok');
-  await fill(id, 0.9);
+  await fill(id, 0.76);
   expect(await outcome(own.propose('delete'))).toBe('BUSY');
   expect(await outcome(map.set('name', 'ab'))).toBe('ok');
   expect(await hosts.get('a', 'g0', 'name')).toBe('ab');
@@ -136,18 +136,28 @@ test.each(['a', 'c'])('as the heap of %s fills, default maps stop growing before
     ];
   };
   expect(await growAt(0.62)).toEqual(['MAP_FULL', 'ok', 'ok']);
-  expect(await growAt(0.76)).toEqual(['MAP_FULL', 'MAP_FULL', 'BUSY']);
+  expect(await growAt(0.68)).toEqual(['MAP_FULL', 'MAP_FULL', 'BUSY']);
 });
 
-test('a long log causes no refusal until the heap has really grown by as much as is left', async () => {
+test('a long log causes no refusal until the heap has really grown by half of what is left', async () => {
   const { host, own, fill, outcome } = await withHeaps();
   const writeAt = async (usage) => {
-    await fill('a', usage, 8 * 1_048_576);
+    await fill('a', usage, 16 * 1_048_576);
     return await outcome(own.propose('x'.repeat(100_000)));
   };
   for (let count = 0; count < 8; count++) expect(await writeAt(0.76)).toBe('ok');
   expect(await outcome(host.open('new'))).toBe('ok');
-  expect([await writeAt(0.87), await writeAt(0.89)]).toEqual(['ok', 'BUSY']);
+  expect([await writeAt(0.79), await writeAt(0.85)]).toEqual(['ok', 'BUSY']);
+});
+
+test('beside other data, a machine that takes three times its estimate is stopped before V8 would abort', async () => {
+  const { own, fill, outcome } = await withHeaps();
+  for (const usage of [0.6, 0.636, 0.672, 0.708, 0.744]) {
+    await fill('a', usage, 16 * 1_048_576);
+    await outcome(own.propose('x'.repeat(100_000)));
+  }
+  await fill('a', 0.78, 16 * 1_048_576);
+  expect(await outcome(own.propose('small'))).toBe('BUSY');
 });
 
 test.each([
