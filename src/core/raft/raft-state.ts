@@ -19,6 +19,8 @@ export interface RaftGroupOptions extends Omit<ElectorOptions, 'recovered'> {
   readonly log: RecoveredLog;
   /** Without it, the voters are those of `settings`, and the configuration keeps format 1 (rule 45, formats). */
   readonly membership?: MembershipOptions | undefined;
+  /** With `existing`, this replica neither proposes nor accepts a first configuration (rule 40, founding). */
+  readonly initialClusterState?: 'new' | 'existing' | undefined;
   /** {@inheritDoc Recovered.stoppedAtMs} */
   readonly stoppedAtMs?: number | undefined;
 }
@@ -48,6 +50,7 @@ export class RaftState {
   readonly #parts: RaftStateParts;
   readonly #membership: MembershipOptions | undefined;
   readonly #recentBytes: number | undefined;
+  readonly #mayFound: boolean;
   #replicator: Replicator | undefined;
   #configuration: Configuration;
   #leadsSinceMs: number | undefined;
@@ -73,6 +76,7 @@ export class RaftState {
     this.#parts = parts;
     this.#membership = membership;
     this.#recentBytes = options.covers && HOSTED_RECENT_BYTES;
+    this.#mayFound = options.initialClusterState !== 'existing';
     this.#replicator = this.#createReplicator(log);
     this.#configuration = this.#replicator.configuration;
   }
@@ -223,7 +227,8 @@ export class RaftState {
     // Other founders would tell of an existing cluster before they agree. Members that have joined later have to be asked.
     // A recovered member whose address the founders lack needs time to reach them. New logs do not vote that early anyway.
     const listensMs = membership?.needsAddresses ? timings.electionTimeoutMinMs : 0;
-    const foundAfterMs = founders.length === 1 || join ? timings.electionTimeoutMaxMs : listensMs;
+    const asksMs = founders.length === 1 || join ? timings.electionTimeoutMaxMs : listensMs;
+    const foundAfterMs = this.#mayFound ? asksMs : Number.POSITIVE_INFINITY;
     // A blocked event loop delays the end of a write too, and must not cost a leadership that the timings would keep.
     const stalledAfterMs = timings.electionTimeoutMinMs;
     const options = { configuration, resendAfterMs: RESEND_AFTER_MS, foundAfterMs, stalledAfterMs, recovered: log };
