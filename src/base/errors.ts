@@ -59,6 +59,7 @@ export type GraftErrorCode =
   | 'BACKUP_CORRUPT'
   | 'DIRECTORY_NOT_EMPTY'
   | 'MAJORITY_LOST'
+  | 'CLUSTER_NOT_FOUND'
   | 'CLUSTER_REPLACED'
   // The transport.
   | 'DRIVER_IN_USE'

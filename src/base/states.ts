@@ -120,6 +120,8 @@ export interface ReplicaStatus {
   readonly diskUsage?: number | undefined;
   /** True if it was recovered beside a working cluster, and waits for an operator's decision. Otherwise absent. */
   readonly isHeld?: boolean | undefined;
+  /** True while its directory belongs to no cluster, and `initialClusterState` forbids founding one. Otherwise absent. */
+  readonly awaitsCluster?: boolean | undefined;
   /** The local number of keys of a `ReplicatedMap`, and their size. Absent for other state machines, and before release 0.4. */
   readonly map?: { readonly keys: number; readonly bytes: number } | undefined;
 }

@@ -1,3 +1,4 @@
+import { describeMissingCluster } from '../base/cluster-search.js';
 import type { NodeId } from '../base/names.js';
 import { quorumSize } from '../base/quorum.js';
 import type { NodeReport } from '../transport/control/node-report.js';
@@ -14,8 +15,9 @@ export function lostMajority(nodes: readonly NodeReport[], voters: readonly Node
   const survivors = nodes
     .filter(({ replica }) => (replica?.lastIndex ?? 0) > 0 && replica?.role !== 'joining')
     .map(({ id }) => id);
-  // At a first start, all directories are empty.
-  if (voters === undefined || survivors.length === 0 || nodes.some(({ isLeader }) => isLeader)) return [];
+  if (nodes.some(({ isLeader }) => isLeader)) return [];
+  if (survivors.length === 0) return missingCluster(nodes, voters);
+  if (voters === undefined) return [];
   const absent = voters.filter((voter) => !survivors.includes(voter));
   const emptied = absent.filter((voter) => nodes.some(({ id, replica }) => id === voter && replica?.counts === false));
   const silent = absent.filter((voter) => !nodes.some(({ id }) => id === voter));
@@ -28,4 +30,11 @@ export function lostMajority(nodes: readonly NodeReport[], voters: readonly Node
       ? `a majority is lost: the directories of ${emptied.join(', ')} are empty. Unless the originals come back, ${advice}`
       : `no majority has its log: start ${silent.join(', ')}. If the directories are lost for good, ${advice}`,
   ];
+}
+
+/** All directories are empty at a first start too, so this is a problem only if a member expects an existing cluster. */
+function missingCluster(nodes: readonly NodeReport[], voters: readonly NodeId[] = []): readonly string[] {
+  if (!nodes.some(({ replica }) => replica?.awaitsCluster)) return [];
+  const empty = nodes.map(({ id }) => id);
+  return [describeMissingCluster({ empty, silent: voters.filter((voter) => !empty.includes(voter)) })];
 }

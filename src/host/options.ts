@@ -30,8 +30,8 @@ import type { CatalogueMachine } from './catalogue-machine.js';
 export interface GroupOptions extends ReplicationOptions {}
 
 /**
- * The options of `ReplicaHost.start`. `cluster`, `id`, `join`, `role` and `rejoin` concern the host. The other options of a
- * replica apply to each of its groups.
+ * The options of `ReplicaHost.start`. `cluster`, `id`, `join`, `initialClusterState`, `role` and `rejoin` concern the host.
+ * The other options of a replica apply to each of its groups.
  */
 export interface HostOptions<Group = unknown>
   extends Omit<ReplicationOptions, 'storage' | 'keepSnapshots' | 'priority'> {

@@ -47,6 +47,12 @@ export interface ReplicationOptions {
    * member, or several. A restart is the same call. Default false.
    */
   readonly join?: boolean | string | readonly string[] | undefined;
+  /**
+   * With `existing`, this replica never takes part in founding a cluster, so missing volumes cannot turn into a new, empty
+   * one. On an empty directory it starts, waits for a leader to refill it, and reports `CLUSTER_NOT_FOUND` if there is none.
+   * Set it once the cluster has had its first leader. Default `new`: `cluster.voters` found a cluster if all are empty.
+   */
+  readonly initialClusterState?: 'new' | 'existing' | undefined;
   /** The role in which this replica joins. A restart changes no role. Default `voter`. */
   readonly role?: 'voter' | 'learner' | undefined;
   /** Whether this replica, if it was removed before this start, joins again with its log. Default false. */
@@ -134,6 +140,7 @@ export interface ReplicaSettings<Command, Result> extends ShellSettings {
   /** Undefined unless driver and storage both declare format 2. */
   readonly membership: MembershipOptions | undefined;
   readonly joinAddresses: readonly string[];
+  readonly initialClusterState: ReplicationOptions['initialClusterState'];
   readonly rpc: ReplicationOptions['rpc'];
   readonly machine: StateMachine<Command, Result> | PersistentStateMachine<Command, Result>;
   readonly codec: CommandCodec<Command>;
@@ -152,6 +159,7 @@ export const REPLICATION_OPTIONS: OptionTable<ReplicationOptions> = {
   cluster: true,
   id: true,
   join: true,
+  initialClusterState: oneOf('new', 'existing'),
   role: oneOf('voter', 'learner'),
   rejoin: oneOf(true, false),
   rpc: true,
@@ -238,6 +246,7 @@ export function parseReplicaOptions<Command, Result>(
     voters,
     membership,
     joinAddresses,
+    initialClusterState: options.initialClusterState,
     machine,
     codec,
     storage,

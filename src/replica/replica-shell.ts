@@ -162,6 +162,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       incarnation,
       location: ownLocation(clock),
       log: content,
+      initialClusterState: options.initialClusterState,
       membership: options.membership && {
         gate: environment,
         backsOff: environment.policy.joinsWithBackoff,

@@ -8,6 +8,7 @@ import type { Command, CommandCall } from '../command.js';
 import { EXIT, exitCodeOf, UsageError } from '../exit.js';
 import { transportFlags } from '../flags/cluster-flags.js';
 import { type Flags, type FlagValues, parseListenAddress } from '../flags/flags.js';
+import { AWAITS_CLUSTER_TEXT, INITIAL_STATE_FLAG, readInitialStateFlag } from '../flags/initial-state-flag.js';
 import { createDriver, NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../flags/node-flags.js';
 import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
@@ -20,6 +21,7 @@ const REPLICA_FLAGS = {
   voters: { ...NODE_FLAGS.voters, help: 'comma-separated ids of the voters that found the cluster' },
   id: { value: 'ID', help: 'id of this node' },
   join: { value: 'URLS', help: 'join a running cluster through any of these members; over NATS, give nats' },
+  ...INITIAL_STATE_FLAG,
   learner: { help: 'join as a learner, which serves clients and does not vote' },
   rejoin: { help: 'come back at a start, even after graft members remove' },
   dir: { value: 'DIR', help: 'log directory: not shared, on a local disk, and kept across restarts' },
@@ -77,6 +79,7 @@ export const kvCommand: Command = {
     '  POST /txn        writes several keys at once, if conditions on their versions hold',
     '',
     'At the first start all --voters must be running. After that a majority is enough, and further nodes can --join.',
+    'Then set --initial-cluster-state existing, so that missing volumes cannot become a new, empty cluster.',
     'For the client, see graft kv get --help, and likewise put, del, list and watch.',
     'See docs/guide/kv.md and docs/operations/membership.md.',
   ],
@@ -147,7 +150,10 @@ async function serveKv(call: CommandCall): Promise<number> {
   server.serve(store);
   logger.info(`graft kv ${replica.id}: serves ${server.url}/kv`);
   logSizeLimit(store, logger);
-  if (options.join === undefined && replica.election.status().replica?.counts === false) {
+  const { counts, awaitsCluster } = replica.election.status().replica ?? {};
+  if (awaitsCluster) {
+    logger.info(`graft kv ${replica.id}: ${options.directory} has no data. It waits for the existing cluster's leader`);
+  } else if (options.join === undefined && counts === false) {
     logger.info(
       `graft kv ${replica.id}: its directory is new. It waits for all nodes at a first start, or for a leader after a lost disk`,
     );
@@ -190,6 +196,7 @@ function readReplicaFlags(flags: FlagValues) {
     ...(join !== undefined && { join }),
     ...(flags.switch('learner') && { role: 'learner' as const }),
     ...(flags.switch('rejoin') && { rejoin: true }),
+    initialClusterState: readInitialStateFlag(flags),
     id: flags.required('id'),
     directory: flags.required('dir'),
     timings: readTimingFlags(flags),
@@ -219,7 +226,8 @@ const READ_TIMEOUT_MS = 1_000;
 
 /** A replica is ready for clients, and the next one may restart, once it has its role and the latest state. */
 async function readinessOf(replica: MapReplica<string> | undefined): Promise<StatusReply> {
-  const { role, counts = false } = replica?.election.status().replica ?? {};
+  const { role, counts = false, awaitsCluster } = replica?.election.status().replica ?? {};
+  if (awaitsCluster) return { status: 503, text: AWAITS_CLUSTER_TEXT };
   if (role === 'removed') return { status: 503, text: 'was removed\n' };
   if (replica === undefined || !(counts || role === 'learner')) return { status: 503, text: 'does not count yet\n' };
   const late = new AbortController();

@@ -86,7 +86,8 @@ export const beginAnewCommand: Command = {
     const names = left.map(({ voter }) => voter).join(', ');
     if (left.length === 0) {
       terminal.line(
-        'no voter has its data left: stop all voters, empty their directories, and start them again as a new set',
+        'no voter has its data left: if their volumes are only missing, restart them on those. Otherwise stop all ' +
+          'voters, empty their directories, and start them again as a new set, with --initial-cluster-state new',
       );
       return EXIT.refused;
     }

@@ -6,6 +6,7 @@ import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { EXIT, exitCodeOf } from '../exit.js';
 import type { Flags } from '../flags/flags.js';
+import { AWAITS_CLUSTER_TEXT, INITIAL_STATE_FLAG, readInitialStateFlag } from '../flags/initial-state-flag.js';
 import { createPoolDriver, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
 import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
@@ -24,6 +25,7 @@ const VOTER_FLAGS = {
     help: 'comma-separated ids of all voters, the same on each; read at the first start only',
   },
   dir: { value: 'DIR', help: 'data directory: not shared, on a local disk, and kept across restarts' },
+  ...INITIAL_STATE_FLAG,
   replace: { help: 'rejoin with an empty directory, after losing the old one or moving to a new machine' },
   add: { help: 'join an existing set of voters as an additional one' },
   promise: {
@@ -47,6 +49,7 @@ export const votersCommand: Command = {
     'At the first start all voters must be running, each with an empty directory, so that they can record the set of',
     'voters together. After that a majority is enough. A voter that has lost its directory is rejected by the others',
     'and exits with code 7. With --replace it rejoins, provided that a majority of the voters is running without it.',
+    'After the first start, set --initial-cluster-state existing, so that missing volumes cannot become a second set.',
     '',
     'SIGTERM stops it with code 0. Restart one voter at a time: it votes again after --promise.',
   ],
@@ -67,6 +70,7 @@ export const votersCommand: Command = {
       id,
       voters: flags.list('voters') ?? [flags.required('voters')],
       directory: flags.required('dir'),
+      initialClusterState: readInitialStateFlag(flags),
       replace: flags.switch('replace'),
       add: flags.switch('add'),
       promiseMs: flags.durationMs('promise'),
@@ -107,8 +111,8 @@ async function reportWaiting(voter: Voter, ended: AbortSignal, log: (text: strin
   let reported = '';
   for (let waitedMs = 0; !ended.aborted && voter.status().list === undefined; waitedMs += POLL_MS) {
     await pause(POLL_MS, ended);
-    const { list, waitsFor, membership } = voter.status();
-    if (ended.aborted || list !== undefined || waitsFor.length === 0) continue;
+    const { list, waitsFor, membership, awaitsCluster } = voter.status();
+    if (ended.aborted || list !== undefined || awaitsCluster || waitsFor.length === 0) continue;
     const names = waitsFor.join(', ');
     const advice =
       waitedMs < SUGGEST_RESET_AFTER_MS ? '' : '. If they are lost for good, see graft voters begin-anew --help';
@@ -126,6 +130,8 @@ async function reportWaiting(voter: Voter, ended: AbortSignal, log: (text: strin
  * grant (rule P10, replacing voters).
  */
 function readinessOf(voter: Voter | undefined, promiseMs: number): StatusReply {
-  if ((voter?.status().inStepMs ?? 0) >= promiseMs) return { status: 200, text: 'ready\n' };
+  const { inStepMs = 0, awaitsCluster } = voter?.status() ?? {};
+  if (awaitsCluster) return { status: 503, text: AWAITS_CLUSTER_TEXT };
+  if (inStepMs >= promiseMs) return { status: 200, text: 'ready\n' };
   return { status: 503, text: 'not yet in step with all leaders\n' };
 }

@@ -10,6 +10,12 @@ export interface VoterOptions {
   /** The names of all voters, including this one, the same on each. Read at the first start only (rule P9). */
   readonly voters: readonly string[];
   /**
+   * With `existing`, this voter never takes part in founding a voter set, so missing volumes cannot turn into a second set.
+   * On an empty directory it starts, and reports `CLUSTER_NOT_FOUND` if no voter of its set responds. Joining that set still
+   * needs `replace` or `add`. Set it once all voters have met. Default `new`: `voters` found a set if all are empty.
+   */
+  readonly initialClusterState?: 'new' | 'existing' | undefined;
+  /**
    * Lets this voter start with an empty directory and replace its old one, which never counts again (rule P9, lost
    * disk). By default that is rejected with `VOTER_DISK_LOST`.
    */
@@ -33,6 +39,7 @@ export interface VoterSettings {
   readonly id: NodeId;
   /** Sorted by name. */
   readonly voters: readonly NodeId[];
+  readonly initialClusterState: 'new' | 'existing';
   readonly replace: boolean;
   readonly add: boolean;
   readonly promiseMs: number;
@@ -44,6 +51,7 @@ export interface VoterSettings {
 export const VOTER_OPTIONS: OptionTable<VoterOptions> = {
   id: true,
   voters: true,
+  initialClusterState: oneOf('new', 'existing'),
   replace: oneOf(true, false),
   add: oneOf(true, false),
   promiseMs: orNull(milliseconds(50, MAX_TIMING_MS)),
@@ -78,6 +86,7 @@ export function parseVoterSettings(options: VoterOptions): VoterSettings {
   return Object.freeze({
     id,
     voters: Object.freeze(voters),
+    initialClusterState: options.initialClusterState ?? 'new',
     replace: options.replace ?? false,
     add: options.add ?? false,
     promiseMs: options.promiseMs ?? promiseMs,

@@ -1,3 +1,4 @@
+import { ClusterSearch } from '../../base/cluster-search.js';
 import type { Instant } from '../../base/instants.js';
 import type { Incarnation, Message, Term } from '../../base/messages.js';
 import type { ReplicaMember, ReplicaStatus } from '../../base/states.js';
@@ -14,6 +15,9 @@ import { MajorityWatch } from './majority-watch.js';
 import type { MemberChanges } from './member-changes.js';
 import type { RaftGroupOptions, RaftState } from './raft-state.js';
 import { HELD, type LedBy, type Succession } from './succession.js';
+
+/** A cluster whose members all restart may need this many election timeouts to get a leader. */
+const ELECTIONS_PER_START = 3;
 
 /** Factories for the parts of a {@link ClusterMembership}. */
 export interface MembershipParts {
@@ -40,19 +44,29 @@ export class ClusterMembership {
   readonly #admission: Admission | undefined;
   readonly #filter: ClusterFilter;
   readonly #majority = new MajorityWatch();
+  /** Set in the initial cluster state `existing`. */
+  readonly #search: ClusterSearch | undefined;
   /** Set while this replica leads. */
   #changes: MemberChanges | undefined;
   /** The last term whose leader has said that it can change members. */
   #termWithRoles: Term | undefined;
   #wasResting = false;
 
-  constructor(deps: MembershipDeps, { membership, incarnation }: RaftGroupOptions, parts: MembershipParts) {
+  constructor(deps: MembershipDeps, options: RaftGroupOptions, parts: MembershipParts) {
+    const { membership, incarnation, settings } = options;
     this.#state = deps.state;
     this.#leadership = deps.leadership;
     this.#succession = deps.succession;
     this.#parts = parts;
     this.#admission = membership && parts.admission(membership, incarnation);
     this.#filter = new ClusterFilter({ joins: membership?.join === true });
+    if (options.initialClusterState === 'existing') {
+      this.#search = new ClusterSearch({
+        id: settings.id,
+        voters: deps.state.configuration.founders.voters ?? [],
+        responseMs: ELECTIONS_PER_START * settings.timings.electionTimeoutMaxMs,
+      });
+    }
   }
 
   // ---------------------------------------------------------------- queries
@@ -80,11 +94,16 @@ export class ClusterMembership {
     return Math.min(this.#admission?.nextDeadlineMs ?? Number.POSITIVE_INFINITY, this.#succession.nextDeadlineMs);
   }
 
-  status(at: Instant): Pick<ReplicaStatus, 'role' | 'members' | 'clusterId' | 'format'> {
+  status(at: Instant): Pick<ReplicaStatus, 'role' | 'members' | 'clusterId' | 'format' | 'awaitsCluster'> {
     const { ownMember, hasRoles, isVoter, clusterId } = this.#state.configuration;
     const listedAs = hasRoles || isVoter ? ownMember?.role : undefined;
     const role = this.#admission?.isRemoved ? 'removed' : (listedAs ?? 'joining');
-    return { role, members: this.members(at), clusterId, format: hasRoles ? 2 : 1 };
+    const search = this.#activeSearch && { awaitsCluster: true };
+    return { role, members: this.members(at), clusterId, format: hasRoles ? 2 : 1, ...search };
+  }
+
+  get #activeSearch(): ClusterSearch | undefined {
+    return this.#search === undefined || this.#state.hasCluster ? undefined : this.#search;
   }
 
   members(at: Instant): readonly ReplicaMember[] {
@@ -135,6 +154,7 @@ export class ClusterMembership {
     // A hello to a `join` target may come back to its sender.
     if (replicator === undefined || notice.voter === this.#state.elector.settings.id) return;
     this.#majority.onNotice(notice, replicator, at.nowMs);
+    this.#activeSearch?.onResponse(notice.voter, notice.voters?.isInForce ? 'survivor' : 'empty');
     this.#state.stepReplicator({ kind: 'logMessage', message: notice, nowMs: at.nowMs }, at);
     if (this.#admission === undefined) return;
     const effect = this.#admission.onAnswer(notice, replicator, at.nowMs);
@@ -225,6 +245,8 @@ export class ClusterMembership {
     if (voters !== undefined) this.#state.stepReplicator({ kind: 'saveConfiguration', voters, nowMs }, at);
     const report = this.#majority.tick(replicator, this.#state.elector.leader !== undefined, nowMs);
     if (report !== undefined) this.#state.emit([report]);
+    const text = this.#activeSearch?.takeReport(nowMs);
+    if (text !== undefined) this.#state.emit([{ kind: 'report', code: 'CLUSTER_NOT_FOUND', text }]);
   }
 
   // ---------------------------------------------------------------- changes of members

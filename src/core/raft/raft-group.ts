@@ -133,7 +133,7 @@ export class RaftGroup {
   }
 
   /** This replica's place in its cluster. */
-  membership(at: Instant): Pick<ReplicaStatus, 'role' | 'members' | 'clusterId' | 'format'> {
+  membership(at: Instant): Pick<ReplicaStatus, 'role' | 'members' | 'clusterId' | 'format' | 'awaitsCluster'> {
     return this.#membership.status(at);
   }
 

@@ -1,3 +1,4 @@
+import { describeMissingCluster } from '../../base/cluster-search.js';
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import type { Report } from '../../wire/pool/codec.js';
@@ -20,6 +21,9 @@ export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
   const voting = reports.filter(({ voter, votes }) => votes && voters.includes(voter)).length;
   const quorum = quorumSize(voters.length);
   const meeting = reports.filter(({ membership }) => membership === 'meeting');
+  if (meeting.length === reports.length && meeting.some(({ awaitsCluster }) => awaitsCluster)) {
+    return [describeMissingCluster({ empty: meeting.map(({ voter }) => voter), silent: missingOf(reports) })];
+  }
   const waiting = new Set(meeting.flatMap(({ waitsFor }) => waitsFor));
   if (waiting.size > 0 && meeting.length === reports.length) {
     return [`the first start waits for ${[...waiting].join(', ')}: nobody is elected until then`];

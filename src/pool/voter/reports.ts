@@ -77,7 +77,7 @@ export class ReportBuilder {
   #report(asker: Session, pool: PoolName | undefined, wanted: Wanted): Report {
     const { voters, promiseMs, status, conflicts, directoryOf, nowMs } = this.#deps;
     const members = pool === undefined ? [] : (directoryOf(pool)?.members(nowMs()) ?? []);
-    const { id, list, membership, waitsFor, votes, inStepMs = 0, pools } = status();
+    const { id, list, membership, waitsFor, votes, inStepMs = 0, pools, awaitsCluster } = status();
     const asked = pool === undefined ? pools.slice(0, MAX_REPORTED) : pools.filter((each) => each.pool === pool);
     return {
       ...{ kind: 'report', asker, voter: id, version: VERSION, promiseMs, waitsFor, votes },
@@ -85,6 +85,7 @@ export class ReportBuilder {
       listNumber: list?.number ?? 0,
       list,
       ...conflicts?.(),
+      ...(awaitsCluster && { awaitsCluster }),
       hasBegun: list !== undefined,
       membership,
       inStepMs: Math.max(0, Math.floor(inStepMs)),

@@ -171,6 +171,7 @@ const readReplica = objectWith<ReplicaStatus>({
   divergedAtIndex: lenient(count),
   diskUsage: lenient(numberWhere((share) => share >= 0)),
   isHeld: lenient(flag),
+  awaitsCluster: lenient(flag),
   map: lenient(objectWith({ keys: count, bytes: count })),
 });
 

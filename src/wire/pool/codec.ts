@@ -84,6 +84,8 @@ export interface Report {
   readonly foreignVoters?: readonly NodeId[] | undefined;
   /** True while another process uses a copy of this voter's directory (rule P14, clones). */
   readonly isDuplicate?: true | undefined;
+  /** True while it has found no voter set to join, and may not found one (rule P9, first start). */
+  readonly awaitsCluster?: boolean | undefined;
   /** True if all voters have met once (rule P9, first start). */
   readonly hasBegun: boolean;
   /** This voter's membership status (rule P9, list of voters). */

@@ -904,12 +904,13 @@ export interface Report {
   asker: number; voter: string; version: string; voters: readonly string[]; hasBegun: boolean;
   waitsFor: readonly string[]; votes: boolean; inStepMs: number; promiseMs: number; pools: readonly PoolReport[];
   membership: (typeof VOTER_MEMBERSHIPS)[number]; listNumber: number; list?: VoterList | undefined;
-  foreignVoters?: readonly string[] | undefined; isDuplicate?: boolean | undefined;
+  foreignVoters?: readonly string[] | undefined; isDuplicate?: boolean | undefined; awaitsCluster?: boolean | undefined;
 }
 export interface RawReport {
   asker: WireInteger; voter: string; version: string; voters: string[]; hasBegun: boolean; waitsFor: string[];
   votes: boolean; inStepMs: WireInteger; promiseMs: number; pools: RawPoolReport[]; membership: number;
   listNumber: WireInteger; list: RawVoterList | undefined; foreignVoters: string[]; isDuplicate: boolean;
+  awaitsCluster: boolean;
 }
 export function writeReport(w: WireWriter, m: Report): WireWriter {
   if (m.asker) w.tag(8).integer(m.asker);
@@ -927,12 +928,14 @@ export function writeReport(w: WireWriter, m: Report): WireWriter {
   if (m.list) writeVoterList(w.begin(106), m.list).ldelim();
   if (m.foreignVoters) for (const each of m.foreignVoters) w.tag(114).string(each);
   if (m.isDuplicate) w.tag(120).bool(m.isDuplicate);
+  if (m.awaitsCluster) w.tag(128).bool(m.awaitsCluster);
   return w;
 }
 export function readReport(r: WireReader, m?: RawReport): RawReport {
   m ??= {
     asker: 0, voter: '', version: '', voters: [], hasBegun: false, waitsFor: [], votes: false, inStepMs: 0,
     promiseMs: 0, pools: [], membership: 0, listNumber: 0, list: undefined, foreignVoters: [], isDuplicate: false,
+    awaitsCluster: false,
   };
   while (r.pos < r.len) {
     const tag = r.tag();
@@ -951,6 +954,7 @@ export function readReport(r: WireReader, m?: RawReport): RawReport {
     else if (tag === 106) m.list = r.nested(readVoterList, m.list);
     else if (tag === 114) m.foreignVoters.push(r.text());
     else if (tag === 120) m.isDuplicate = r.bool();
+    else if (tag === 128) m.awaitsCluster = r.bool();
     else r.skipField(tag);
   }
   return m;
@@ -966,6 +970,7 @@ export function checkReport(what: string, m: RawReport) {
     listNumber: readInteger(what, 'ListNumber', m.listNumber), list: m.list ? checkVoterList(what, m.list) : undefined,
     foreignVoters: m.foreignVoters.length > 0 ? m.foreignVoters.map((each) => readId(what, 'ForeignVoters', each)) : undefined,
     isDuplicate: m.isDuplicate ? m.isDuplicate : undefined,
+    ...(m.awaitsCluster ? { awaitsCluster: m.awaitsCluster } : undefined),
   };
 }
 

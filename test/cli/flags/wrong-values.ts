@@ -108,6 +108,7 @@ export const WRONG_VALUES: Readonly<Record<string, readonly WrongValues[]>> = {
   'history-size': [{ values: SIZES }],
   ttl: [{ values: [...TIMES, '0ms', '3651d'] }],
   after: [{ values: COUNTS }],
+  'initial-cluster-state': [{ values: ['exists', 'true'] }],
   reads: [{ values: ['fast'] }],
   timings: [{ values: ['fast', 'constructor'] }],
   'on-exit': [{ values: ['never'] }],

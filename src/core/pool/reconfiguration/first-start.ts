@@ -1,3 +1,4 @@
+import { ClusterSearch } from '../../../base/cluster-search.js';
 import type { NodeId } from '../../../base/names.js';
 import type { Introduction, ListReply, VoterList } from '../messages.js';
 import { intervalsOf, type VoterSettings } from '../options.js';
@@ -22,6 +23,8 @@ export class FirstStart {
   #differsSinceMs: number | undefined;
   /** The last report, so that it is not repeated with every introduction. */
   #reported = '';
+  /** Set while a voter that may not found a set has not heard from an existing one. */
+  #search: ClusterSearch | undefined;
 
   constructor(settings: VoterSettings, durable: VoterDurableState, outbox: VoterOutbox) {
     this.#settings = settings;
@@ -38,8 +41,17 @@ export class FirstStart {
     return this.#isOver ? [] : this.#others().filter((voter) => !this.#met.has(voter));
   }
 
+  get awaitsCluster(): boolean {
+    return this.#search !== undefined;
+  }
+
   start(nowMs: number): void {
-    if (this.#others().length === 0) this.#beginsAloneMs = nowMs + this.waitAlone();
+    const { id, voters, promiseMs } = this.#settings;
+    if (this.mayFound()) {
+      if (this.#others().length === 0) this.#beginsAloneMs = nowMs + this.waitAlone();
+    } else if (!this.#isOver) {
+      this.#search = new ClusterSearch({ id, voters, responseMs: intervalsOf(promiseMs).presenceMs });
+    }
     if (!this.#isOver) this.#advance(nowMs);
     // Others respond to a bootstrapped voter only if the list has changed while it was down.
     if (!this.#isOver || this.#durable.hasBegun) this.#introduce(nowMs);
@@ -75,12 +87,19 @@ export class FirstStart {
     const begun = this.begunList(introduction);
     if (begun !== undefined) {
       this.#beginsAloneMs = Number.POSITIVE_INFINITY;
+      this.#search = undefined;
       this.#join(begun);
     } else {
+      this.#search?.onResponse(introduction.voter, 'empty');
       this.#advance(nowMs);
     }
     // Send changes immediately, so that bootstrapping takes no longer than its messages.
     if (this.#outbox.newestWrite !== newestWrite) this.#introduce(nowMs);
+  }
+
+  /** A set needs the stored list of every voter, so one that refuses keeps all the others from bootstrapping too. */
+  protected mayFound(): boolean {
+    return this.#settings.initialClusterState !== 'existing';
   }
 
   /**
@@ -120,6 +139,7 @@ export class FirstStart {
   }
 
   #advance(nowMs: number): void {
+    if (!this.mayFound()) return;
     const isTooEarly = this.#others().length === 0 && nowMs < this.#beginsAloneMs;
     if (this.#durable.list === undefined && !isTooEarly) this.#writeList();
     const { list } = this.#durable;
@@ -153,6 +173,8 @@ export class FirstStart {
       ? Number.POSITIVE_INFINITY
       : nowMs + intervalsOf(this.#settings.promiseMs).idleMs;
     this.#outbox.introduce(introductionOf(this.#settings.id, this.#durable));
+    const text = this.#search?.takeReport(nowMs);
+    if (text !== undefined) this.#outbox.report('CLUSTER_NOT_FOUND', text);
   }
 
   /** Whether this voter has bootstrapped, or the others have without it. */

@@ -127,6 +127,7 @@ export class VoterRules {
       list: hasBegun ? list : undefined,
       membership: this.#membership(),
       waitsFor: [...this.#firstStart.waitsFor, ...this.#newcomer.waitsFor],
+      ...(this.#firstStart.awaitsCluster && { awaitsCluster: true }),
       votes,
       inStepMs: votes ? nowMs - Math.max(votesFromMs, outOfStepMs) : undefined,
       pools: [...this.#pools.values()].map((pool) => pool.status(nowMs)),
