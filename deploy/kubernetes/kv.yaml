@@ -115,6 +115,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            # Change this to `existing` once all pods have been ready, then apply and run rollout.sh. With `new`, pods whose
+            # volumes are all missing found a new, empty cluster: docs/operations/deploying.md, "After the first start".
+            - name: GRAFT_INITIAL_CLUSTER_STATE
+              value: new
             # For graft commands in kubectl exec.
             - name: GRAFT_CLUSTER
               value: graft-kv

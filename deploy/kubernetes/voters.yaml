@@ -72,13 +72,16 @@ spec:
             - --id=$(POD_NAME)
             - --voters=graft-voters-0,graft-voters-1,graft-voters-2
             - --dir=/var/lib/graft/votes
-            # A pod with a new volume takes the seat of the lost one, and a further pod joins the others.
             - --http=0.0.0.0:8080
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            # Change this to `existing` once all pods have been ready, then apply and run rollout.sh. With `new`, pods whose
+            # volumes are all missing found a second set of voters: docs/operations/deploying.md, "After the first start".
+            - name: GRAFT_INITIAL_CLUSTER_STATE
+              value: new
             - name: NATS_URL
               value: nats://nats:4222
           ports:
