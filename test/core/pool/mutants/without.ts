@@ -526,3 +526,14 @@ export class WithShareOfOneVoter extends MemberRules {
     return 1;
   }
 }
+
+/** Without rule P9 (first start): a voter founds a set although its initial cluster state is `existing`. */
+export class WithExistingStateIgnored extends VoterRules {
+  protected override createFirstStart(outbox: VoterOutbox, durable: VoterDurableState): FirstStart {
+    return new (class extends FirstStart {
+      protected override mayFound(): boolean {
+        return true;
+      }
+    })(this.settings, durable, outbox);
+  }
+}

@@ -51,6 +51,7 @@ export class PoolInvariants extends Checks {
 
   /** Tells whether a report with this code is justified. */
   expects(code: string): boolean {
+    if (code === 'CLUSTER_NOT_FOUND') return this.seen.has('all volumes are missing');
     return code === 'FOREIGN_VOTER' && this.hasForeignSet;
   }
 

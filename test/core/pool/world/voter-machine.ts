@@ -22,7 +22,7 @@ export class VoterMachine {
   readonly id: NodeId;
   /** The name of the machine: that of its voter, unless the voter has moved. */
   readonly name: string;
-  readonly #settings: VoterSettings;
+  #settings: VoterSettings;
   readonly #surroundings: Surroundings;
   readonly #host: Host<VoterMessage>;
   #header: JournalHeader | undefined;
@@ -72,6 +72,22 @@ export class VoterMachine {
     this.kill();
     this.#header = undefined;
     this.#disk.length = 0;
+  }
+
+  /** Applies from the next start on. */
+  configure(settings: Partial<VoterSettings>): void {
+    this.#settings = { ...this.#settings, ...settings };
+  }
+
+  /** Like {@link loseDisk}, but returns a function that kills the process again and puts the directory back. */
+  unmount(): () => void {
+    this.kill();
+    const [header, records] = [this.#header, [...this.#disk]];
+    this.loseDisk();
+    return () => {
+      this.loseDisk();
+      if (header !== undefined) this.install(header, records);
+    };
   }
 
   status() {

@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { GraftError } from '../../../../../src/base/errors.js';
 import { Succession } from '../../../../../src/core/raft/succession.js';
+import { ConfigurationExchange } from '../../../../../src/core/replication/configuration-exchange.js';
 import { ReplicatedMap } from '../../../../../src/host/index.js';
 import { SnapshotSender } from '../../../../../src/replica/snapshot-sender.js';
 import { CALM_NETWORK } from '../../../../../src/testing/engine/plan.js';
@@ -18,12 +19,16 @@ function at(atMs: number, kind: string, whom = 'a') {
 }
 
 /** Runs three founders on a calm network. Resolves with the excuses that were needed, and the broken invariant. */
-async function outcomeOf(...schedule: readonly object[]): Promise<readonly string[]> {
+function outcomeOf(...schedule: readonly object[]): Promise<readonly string[]> {
+  return outcomeWith({ schedule, existing: [] });
+}
+
+async function outcomeWith(plan: object): Promise<readonly string[]> {
   const machines = ['a', 'b', 'c'].map((id) => ({ id, startsAs: 'founder' }));
   const calm = { network: CALM_NETWORK, maxSyncMs: 0, sparesQuorum: false, endsWithBlackout: false };
   const excuses: string[] = [];
   const { breach } = await runScenario(OPERATOR_SCENARIO, 1, {
-    plan: (drawn) => ({ ...drawn, ...calm, machines, schedule }),
+    plan: (drawn) => ({ ...drawn, ...calm, machines, ...plan }),
     hearers: [{ hears: ['note'], hear: ({ text }) => text.startsWith('excused') && excuses.push(text) }],
   });
   return breach === undefined ? excuses : [...excuses, breach.invariant];
@@ -74,6 +79,13 @@ describe('a world notices', () => {
     vi.spyOn(Succession.prototype, 'onForeign').mockReturnValue({ kind: 'none' });
     const story = [{ ...at(3_000, 'transfer', 'b'), via: 'LEADER' }, at(5_000, 'force')];
     expect(await outcomeOf(...story)).toEqual(['no cluster is replaced by accident']);
+  });
+
+  test('a replica that founds a cluster in the state existing', async () => {
+    const plan = { schedule: [], existing: ['b'], endsWithBlackout: true };
+    expect(await outcomeWith(plan)).toEqual([]);
+    vi.spyOn(ConfigurationExchange.prototype, 'mayFound').mockReturnValue(true);
+    expect(await outcomeWith(plan)).toEqual(['no cluster is replaced by accident']);
   });
 
   test('an intact directory that is called corrupt', async () => {

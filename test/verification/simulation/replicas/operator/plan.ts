@@ -74,6 +74,11 @@ export interface OperatorPlan extends PlanOf<OperatorFault> {
   readonly endsWithBlackout: boolean;
   /** Whether an action that destroys one directory is skipped if the quorum needs it. Such worlds need few excuses. */
   readonly sparesQuorum: boolean;
+  /**
+   * The machines that start in the initial cluster state `existing` once a cluster has had a leader. If a founder is among
+   * them, no volume is mounted at the first boot after the blackout.
+   */
+  readonly existing: readonly string[];
 }
 
 const FAULT_PHASE_MS = 8_000;
@@ -110,6 +115,7 @@ export function drawOperatorPlan(seed: number): OperatorPlan {
     network: { delayMs: [0, random.between(1, 15)], loss, repeat: loss / 2, reorder: random.chance(0.5) },
     schedule,
     quietAtMs: FAULT_PHASE_MS + 500,
+    existing: random.chance(0.3) ? ids.filter(() => random.chance(0.7)) : [],
   };
 }
 
@@ -147,11 +153,13 @@ export function describeOperatorFault(fault: OperatorFault, nameOf = (whom: Whom
   return `${kind} ${nameOf(whom)}, ${/^(restore|force)/.test(kind) ? manner : formatMs(forMs)}`;
 }
 
-export function describeOperatorPlan({ machines, network, maxSyncMs, endsWithBlackout }: OperatorPlan): string {
+export function describeOperatorPlan(plan: OperatorPlan): string {
+  const { machines, network, maxSyncMs, endsWithBlackout, existing } = plan;
   return [
     machines.map(({ id, startsAs }) => `${startsAs} ${id}`).join(', '),
     describeNetwork(network),
     `syncs take up to ${maxSyncMs} ms`,
+    ...(existing.length > 0 ? [`${existing.join(', ')} restart as existing`] : []),
     ...(endsWithBlackout ? ['ends with a blackout'] : []),
   ].join('; ');
 }

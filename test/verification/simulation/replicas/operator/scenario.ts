@@ -21,6 +21,8 @@ const COVERAGE = [
   noted('a call fails with UNSAFE_CHANGE', 'rule 35'),
   noted('a recovered node runs beside a working cluster', 'rule 43'),
   noted('a replaced machine boots again', 'rule 38'),
+  noted('all machines boot without their volumes', 'rule 40'),
+  reported('an empty replica finds no cluster', /^CLUSTER_NOT_FOUND/),
   noted('a key expires', 'rule 49'),
   reported('a write finds the disk full', /simulated disk is full/),
   reported('a write finds that the disk has failed', /simulated disk has failed/),

@@ -20,6 +20,7 @@ import { Volume } from './volume.js';
 
 /** Observes the replicas of a world. */
 export interface ServerListener extends Pick<Verdicts, 'violate'> {
+  readonly hasHadLeader: boolean;
   onError(server: Server, error: GraftError): void;
   onLeadership(server: Server, change: 'gained' | 'lost'): void;
   onConfiguration(server: Server, configuration: SeatList, state: 'appended' | 'committed'): void;
@@ -50,6 +51,8 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
   clockErrorMs = 0;
   /** Whether the current process has been in a cluster, and then found its directory empty. */
   hasOutlivedDirectory = false;
+  /** That of the latest process. */
+  initialClusterState: ReplicationOptions['initialClusterState'];
   readonly #listener: ServerListener;
   #volumes = 0;
 
@@ -102,7 +105,8 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
   }
 
   protected async run(process: Process): Promise<void> {
-    const { machines, snapshotAfterBytes } = this.deps.plan;
+    const { machines, snapshotAfterBytes, existing } = this.deps.plan;
+    this.initialClusterState = this.#listener.hasHadLeader && existing.includes(this.replicaId) ? 'existing' : 'new';
     const founders = machines.filter(({ startsAs }) => startsAs === 'founder').map(({ id }) => id);
     let isRefusal = false;
     const onError = (error: GraftError): void => {
@@ -124,6 +128,7 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
         ...this.options,
         cluster: { name: REPLICA_CLUSTER_NAME, voters: this.options.join ? undefined : founders },
         id: this.replicaId,
+        initialClusterState: this.initialClusterState,
         rpc: process.driver,
         storage: this.#storageOf(process),
         clock: productionClock(process.clock),

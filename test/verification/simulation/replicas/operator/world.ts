@@ -31,6 +31,8 @@ import { isLogMissing, Server, type ServerListener } from './server.js';
 const SAMPLE_MS = 100;
 /** A replica that runs undisturbed beside a leader for this long has heard of it, and has had time to store that. */
 const CONTACT_MS = 700;
+/** Long enough to found a cluster, and to report that there is none. */
+const UNMOUNTED_MS = 5_500;
 const MAX_THINK_TIME_MS = 700;
 /** A replica that has forgotten votes and entries can break any other invariant. */
 const UNAFFECTED_BY_ROLLBACK: readonly OperatorInvariant[] = [
@@ -77,12 +79,28 @@ export class OperatorWorld
     await playback.injectFaults();
     if ((await repair.run(playback)) && this.plan.endsWithBlackout) {
       for (const server of this.servers) server.crash('powerCut');
+      const { machines, existing } = this.plan;
+      if (machines.some(({ id, startsAs }) => startsAs === 'founder' && existing.includes(id))) {
+        await this.#bootWithoutVolumes(playback);
+      }
       this.startAll();
       await repair.run(playback);
     }
     if (this.breach === undefined) this.ledger.close();
     if (this.#excuses.size === 0) this.note('a run needs no excuse');
     this.end();
+  }
+
+  async #bootWithoutVolumes(playback: Playback<OperatorFault>): Promise<void> {
+    const volumes = this.servers.map(({ volume }) => volume);
+    for (const server of this.servers) server.attach();
+    this.note('all machines boot without their volumes');
+    this.startAll();
+    await playback.wait(UNMOUNTED_MS);
+    for (const [at, server] of this.servers.entries()) {
+      server.crash('kill');
+      server.attach(volumes[at]);
+    }
   }
 
   override heal(): void {
@@ -167,6 +185,10 @@ export class OperatorWorld
 
   // ---------------------------------------------------------------- observations
 
+  get hasHadLeader(): boolean {
+    return this.ledger.current !== undefined;
+  }
+
   onError({ id, volume }: Server, error: GraftError): void {
     const { code, message } = error;
     const { ledger } = this;
@@ -196,6 +218,11 @@ export class OperatorWorld
     const cluster = this.ledger.cluster(server.volume.clusterId);
     if (cluster.configurations.length === 0 && cluster.excuse === undefined && !server.options.join) {
       cluster.excuse = 'refounded';
+      for (const { id, volume, initialClusterState } of this.allServers) {
+        const isFounder = configuration.seats.some(({ storageId }) => storageId === volume.storageId);
+        if (isFounder && initialClusterState === 'existing')
+          this.violate('no cluster is replaced by accident', `${id} has founded a cluster in the state existing`);
+      }
       if (server.hasOutlivedDirectory) cluster.objection = `${server.id} founded it with another one's state in memory`;
       if (this.#hasHadContact(server)) cluster.objection = `${server.id} founded it beside a leader`;
     }

@@ -26,7 +26,8 @@ test.each([
   [8564, 'a leader that has lost entries before it applied them keeps leading'],
   [352, 'a voter leaves while another cannot write'],
 ])('seed %i does not find that %s', async (seed) => {
-  const report = await runScenario(OPERATOR_SCENARIO, seed);
+  // The state `existing` could hide these bugs.
+  const report = await runScenario(OPERATOR_SCENARIO, seed, { plan: (drawn) => ({ ...drawn, existing: [] }) });
   expect(report.breach && describeRun(OPERATOR_SCENARIO, report, { command })).toBeUndefined();
 });
 
