@@ -43,6 +43,8 @@ export interface BucketContext {
   readonly heard: (key: string, value: Uint8Array) => void;
   /** Receives a notice that was sent to {@link ear}. */
   readonly told: (payload: Uint8Array) => void;
+  /** Signals that writes and notices may have been missed, as during a reconnect. Call it after subscribing again. */
+  readonly missed?: (() => void) | undefined;
   readonly report: (error: GraftError) => void;
   /** Signals that the driver has failed permanently; see `ChannelContext.ended`. */
   readonly ended: (error: GraftError) => void;

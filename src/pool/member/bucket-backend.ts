@@ -108,6 +108,10 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
           else if (notice.kind === 'drain') listener.drainRequested(notice.isDraining);
           else listener.stepDownRequested(notice.election);
         },
+        missed: () => {
+          this.#leaders?.invalidate();
+          postIfOpen({ kind: 'missed' });
+        },
         report: (error) => listener.report(error),
         ended: (error) => listener.ended(error),
       },

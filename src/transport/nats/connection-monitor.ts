@@ -16,6 +16,8 @@ interface ConnectionEnd {
 interface ConnectionListener {
   /** Called once per outage, with the server's last error if there was one. The client keeps dialing. */
   disconnected?(reason: ClientFailure | undefined): void;
+  /** The client has sent its subscriptions again. */
+  reconnected?(): void;
   /** A server was reached during an outage, and rejected this client. */
   reconnectRejected?(reason: ClientFailure): void;
   /** The owner has closed the connection, or the client has stopped reconnecting. */
@@ -79,6 +81,7 @@ export class ConnectionMonitor {
       else if (status.type === 'reconnect') {
         this.#isUp = true;
         for (const resolve of this.#awaitingReconnect.splice(0)) resolve();
+        for (const listener of this.#listeners) listener.reconnected?.();
       }
       // Leaving the loop is the only public way to end the iterator. That takes one more event, which is harmless.
       if (this.#listeners.size > 0) continue;

@@ -3,14 +3,13 @@
 //   NatsChannel  ->  NatsLink  ->  the caller's connection, or an OwnConnection
 //   one per user     shared
 import { GraftError } from '../../base/errors.js';
-import { Attempt, TimeLimit } from '../../runtime/timeouts.js';
+import { Attempt } from '../../runtime/timeouts.js';
 import type { ChannelContext } from '../channel-driver.js';
-import type { NatsConnectionLike, NatsMessageLike, NatsSubscriptionLike } from './connection-like.js';
+import type { NatsConnectionLike, NatsMessageLike } from './connection-like.js';
 import { mayBeSubscriptionLimit, OutageReporter, readClientFailure } from './connection-monitor.js';
 import type { LinkedConnection, NatsLink } from './nats-link.js';
+import { confirmSubscriptions, RetryingSubscription } from './retrying-subscription.js';
 
-/** The delay before a denied subscription is retried. */
-const RESUBSCRIBE_MS = 2_000;
 /** A server does not say which subscription exceeded its limit, so channels that open together fail each other's tries. */
 const MAX_LIMIT_RETRIES = 4;
 
@@ -33,6 +32,8 @@ export interface NatsChannelOptions extends ChannelTimeouts, Pick<ChannelContext
   /** Default: `report`. */
   readonly ended?: ChannelContext['ended'] | undefined;
   readonly listeners: readonly SubjectListener[];
+  /** Called after a reconnect, and after each retry of a denied subscription. It must not throw. */
+  readonly resubscribed?: (() => void) | undefined;
   /** Replaces `listeners` when any user of the connection exceeds `max_subscriptions`. Called at most once. */
   readonly fewerListeners?: (() => readonly SubjectListener[]) | undefined;
   /**
@@ -188,6 +189,7 @@ export class NatsChannel {
       // A channel that is still opening waits for the reconnect and reports nothing.
       disconnected: (reason) => this.isOpen && outages.disconnected(connection.getServer(), reason),
       reconnectRejected: (reason) => this.isOpen && outages.reconnectRejected(reason),
+      reconnected: () => this.#options.resubscribed?.(),
       closed: (end) => (this.isOpen ? outages.closed(end) : this.#fail(CONNECTION_CLOSED, end.reason)),
       publishDenied: (subject) => this.#onPublishDenied(subject),
       serverError: (text) => this.#onServerError(connection, text),
@@ -267,7 +269,9 @@ export class NatsChannel {
       if (fallback === undefined) this.#onSubscribeDenied(listener, cause);
       else this.#replace(connection, subject, fallback);
     };
-    this.#subscriptions.push(new RetryingSubscription(connection, subject, receive, denied));
+    this.#subscriptions.push(
+      new RetryingSubscription(connection, subject, receive, denied, this.#options.resubscribed),
+    );
   }
 
   #replace(connection: NatsConnectionLike, subject: string, listeners: readonly SubjectListener[]): void {
@@ -324,69 +328,6 @@ export class NatsChannel {
 
 const REJECTED = 'the NATS server rejected the subscriptions';
 const CONNECTION_CLOSED = 'the NATS connection is closed: give the driver an open one';
-
-/**
- * A subscription that is retried after the server has denied it. Revoking a permission ends the subscription, and
- * neither the server nor the client restores it when the permission is granted again.
- */
-class RetryingSubscription {
-  readonly #connection: NatsConnectionLike;
-  readonly subject: string;
-  readonly #callback: (error: Error | null, message: NatsMessageLike) => void;
-  #subscription: NatsSubscriptionLike;
-  #retry: TimeLimit | undefined;
-  #isDenied = false;
-  #hasEnded = false;
-
-  /** @param denied called once, and again only after a retry has succeeded. Neither callback may throw. */
-  constructor(
-    connection: NatsConnectionLike,
-    subject: string,
-    receive: (message: NatsMessageLike) => void,
-    denied: (error: Error) => void,
-  ) {
-    this.#connection = connection;
-    this.subject = subject;
-    this.#callback = (error, message) => {
-      if (error === null) return receive(message);
-      if (this.#hasEnded) return;
-      this.#retry?.end();
-      this.#retry = new TimeLimit(RESUBSCRIBE_MS, () => void this.#resubscribe());
-      // This comes after the timer is set, since it may end the subscription.
-      if (!this.#isDenied) denied(error);
-      this.#isDenied = true;
-    };
-    this.#subscription = connection.subscribe(subject, { callback: this.#callback });
-  }
-
-  end(): void {
-    if (this.#hasEnded) return;
-    this.#hasEnded = true;
-    this.#retry?.end();
-    this.#subscription.unsubscribe();
-  }
-
-  async #resubscribe(): Promise<void> {
-    const retry = this.#retry;
-    try {
-      this.#subscription.unsubscribe();
-      this.#subscription = this.#connection.subscribe(this.subject, { callback: this.#callback });
-      await confirmSubscriptions(this.#connection);
-      if (this.#retry === retry) this.#isDenied = false;
-    } catch {
-      // The connection is down, closed or draining, which is reported elsewhere. A denial recurs after the reconnect.
-    }
-  }
-}
-
-/**
- * Resolves when the server has accepted or denied every subscription so far. It works in order, so a denial precedes
- * the reply to a flush. If both share a packet, the denial takes a few more microtasks to arrive.
- */
-async function confirmSubscriptions(connection: NatsConnectionLike): Promise<void> {
-  await connection.flush();
-  await new Promise((resolve) => setImmediate(resolve));
-}
 
 /** Both clients call only `encode()` on headers, so neither package is needed to make them. */
 function toClientHeaders(headers: Readonly<Record<string, string>>): { encode(): Uint8Array } {

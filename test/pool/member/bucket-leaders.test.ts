@@ -49,3 +49,10 @@ test('a write that was missed is found by rereading the key', async () => {
   leaders.observe({ kind: 'writeSession', session: 7, record: renewal(2) });
   expect([await leaders.outdated([ELECTION]), await term()]).toEqual([[ELECTION], 2]);
 });
+
+test('a reconnect makes a fresh key outdated, once', async () => {
+  const { leaders, term } = bucket();
+  await term();
+  leaders.invalidate();
+  expect([await leaders.outdated([ELECTION]), await leaders.outdated([ELECTION])]).toEqual([[ELECTION], []]);
+});

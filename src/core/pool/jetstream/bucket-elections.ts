@@ -9,9 +9,10 @@ import { BucketElection, type ElectionClaim, type ElectionEntry, TURN_MS, type T
 import type { BucketIdentity, OtherBuckets } from './bucket-identity.js';
 import type { BucketDeps, BucketOutbox } from './bucket-member-io.js';
 import { BucketShares } from './bucket-shares.js';
+import { KeyAudit, type RereadScope } from './key-audit.js';
 import type { OtherSession, OtherSessions } from './other-sessions.js';
 import { Holders } from './other-sessions.js';
-import { type OwnSession, renewEveryMs } from './own-session.js';
+import type { OwnSession } from './own-session.js';
 import type { ObservedWrite, ReleasedElection, ShardCount } from './records.js';
 
 /** Keeps a notice to about 30 KB. */
@@ -32,12 +33,13 @@ export class BucketElections {
   readonly #elections = new Map<ElectionName, BucketElection>();
   readonly #groups = new OwnGroups();
   readonly #shares: BucketShares;
-  #auditMs = Number.NEGATIVE_INFINITY;
+  readonly #audit: KeyAudit;
 
   constructor(deps: BucketElectionsDeps) {
     this.deps = deps;
     this.#holders = new Holders(deps);
     this.#shares = new BucketShares(deps, this.#groups, this.#elections);
+    this.#audit = new KeyAudit(deps, this.#elections);
   }
 
   get size(): number {
@@ -206,6 +208,11 @@ export class BucketElections {
     }
   }
 
+  /** Call it on any sign that messages were lost, since one may have been a rival's claim (rule J14, missed messages). */
+  reread(scope: RereadScope): void {
+    this.#audit.requestRound(scope);
+  }
+
   /** A release stays true for its revision, however late the notice arrives. */
   receiveReleased(released: readonly ReleasedElection[], at: Instant): void {
     for (const { election, revision, record, isDrained } of released) {
@@ -286,10 +293,12 @@ export class BucketElections {
   /** One pass over all elections. Returns whether this member needs a live session. */
   advance(at: Instant): boolean {
     let needsSession = false;
+    this.#audit.advanceRound(at.nowMs);
     this.#shares.update(at.nowMs);
     for (const one of this.#elections.values()) needsSession = this.#advanceElection(one, at) || needsSession;
     this.balance(at);
-    this.#audit(at);
+    const oldest = this.#audit.nextInRotation(at.nowMs);
+    if (oldest !== undefined) this.#read(oldest, at);
     return needsSession;
   }
 
@@ -452,20 +461,5 @@ export class BucketElections {
       `election ${one.election} was taken while this member led it: the servers have lost a confirmed write, or ` +
       'somebody has changed the bucket';
     this.deps.outbox.report('SECOND_LEADER', text);
-  }
-
-  /** Slowly re-reads the keys in rotation, in case a notice of a change was lost. */
-  #audit(at: Instant): void {
-    const { settings, deadline } = this.deps;
-    if (at.nowMs >= this.#auditMs) {
-      this.#auditMs = at.nowMs + renewEveryMs(settings.promiseMs);
-      let oldest: BucketElection | undefined;
-      for (const one of this.#elections.values()) {
-        if (one.request?.isPending === true || one.readMs === undefined) continue;
-        if (oldest?.readMs === undefined || one.readMs < oldest.readMs) oldest = one;
-      }
-      if (oldest !== undefined) this.#read(oldest, at);
-    }
-    deadline.atLatest(this.#auditMs);
   }
 }

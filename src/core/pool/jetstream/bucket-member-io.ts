@@ -18,6 +18,8 @@ export type RequestNumber = number;
 export type FromBucket =
   | { readonly kind: 'answer'; readonly number: RequestNumber; readonly answer: BucketAnswer }
   | { readonly kind: 'observed'; readonly write: ObservedWrite }
+  /** Writes and notices may not have reached this member. */
+  | { readonly kind: 'missed' }
   | { readonly kind: 'notice'; readonly notice: Notice };
 
 export type BucketMemberInput = Instant & (MemberCall | FromBucket | { readonly kind: 'deadline' });

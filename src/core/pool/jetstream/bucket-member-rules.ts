@@ -24,7 +24,7 @@ export interface BucketMemberOptions {
 }
 
 /**
- * The state machine of a member on JetStream (rules J1 to J13). It is pure, like `MemberRules`, but its safety rests on
+ * The state machine of a member on JetStream (rules J1 to J14). It is pure, like `MemberRules`, but its safety rests on
  * compare-and-set writes to a bucket instead of a quorum of voters.
  *
  * ```text
@@ -114,7 +114,10 @@ export class BucketMemberRules {
 
   handle(input: BucketMemberInput): BucketMemberOutcome {
     if (!this.#isClosed) {
+      const hasTimeout = input.nowMs >= this.#requests.nextMs;
       this.#requests.expire(input.nowMs);
+      // The end of a silence rereads all keys anyway.
+      if (hasTimeout && !this.#requests.isSilent) this.#elections.reread('own');
       this.#elections.endLapsed(input);
       this.#dispatch(input);
       this.#advance(input);
@@ -178,6 +181,9 @@ export class BucketMemberRules {
       case 'notice':
         this.#onNotice(input.notice, input);
         break;
+      case 'missed':
+        this.#elections.reread('all');
+        break;
       case 'deadline':
         break;
       case 'close':
@@ -198,7 +204,11 @@ export class BucketMemberRules {
   #onWrite(write: ObservedWrite, at: Instant): void {
     this.#identity.notePromise(write.record.promiseMs);
     if (write.kind === 'writeElection') this.#elections.receive(write, at);
-    else if (write.session !== this.session) this.#others.receive(write.session, write.record, at.nowMs);
+    else if (write.session !== this.session) {
+      // A link between two servers can fail while all clients stay connected.
+      if (this.#others.hasGapBefore(write.session, write.record)) this.#elections.reread('own');
+      this.#others.receive(write.session, write.record, at.nowMs);
+    }
   }
 
   #onNotice(notice: Notice, at: Instant): void {

@@ -45,6 +45,11 @@ export class OtherSessions {
     this.#sessions.get(session)?.receive(record, nowMs);
   }
 
+  /** Whether this member has missed the previous renewal of that session. */
+  hasGapBefore(session: Session, { renewal, isOver }: SessionRecord): boolean {
+    return !isOver && renewal > (this.#sessions.get(session)?.lastSeenRenewal ?? 0) + 1;
+  }
+
   notePresence(notice: Extract<Notice, { readonly kind: 'present' }>, nowMs: number): void {
     const { session, member, everyMs, groups = [], pausedGroups = [] } = notice;
     const { promiseMs } = this.#settings;
@@ -162,6 +167,10 @@ export class OtherSession {
 
   get isOver(): boolean {
     return this.overSinceMs !== Number.POSITIVE_INFINITY;
+  }
+
+  get lastSeenRenewal(): number | undefined {
+    return this.#seen.at(-1)?.renewal;
   }
 
   /** Handles a write to the session's key. The write may be rejected, but its `confirmed` field is true either way. */

@@ -73,7 +73,7 @@ export class BucketLeaders implements LeaderSource {
     this.#keepOnly(new Set(followed));
     const nowMs = this.#deps.clock.nowMs();
     const outdated: ElectionName[] = [];
-    // One more key is reread at each poll, in case a write was missed during a reconnect.
+    // One more key is reread at each poll, in case a write was lost without a reconnect.
     let audit = { election: undefined as ElectionName | undefined, readMs: nowMs - this.#deps.promiseMs };
     for (const [election, read] of this.#elections) {
       const isAlive = nowMs < (this.#sessions.get(read.holder ?? 0)?.aliveUntilMs ?? Number.NEGATIVE_INFINITY);
@@ -91,6 +91,11 @@ export class BucketLeaders implements LeaderSource {
     } else if (this.#sessions.has(write.session)) {
       this.#noteSession(write.session, write.record);
     }
+  }
+
+  /** Any key may have been written while this member was not subscribed. */
+  invalidate(): void {
+    for (const read of this.#elections.values()) read.readsDue ||= 1;
   }
 
   receive(request: number, reply: BucketReply): void {

@@ -49,6 +49,7 @@ export class JetstreamBucket implements OpenBucket {
     this.#replyPrefix = `${context.subject}.answer.${randomUUID()}.`;
     this.channel = new NatsChannel(link, {
       ...{ ...timeouts, report: context.report, ended: context.ended },
+      resubscribed: context.missed,
       listeners: this.#listeners(),
       kindOf: (subject) => this.#kindOf(subject),
       permissions: 'what pools on JetStream need is in docs/guide/pools.md, permissions',

@@ -232,3 +232,10 @@ export class WithOtherBucketsIgnored extends BucketMemberRules {
     })();
   }
 }
+
+/** Ignores the signs of lost messages (rule J14). */
+export const WithoutRereading = electingAs(
+  class extends BucketElections {
+    override reread(): void {}
+  },
+);

@@ -87,6 +87,11 @@ export class SimulatedBucket {
     this.#store(keyOf(action), record);
   }
 
+  /** Removes one key without a trace, as a purge of its subject does. */
+  purge(action: BucketAction): void {
+    this.#keys.delete(keyOf(action));
+  }
+
   heal(): void {
     this.#downUntilMs = 0;
   }
