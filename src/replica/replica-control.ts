@@ -19,6 +19,7 @@ interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
   readonly members: MemberRequests;
   readonly backups: Backups;
   readonly queue: { readonly applied: LogIndex };
+  readonly snapshotTaker: { readonly savedCommandIndex: number };
   readonly machineVersion: number;
   readonly hasJoined: boolean;
   readonly hasCallers: boolean;
@@ -127,6 +128,14 @@ export class ReplicaControl {
   /** Whether it has the role of leader. The lease may have expired since its last step. */
   get isElected(): boolean {
     return this.shell.elector.state === 'LEADER';
+  }
+
+  get term(): number {
+    return this.shell.elector.term;
+  }
+
+  get savedCommandIndex(): number {
+    return this.shell.snapshotTaker.savedCommandIndex;
   }
 
   get isSuccessor(): boolean {

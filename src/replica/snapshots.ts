@@ -26,7 +26,10 @@ export interface SnapshotDeps {
   readonly log: ReplicaLog;
   readonly channel: ReplicaChannel;
   readonly queue: ApplyQueue;
-  readonly state: Pick<ReplicatedState<unknown, unknown>, 'capture' | 'isCaptureRepeatable' | 'restore'>;
+  readonly state: Pick<
+    ReplicatedState<unknown, unknown>,
+    'capture' | 'commandIndex' | 'isCaptureRepeatable' | 'restore'
+  >;
   readonly reporter: { report(error: GraftError): void };
   readonly limits: Pick<ReplicaLimits, 'taking' | 'sending'>;
   /** Set for a persistent state machine, whose own snapshots are only checkpoints (rule 52). */
@@ -66,6 +69,8 @@ const RETAINED = { intervals: 8, snapshots: 4 } as const;
  * behind.
  */
 export class SnapshotTaker {
+  /** A command index that the snapshot on disk is known to include. 0 until this process has taken one. */
+  savedCommandIndex = 0;
   readonly #deps: SnapshotDeps;
   readonly #afterBytes: number;
   readonly #catchingUp: CatchingUp;
@@ -171,15 +176,19 @@ export class SnapshotTaker {
     // With nothing applied since, a snapshot is written only to replace a corrupt one (rule 30, damage) or a redundant one.
     const mustReplace =
       queue.applied === log.snapshot?.index && (persistence?.hasRedundantSnapshot || !(await log.isSnapshotIntact()));
+    const { commandIndex } = this.#deps.state;
     const captured = await (persistence?.checkpoint() ?? queue.betweenEntries(() => captureSnapshot(this.#deps)));
     const previous = log.snapshot?.index ?? 0;
     if (captured === undefined) return;
     try {
-      if (captured.index > previous || mustReplace) {
+      const mustWrite = captured.index > previous || mustReplace;
+      if (mustWrite) {
         if (log.volume !== undefined && persistence === undefined) this.#catchingUp.releaseReplaced(previous);
         await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
         if (persistence !== undefined) persistence.checkpointIndex = captured.index;
-      } else if (keepsEntries) return;
+      }
+      this.savedCommandIndex = commandIndex;
+      if (!mustWrite && keepsEntries) return;
     } finally {
       captured.chunks.close();
     }
