@@ -21,11 +21,13 @@ export interface CatalogueListener {
   changed(name: string): void;
   /** The hosts, the leader or anything else that may concern all groups. */
   allChanged(): void;
+  /** A requested snapshot is on disk. */
+  saved(): void;
 }
 
 /** The codes of a read that has timed out without a leader. */
 const NOT_YET: ReadonlySet<string> = new Set(['NO_LEADER', 'NO_ANSWER']);
-/** The restores that are committed within this time share a snapshot. */
+/** The requests within this time share a snapshot. */
 const SNAPSHOT_INTERVAL_MS = 1_000;
 
 /**
@@ -70,6 +72,12 @@ export class Catalogue {
     this.replica = replica;
     this.control = control;
     machine.onChange = (command) => this.#onChange(command);
+    if (this.#hasUnsavedRestore) this.requestSnapshot();
+  }
+
+  /** The catalogue has the commands up to this index even after a restart without a quorum. */
+  get savedIndex(): number {
+    return this.control.savedCommandIndex;
   }
 
   /** The newest committed configuration. It outlasts a log that is closed after a failure. */
@@ -118,11 +126,23 @@ export class Catalogue {
       this.listener?.changed(command.name);
     else if (command?.op === 'place') for (const { name } of command.changes) this.listener?.changed(name);
     else this.listener?.allChanged();
-    if (command?.op === 'commit' || command?.op === 'publish') this.#requestSnapshot();
+    // Without a quorum, a restarted host runs neither the old nor the restored copy unless its snapshot has the verdict.
+    const isAbandoned = command?.op === 'cancel' && this.machine.listings.has(command.name);
+    if (isAbandoned || command?.op === 'commit' || command?.op === 'publish' || this.#hasUnsavedRestore)
+      this.requestSnapshot();
   }
 
-  /** A restored copy starts only if the catalogue lists it, and after a restart without a quorum that has only its snapshot. */
-  #requestSnapshot(): void {
+  /** Rule G32: whether a restore waits, or is about to wait, for a confirmation that needs a snapshot. */
+  get #hasUnsavedRestore(): boolean {
+    const { listings, reservations } = this.machine;
+    for (const { name, number, stoppedOn } of reservations.values()) {
+      if (number > this.savedIndex && (stoppedOn !== undefined || listings.get(name)?.copies !== undefined))
+        return true;
+    }
+    return false;
+  }
+
+  requestSnapshot(): void {
     if (!this.control.isOpen) return;
     const delayMs = Math.max(0, this.#nextSnapshotAtMs - this.#clock.nowMs());
     this.#snapshot ??= this.#clock.setTimer(delayMs, () => void this.#takeSnapshot());
@@ -132,7 +152,9 @@ export class Catalogue {
     this.#snapshot?.cancel();
     this.#snapshot = undefined;
     this.#nextSnapshotAtMs = this.#clock.nowMs() + SNAPSHOT_INTERVAL_MS;
-    await this.replica.takeSnapshot().catch(() => this.#requestSnapshot());
+    await this.replica.takeSnapshot().catch(() => this.requestSnapshot());
+    if (this.#hasUnsavedRestore) this.requestSnapshot();
+    this.listener?.saved();
   }
 
   placementOf(placed: Placed): Target {

@@ -19,15 +19,18 @@ import {
 import { notHere } from './local-groups.js';
 import { type MoveOptions, type OpenOptions, parsePlacement, type RemoveOptions } from './options.js';
 import type { WaitLimits } from './reconciler.js';
+import type { RemovalConfirmations } from './removal-confirmations.js';
+
+type GroupCallParts<Group> = HostParts<Group> & { readonly removals: RemovalConfirmations<Group> };
 
 /** The calls of a `ReplicaHost` that find, create, remove and refill a group (docs/internals/groups.md, rules G2 and G24). */
 export class GroupCalls<Group> {
   /** Each call of `restoreAll` on this host says here which names it needs, as long as the catalogue does not protect them. */
   readonly creationBlocks = new Set<(name: string) => boolean>();
-  readonly #host: HostParts<Group>;
+  readonly #host: GroupCallParts<Group>;
   #hasAwaitedHosts = false;
 
-  constructor(host: HostParts<Group>) {
+  constructor(host: GroupCallParts<Group>) {
     this.#host = host;
   }
 
@@ -168,6 +171,7 @@ export class GroupCalls<Group> {
     const copy = removed && groups.copies.get(removed.number);
     await reconciler.until(name, () => copy?.phase === undefined || copy.storeFailure !== undefined, { signal });
     if (copy?.storeFailure !== undefined) throw copy.storeFailure;
+    if (removed !== undefined && 'seats' in removed) await this.#host.removals.untilEnded(removed, options);
     return removed !== undefined || wasAwaited;
   }
 

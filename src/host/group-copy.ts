@@ -2,6 +2,8 @@ import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import { type Advice, advise } from '../base/remedies.js';
 import type { CopyLabel, CopyPhase, Retry, StartEffect } from '../core/host/host-io.js';
+import type { FinalState } from '../core/host/stop-confirmations.js';
+import { votersAmong } from '../core/host/target.js';
 import type { MembershipView } from '../core/membership/membership-view.js';
 import { CLOSE_TIMEOUT_MS } from '../node/shell.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
@@ -28,7 +30,7 @@ export interface CopyContext<Group> extends RunContext {
   readonly groups: {
     readonly copies: ReadonlyMap<GroupNumber, unknown>;
     lastStopMs(name: string): number;
-    noteStop(name: string): void;
+    noteStop(name: string, number: GroupNumber, final: FinalState | undefined): void;
   };
   start(options: GroupOptions, name: string): Promise<Group>;
   report(name: string, error: GraftError): void;
@@ -69,6 +71,8 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   #handle: Group | undefined;
   #starting: { readonly aborts: AbortController; readonly ended: Promise<unknown> } | undefined;
   #catchUpEndsAtMs: number | undefined;
+  /** Set from the end of the replica's election until it has closed. */
+  #final: FinalState | undefined;
 
   constructor(context: CopyContext<Group>, number: GroupNumber, { name, turn }: CopyLabel) {
     this.#context = context;
@@ -173,7 +177,10 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   /** Never rejects. */
   async stop({ transfers }: { readonly transfers: boolean }): Promise<void> {
     const { run } = this;
-    if (!transfers && run?.replica?.hasJoined) run.replica.endElection();
+    if (!transfers && run?.replica?.hasJoined) {
+      this.#final = finalStateOf(run.replica);
+      run.replica.endElection();
+    }
     // Only an abort ends a restore() of the state machine that never returns.
     this.#starting?.aborts.abort();
     if (this.#starting !== undefined) await this.#starting.ended;
@@ -267,12 +274,13 @@ export class GroupCopy<Group> implements HostTask, RunListener {
 
   async onClosing(run: GroupRun): Promise<void> {
     const { name, number } = this;
-    this.#context.groups.noteStop(name);
+    this.#context.groups.noteStop(name, number, this.#final);
     this.#releaseSlot();
     const startFailure = await this.#starting?.ended;
     await run.replica?.close();
     const ownFailure = run.replica?.failure;
     this.run = undefined;
+    this.#final = undefined;
     this.#handle = undefined;
     this.failure = startFailure ?? advise(ownFailure, groupAdvice(name));
     // `start` may have wrapped the replica's error.
@@ -285,6 +293,11 @@ export class GroupCopy<Group> implements HostTask, RunListener {
       retry,
     });
   }
+}
+
+function finalStateOf(replica: ReplicaControl): FinalState {
+  const { leaderTerm, isChanging, members } = replica.view();
+  return { term: replica.term, ledVoters: leaderTerm === undefined || isChanging ? undefined : votersAmong(members) };
 }
 
 function retryAfter(failure: unknown): Retry | undefined {

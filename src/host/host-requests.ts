@@ -57,6 +57,9 @@ interface SentRequest {
   finish(outcome: RequestOutcome): void;
 }
 
+/** Callers recognize a host of an earlier release by this reason, so it must not change. */
+export const UNKNOWN_KIND = 'does not know this kind of request';
+
 const RETRY_AFTER_MS = 500;
 const MAX_PAYLOAD_BYTES = 1_000_000;
 
@@ -240,7 +243,7 @@ export class HostRequests {
 
   async #run(request: SessionRequest, from: NodeId): Promise<RequestOutcome> {
     const handler = this.#handlers.get(request.kind);
-    if (handler === undefined) return notRun('does not know this kind of request');
+    if (handler === undefined) return notRun(UNKNOWN_KIND);
     try {
       const outcome = await handler(request, from);
       if (outcome.kind !== 'answer' || outcome.payload.length <= this.maxPayloadBytes) return outcome;

@@ -40,6 +40,7 @@ import { PlacementCensus } from './placement-census.js';
 import type { HostTask } from './rationed-queue.js';
 import { RANK, type Ration, RationedQueue } from './rationed-queue.js';
 import { type CopyEffect, type Performer, Reconciler } from './reconciler.js';
+import { RemovalConfirmations } from './removal-confirmations.js';
 import { StrangerWatch } from './stranger-watch.js';
 
 export type StartGroup<Group> = (options: GroupOptions, name: string) => Promise<Group>;
@@ -77,6 +78,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   readonly requests: HostRequests;
   readonly server: CallServer<Group>;
   readonly router: CallRouter<Group>;
+  readonly removals: RemovalConfirmations<Group>;
   readonly restoring: RationedQueue<HostTask>;
   readonly members = new HostMembers<Group>(this);
   readonly calls = new GroupCalls<Group>(this);
@@ -177,6 +179,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.requests = links.requests;
     this.server = new CallServer(this, serve);
     this.router = new CallRouter(this);
+    this.removals = new RemovalConfirmations(this);
     this.#strangers = new StrangerWatch(catalogue, links.beats, clock, electionTimeoutMaxMs);
     this.facts = new LiveFacts({
       id,
@@ -185,6 +188,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       catalogue,
       beats: links.beats,
       hasRoom: (host) => disk.shortageOf(host) === 0 && !this.limits.heaps.shortageOf((other) => other === host),
+      grantsEndMs: (name) => this.groups.grantsEndMs(name),
       viewOf: (number) => this.groups.copies.get(number)?.view,
     });
     this.#census = new PlacementCensus(this.facts);
@@ -228,6 +232,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       reconciler,
       timeoutMs,
       waitMs: electionTimeoutMaxMs,
+      grantMs: electionTimeoutMinMs,
       awaitedForMs: electionTimeoutMaxMs,
       headStartMs: electionTimeoutMinMs,
       isReachable: (host) => this.facts.isReachable(host),
@@ -273,6 +278,11 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   allChanged(): void {
     if (!this.#isReviewDue) void Promise.resolve().then(() => this.#review());
     this.#isReviewDue = true;
+  }
+
+  saved(): void {
+    for (const name of this.catalogue.machine.reservations.keys()) this.reconciler.changed(name);
+    this.reconciler.wakeAll();
   }
 
   #review(): void {

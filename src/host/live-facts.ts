@@ -7,7 +7,7 @@ import type { MembershipView } from '../core/membership/membership-view.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Catalogue } from './catalogue.js';
 
-export interface FactSources extends Pick<HostFacts, 'id' | 'log' | 'viewOf' | 'hasRoom'> {
+export interface FactSources extends Pick<HostFacts, 'id' | 'log' | 'viewOf' | 'hasRoom' | 'grantsEndMs'> {
   readonly clock: Clock;
   readonly catalogue: Catalogue;
   readonly beats: Beats;
@@ -32,6 +32,10 @@ export class LiveFacts implements HostFacts {
     return this.#sources.catalogue.isCurrent;
   }
 
+  get savedIndex(): number {
+    return this.#sources.catalogue.savedIndex;
+  }
+
   get isUpgraded(): boolean {
     return this.#sources.catalogue.control.machineVersion >= CATALOGUE_VERSION;
   }
@@ -50,6 +54,10 @@ export class LiveFacts implements HostFacts {
 
   viewOf(number: GroupNumber): MembershipView | undefined {
     return this.#sources.viewOf(number);
+  }
+
+  grantsEndMs(name: string): number {
+    return this.#sources.grantsEndMs(name);
   }
 
   hasRoom(id: NodeId): boolean {

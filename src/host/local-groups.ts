@@ -2,6 +2,7 @@ import { GraftError } from '../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import type { Rng } from '../base/random.js';
 import type { CopyLabel } from '../core/host/host-io.js';
+import type { FinalState } from '../core/host/stop-confirmations.js';
 import { Permits } from '../runtime/concurrency.js';
 import { CopyStore, type CopyStoreListener } from './copy-store.js';
 import { type CopyContext, GroupCopy } from './group-copy.js';
@@ -13,6 +14,14 @@ export interface LocalGroupsOptions<Group> extends Omit<CopyContext<Group>, 'gro
   readonly rng: Rng;
   /** The longest startup wait of a replica. */
   readonly waitMs: number;
+  /** How long a lease grant of this process lasts. At most `waitMs`. */
+  readonly grantMs: number;
+}
+
+interface Stop {
+  readonly atMs: number;
+  readonly number: GroupNumber;
+  readonly final: FinalState | undefined;
 }
 
 /** The copies that a host has. It performs the core's effects on them, and posts the results. */
@@ -22,7 +31,7 @@ export class LocalGroups<Group> implements CopyStoreListener {
   readonly #store: CopyStore;
   readonly #databases: GroupDatabases | undefined;
   /** When the last replica of a name stopped, for as long as the next one has to wait for its lease grants (rule G3). */
-  readonly #stoppedAtMs = new Map<string, number>();
+  readonly #stops = new Map<string, Stop>();
   /** No replica of a former process has granted anything since, because this one holds the log. */
   readonly #openedAtMs: number;
 
@@ -114,17 +123,28 @@ export class LocalGroups<Group> implements CopyStoreListener {
   }
 
   lastStopMs(name: string): number {
-    return this.#stoppedAtMs.get(name) ?? this.#openedAtMs;
+    return this.#stops.get(name)?.atMs ?? this.#openedAtMs;
   }
 
-  noteStop(name: string): void {
+  /** When all lease grants of the stopped replicas of this name have expired, including those of a former process. */
+  grantsEndMs(name: string): number {
+    return this.lastStopMs(name) + this.#context.grantMs;
+  }
+
+  /** Undefined unless that group's replica has stopped recently. */
+  finalStateOf(name: string, number: GroupNumber): FinalState | undefined {
+    const stop = this.#stops.get(name);
+    return stop?.number === number ? stop.final : undefined;
+  }
+
+  noteStop(name: string, number: GroupNumber, final: FinalState | undefined): void {
     const { clock, waitMs } = this.#context;
-    for (const [other, atMs] of this.#stoppedAtMs) {
+    for (const [other, { atMs }] of this.#stops) {
       if (clock.nowMs() - atMs < waitMs) break;
-      this.#stoppedAtMs.delete(other);
+      this.#stops.delete(other);
     }
-    this.#stoppedAtMs.delete(name);
-    this.#stoppedAtMs.set(name, clock.nowMs());
+    this.#stops.delete(name);
+    this.#stops.set(name, { atMs: clock.nowMs(), number, final });
   }
 
   /** Drains the work of the groups that this host leads, and transfers them. The replicas go on voting. */

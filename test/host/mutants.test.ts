@@ -78,7 +78,9 @@ withAndWithout('G3, a namesake waits for the grants to the removed group', { wel
   await hosts.handTo('c', 'g0');
   await hosts.untilResting();
   hosts.network.isolate('c');
-  await hosts.settle(hosts.host('a').remove('g0'));
+  // A request creates the group again while remove() is still waiting for the lease.
+  void hosts.host('a').remove('g0');
+  await hosts.until(() => hosts.host('a').status().listed === 0);
   await hosts.settle(hosts.host('a').open('g0'));
   await hosts.until(() => hosts.leadersOf('g0').some((id) => id !== 'c'));
   return hosts.leadersOf('g0').length;

@@ -161,7 +161,7 @@ export type CatalogueCommand =
 export type CommandOf<Op extends CatalogueCommand['op']> = Extract<CatalogueCommand, { readonly op: Op }>;
 
 /** The group that the command has dealt with, if there is one. */
-export type CatalogueResult = Pick<Listing, 'number' | 'turn' | 'firstTerm'> | undefined;
+export type CatalogueResult = Listing | Reservation | undefined;
 
 /** The log entry of a command. */
 export interface CatalogueEntry {

@@ -92,6 +92,12 @@ export class CatalogueState {
     return reservation?.isPending ? reservation : undefined;
   }
 
+  /** Rule G2: a catalogue that has not reached a group's number knows nothing about it. */
+  isGone(name: string, number: GroupNumber): boolean {
+    const { index, listings, reservations } = this;
+    return number <= index && listings.get(name)?.number !== number && reservations.get(name)?.number !== number;
+  }
+
   /** Rule G29: whether a backup has, or may have, the data for this name. A new group would take its place. */
   isCreationBlocked(name: string): boolean {
     return this.awaited.has(name) || [...this.reservations.keys()].some(isBarrierName);

@@ -165,7 +165,14 @@ export class CopyRules {
     const listed = catalogue.listings.get(name)?.number;
     if (isCurrent) return catalogue.pendingOf(name)?.number ?? listed;
     const newest = copies.find(({ number }) => copies.every((other) => other.number <= number));
-    return newest?.isRestored && newest.number !== listed ? undefined : newest?.number;
+    if (newest === undefined || this.mayHaveConfirmedStop(name, newest.number)) return undefined;
+    return newest.isRestored && newest.number !== listed ? undefined : newest.number;
+  }
+
+  /** Rule G32: an earlier process confirms a stop only once the catalogue's snapshot has the removal or the reservation. */
+  protected mayHaveConfirmedStop(name: string, number: GroupNumber): boolean {
+    const { catalogue } = this.facts;
+    return catalogue.isGone(name, number) || (catalogue.reservations.get(name)?.number ?? 0) > number;
   }
 
   /** Rule G3: a host must not vote in two groups of one name at once. */
@@ -205,10 +212,8 @@ export class CopyRules {
     return this.isGivenUp(state, copy.number) && this.hasReadSinceStop(state, copy.number);
   }
 
-  /** Rule G2: a catalogue that has not reached a group's number knows nothing about it. */
   protected isGone({ name }: NameState, number: GroupNumber): boolean {
-    const { index, listings, reservations } = this.facts.catalogue;
-    return number <= index && listings.get(name)?.number !== number && reservations.get(name)?.number !== number;
+    return this.facts.catalogue.isGone(name, number);
   }
 
   /** Rule G24: this host is neither in the target nor, by the leader's report, a member. */

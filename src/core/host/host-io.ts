@@ -13,6 +13,8 @@ export interface HostFacts {
   readonly catalogue: CatalogueState;
   /** Whether this process has completed a linearizable read of the catalogue. It changes no copy before that. */
   readonly isCurrent: boolean;
+  /** A command index that the catalogue's snapshot includes. After a restart, the catalogue is at least this far. */
+  readonly savedIndex: number;
   /** Whether version 2 of the catalogue is in effect (rule G31, upgrade). */
   readonly isUpgraded: boolean;
   readonly leadsCatalogue: boolean;
@@ -25,6 +27,8 @@ export interface HostFacts {
   silentSinceMs(id: NodeId): number | undefined;
   /** False if a host is short of disk space or heap. No `changed` input follows when this changes. */
   hasRoom(id: NodeId): boolean;
+  /** When all lease grants of this host's stopped replicas of that name have expired. */
+  grantsEndMs(name: string): number;
   /** The local replica of a group, while it is open. */
   viewOf(number: GroupNumber): MembershipView | undefined;
 }

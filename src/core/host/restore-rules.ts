@@ -4,7 +4,7 @@ import type { MembershipView } from '../membership/membership-view.js';
 import { isBarrierName } from './awaited-groups.js';
 import type { Reservation } from './catalogue-records.js';
 import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
-import { reportedVoters } from './placement-stalls.js';
+import { leavesNoQuorum, type VoterSets, voterSetsOf } from './stop-confirmations.js';
 import { isReachable, targetOf, targetVoters, votersAmong } from './target.js';
 
 type Verdict = 'commit' | 'cancel' | undefined;
@@ -40,14 +40,15 @@ export class RestoreRules {
     const op = by === id ? this.#judgeOwn(state, reservation, step) : this.#judgeForeign(reservation, step);
     if (op !== undefined) return { kind: 'propose', command: { op, name, number } };
     const isAsked = reservation.stoppedOn?.includes(id) === false && this.#oldVoterSets(name).flat().includes(id);
-    if (!isAsked || this.runsOldReplica(state, reservation)) return undefined;
+    if (!isAsked || this.runsOldReplica(state, reservation) || !this.isSaved(reservation)) return undefined;
+    // Rule G32: the old leader may be cut off, and lead for as long as this host's grant lasts.
+    if (!step.isDue(this.facts.grantsEndMs(name))) return undefined;
     return { kind: 'propose', command: { op: 'stopped', name, number, id } };
   }
 
-  /** The old group's target and reported voters. During a move, it may have reached the target without having reported that. */
-  #oldVoterSets(name: string): readonly (readonly NodeId[])[] {
+  #oldVoterSets(name: string): VoterSets {
     const old = this.facts.catalogue.listings.get(name);
-    return old === undefined ? [] : [old.voters ?? [], reportedVoters(old)].filter(({ length }) => length > 0);
+    return old === undefined ? [] : voterSetsOf(this.facts, old);
   }
 
   #judgeOwn({ restore, restoreCalls, copies }: NameState, reservation: Reservation, step: HostStep): Verdict {
@@ -80,9 +81,12 @@ export class RestoreRules {
   /** Rule G27: a majority that has not learnt of the restore would acknowledge writes after the commit, and lose them. */
   protected hasOldGroupStopped({ name, stoppedOn }: Reservation): boolean {
     if (stoppedOn === undefined) return true;
-    return this.#oldVoterSets(name).every(
-      (voters) => voters.filter((id) => !stoppedOn.includes(id)).length < quorumSize(voters.length),
-    );
+    return leavesNoQuorum(this.#oldVoterSets(name), (id) => stoppedOn.includes(id));
+  }
+
+  /** Rule G32: a host that restarts without knowing of the restore would run the old copy again. */
+  protected isSaved({ number }: Reservation): boolean {
+    return this.facts.savedIndex >= number;
   }
 
   /** Rule G27: a replica still acknowledges entries while it is stopping. */

@@ -480,6 +480,32 @@ export const HOST_BUGS: readonly HostBug[] = [
     },
   },
   {
+    name: 'confirms-before-snapshot',
+    rule: 'G32',
+    configuration: 'hosts-restore-restart',
+    breaks: INVARIANTS.oldStopped,
+    mutation: {
+      RestoreRules: class extends RestoreRules {
+        protected override isSaved(): boolean {
+          return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'restart-ignores-snapshot',
+    rule: 'G32',
+    configuration: 'hosts-restore-restart',
+    breaks: INVARIANTS.oldStopped,
+    mutation: {
+      CopyRules: class extends CopyRules {
+        protected override mayHaveConfirmedStop(): boolean {
+          return false;
+        }
+      },
+    },
+  },
+  {
     name: 'deletes-last-database',
     rule: 'G24',
     configuration: 'hosts-corrupt-log',

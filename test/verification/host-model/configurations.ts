@@ -483,6 +483,15 @@ const ROWS: readonly (Omit<HostConfiguration, keyof typeof DEFAULTS> & Partial<H
     sometimes: ['stopped applied', 'commit applied', 'cancel applied'],
   },
   {
+    name: 'hosts-restore-restart',
+    purpose: 'the host of a replaced group with copies restarts, and is slow to reach the catalogue',
+    setup: copiesOn('c'),
+    script: [{ kind: 'restore', hosts: 'a', on: 'a' }],
+    slow: ['apply c', 'disk c'],
+    faults: ['crash'],
+    sometimes: ['stopped applied', 'commit applied', 'cancel applied'],
+  },
+  {
     name: 'hosts-corrupt-log',
     purpose: 'a recovery drops a group with a corrupt log, and its name is used again',
     hosts: 1,

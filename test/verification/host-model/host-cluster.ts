@@ -65,7 +65,7 @@ export class HostCluster implements Explorable {
       context: this.context,
       schedule: { operations: 0, faults: 0, delayed: [] },
       shared: { log: [0], lags: this.#ids.map(() => 0), strays: [], suspected: undefined },
-      hosts: this.#ids.map((id) => newProcess({ id, status: 'down', copies: [], mark: 0 })),
+      hosts: this.#ids.map((id) => newProcess({ id, status: 'down', copies: [], mark: 0, savedIndex: 0 })),
       groups: [],
     });
     for (;;) {
@@ -156,6 +156,7 @@ export class HostCluster implements Explorable {
     for (const host of world.hosts) {
       const { id, status } = host;
       for (let lag = 0; status === 'down' && lag < log.length; lag++) {
+        if (this.context.machines.catalogues.at(log.at(-1 - lag)).state.index < host.savedIndex) break;
         offer('recover', {
           id,
           text: `starts, ${lag} entries behind`,

@@ -9,11 +9,12 @@ import type { World } from './world.js';
 // The invariants use the true state of groups and disks, and none of the core's rules.
 
 export function violationIn(world: World): string | undefined {
-  const { state, hosts, everListed, discarded, asked, retiredIn } = world.catalogue;
+  const { state, hosts, everListed, discarded, ended, asked, retiredIn } = world.catalogue;
   const listing = state.listings.get(NAME);
   for (const { replica } of world.hosts) {
     if (replica?.isWithheld === false && !everListed.includes(replica.number)) return INVARIANTS.withheld;
   }
+  if (ended !== undefined && hasRunningQuorum(world, ended)) return INVARIANTS.oldStopped;
   for (const group of world.groups) {
     const { number, committed, inFlight = committed, holders } = group;
     const isLive = everListed.includes(number) && !discarded.includes(number);
@@ -57,12 +58,13 @@ export function checkPlannedChange(world: World, { copies, voters: before = [] }
     world.violation ??= `${INVARIANTS.plannedChange}: ${before} becomes ${after}`;
 }
 
+function hasRunningQuorum(world: World, number: GroupNumber): boolean {
+  const voters = votersOf(world.configuration(world.group(number).committed));
+  return holdsForMajority(voters, (voter) => world.isRunning(voter, number));
+}
+
 export function checkCommittedRestore(world: World, old: Listing | undefined): void {
-  if (old?.copies !== undefined) {
-    const oldVoters = votersOf(world.configuration(world.group(old.number).committed));
-    if (holdsForMajority(oldVoters, (voter) => world.isRunning(voter, old.number)))
-      world.violation ??= INVARIANTS.oldStopped;
-  }
+  if (old?.copies !== undefined && hasRunningQuorum(world, old.number)) world.violation ??= INVARIANTS.oldStopped;
   const listing = required(world.catalogue.state.listings.get(NAME));
   const { origin, committed } = world.group(listing.number);
   const voters = votersOf(world.configuration(committed)).map(({ id }) => id);

@@ -50,6 +50,8 @@ export interface Catalogue {
   readonly discarded: readonly GroupNumber[];
   /** Those that a recovery has discarded. Nobody has asked to delete their data. */
   readonly dropped?: readonly GroupNumber[];
+  /** The last group that was replaced after its hosts had confirmed their stop. */
+  readonly ended?: GroupNumber | undefined;
   /** The tickets of the calls that rely on the name staying free for their restore. */
   readonly tickets: readonly number[];
   readonly refilled: readonly NodeId[];
@@ -223,7 +225,11 @@ function historyAfter(before: Catalogue, command: CatalogueCommand, index: numbe
     case 'publish':
       return listing(command.number, command.voters?.length);
     case 'commit':
-      return { ...listing(command.number, before.state.reservations.get(NAME)?.voters?.length), discarded: everListed };
+      return {
+        ...listing(command.number, before.state.reservations.get(NAME)?.voters?.length),
+        discarded: everListed,
+        ended: before.state.pendingOf(NAME)?.stoppedOn && everListed.at(-1),
+      };
     case 'remove':
       return { discarded: everListed, tickets: [] };
     case 'await':

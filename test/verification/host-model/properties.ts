@@ -9,7 +9,7 @@ export const INVARIANTS = {
   readable: 'a committed restore is readable',
   replicated: 'a committed restore is on a majority',
   withheld: 'a restore serves nothing before it commits',
-  oldStopped: 'a group with copies has stopped when it is replaced',
+  oldStopped: 'a group with copies has stopped for good when it is replaced',
   moveKeepsVoters: 'a move keeps the number of voters',
   plannedChange: 'a plan replaces one host of a group with copies',
   refillKeepsVoters: 'a refill leaves two voters',

@@ -33,6 +33,15 @@ export function offerHostSteps(world: World, host: Host, offer: Offer): void {
       run: (next, own) => complete(next, own, task),
     });
   }
+  const { state } = world.catalogueOf(host);
+  const reserved = state.reservations.get(NAME);
+  const awaitsStop = reserved?.stoppedOn !== undefined || state.listings.get(NAME)?.copies !== undefined;
+  if (host.status === 'up' && awaitsStop && host.savedIndex < (reserved?.number ?? 0)) {
+    const run = (_next: World, own: Host): void => {
+      own.savedIndex = state.index;
+    };
+    offer('disk', { id, text: 'takes a snapshot of the catalogue', run });
+  }
   if (host.replica?.hasApplied === false) offer('load', { id, text: 'reads the restored snapshot', run: load });
   for (const flight of host.flights) offerFlight(world, host, flight, offer);
   offerRestoreSteps(world, host, offer);

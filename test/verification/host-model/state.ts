@@ -89,6 +89,8 @@ export interface Host {
   status: 'up' | 'down' | 'gone';
   copies: readonly StoredCopy[];
   mark: GroupNumber;
+  /** The index of the catalogue's snapshot. */
+  savedIndex: number;
   // A crash loses the rest.
   /** An id in `Machines.cores`. */
   core: number;
@@ -122,12 +124,19 @@ export interface Schedule {
 
 export const READ: HostRequest = { kind: 'read', occasion: 'a call' };
 
-export function newProcess({ id, status, copies, mark }: Pick<Host, 'id' | 'status' | 'copies' | 'mark'>): Host {
+export function newProcess({
+  id,
+  status,
+  copies,
+  mark,
+  savedIndex,
+}: Pick<Host, 'id' | 'status' | 'copies' | 'mark' | 'savedIndex'>): Host {
   return {
     id,
     status,
     copies,
     mark,
+    savedIndex,
     core: 0,
     seen: undefined,
     isCurrent: false,

@@ -159,6 +159,9 @@ export class World {
       hostsVersion: HOSTS.length - hosts.length,
       log: { storageId: FOUNDING_STORAGE, mark: host.mark },
       silentSinceMs: (id) => (id !== host.id && this.#isSilent(this.host(id)) ? sinceMs : undefined),
+      savedIndex: host.savedIndex,
+      // The model has no leases.
+      grantsEndMs: () => 0,
       hasRoom: () => true,
       viewOf: (number) => this.#viewOf(host, number),
     };
@@ -171,6 +174,7 @@ export class World {
       HOSTS.indexOf(id),
       required(this.shared.log.at(-1 - this.lagOf(host))),
       +host.isCurrent,
+      host.savedIndex,
       +(this.catalogueLeader === id),
     ];
     for (const other of this.hosts) values.push(+this.#isSilent(other));

@@ -9,6 +9,7 @@ export const HOST_INVARIANTS = {
   linearizable: { kind: 'safety', source: 'rules G1 and G9' },
   'no group is lost': { kind: 'safety', source: 'rules G2 and G10' },
   'no group is revived': { kind: 'safety', source: 'rules G2 and G10' },
+  'a removed group has no leader': { kind: 'safety', source: 'rule G32' },
   'a seat is taken once': { kind: 'safety', source: 'rule G3' },
   'no impossible error': { kind: 'safety', source: 'rule 14' },
   'no acknowledged write is lost': { kind: 'safety', source: 'rules G24 and G27' },

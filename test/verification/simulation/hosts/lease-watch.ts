@@ -26,6 +26,7 @@ export class LeaseWatch {
   readonly #world: HostReports;
   readonly #plan: HostPlan;
   readonly #leaderships = new Set<Leadership>();
+  readonly #ended = new Set<GroupNumber>();
   /** By name, and then by number: the first and the last token. */
   readonly #tokens = new Map<string, Map<GroupNumber, { readonly first: number; last: number }>>();
 
@@ -51,6 +52,12 @@ export class LeaseWatch {
     });
   }
 
+  /** From now on, this group must have no leader. */
+  onEnded(number: GroupNumber): void {
+    this.#ended.add(number);
+    this.#world.note('a removal is confirmed');
+  }
+
   onWallStep(machine: HostMachine): void {
     for (const leadership of this.#leaderships) {
       if (leadership.handle.machine !== machine) continue;
@@ -71,6 +78,11 @@ export class LeaseWatch {
   #renew(leadership: Leadership, nowMs: number): void {
     const { handle, term, untilMs: promisedMs } = leadership;
     const untilMs = this.#promiseOf(leadership);
+    if (this.#ended.has(handle.number) && untilMs > nowMs + EPSILON_MS)
+      this.#world.violate(
+        'a removed group has no leader',
+        `${describe(handle)} leads term ${term} until ${untilMs} ms`,
+      );
     if (!leadership.wasAsleep && handle.replica.elector.heartbeats?.sleep !== undefined) {
       leadership.wasAsleep = true;
       this.#world.note('a leader sleeps');

@@ -51,6 +51,8 @@ export interface MachineListener extends HostReports {
   /** Whether the world has provoked this error, although no fault of the network or a disk could. */
   isProvoked(error: GraftError): boolean;
   onReplica(handle: Handle): void;
+  /** A removal of this group, which had `copies`, has succeeded. */
+  onEnded(number: GroupNumber): void;
   /** The hosts' option of that name. */
   serve?(handle: Handle, request: number): Promise<number>;
   /** The durable state of a disk may have changed. */
@@ -148,7 +150,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
     const numbers = new WeakMap<object, GroupNumber>();
     const clock = new ServiceClock(process.clock);
     this.#passage = this.passageOf(process);
-    const { host, facts } = await startHost({
+    const { host, facts } = await startHost(this.#world, {
       ...{ id: this.id, rpc: process.driver, clock, rng: process.rng, timings, reads, balance, snapshotAfterBytes },
       cluster: isFounder ? { name: HOSTS_CLUSTER_NAME, voters: founders } : { name: HOSTS_CLUSTER_NAME },
       join: !isFounder,
@@ -229,8 +231,13 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
   }
 }
 
-/** Does what `ReplicaHost.start` does, and keeps the facts of the shell. */
-async function startHost(options: HostOptions<Handle>): Promise<Omit<HostProgram, 'close'>> {
+/** Does what `ReplicaHost.start` does, keeps the facts of the shell, and reports which group a removal has ended. */
+async function startHost(world: MachineListener, options: HostOptions<Handle>): Promise<Omit<HostProgram, 'close'>> {
   const shell = await HostShell.start(options, options.start);
+  const untilEnded = shell.removals.untilEnded.bind(shell.removals);
+  shell.removals.untilEnded = async (removed, given) => {
+    await untilEnded(removed, given);
+    if (removed.copies !== undefined && !given.force) world.onEnded(removed.number);
+  };
   return { host: new ReplicaHost(shell), facts: shell.facts };
 }

@@ -148,6 +148,10 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
     if (handle.process.isAlive()) this.#leases.watch(handle);
   }
 
+  onEnded(number: number): void {
+    this.#leases.onEnded(number);
+  }
+
   onClosedItself(machine: HostMachine): void {
     if (this.leaving.has(machine)) machine.retire();
     else this.violate('no impossible error', `${machine.id} has closed by itself`);

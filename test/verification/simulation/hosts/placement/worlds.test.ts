@@ -6,6 +6,7 @@ import { PlacementPlan } from '../../../../../src/core/host/placement-plan.js';
 import { PlacementRules } from '../../../../../src/core/host/placement-rules.js';
 import { RestoreRules } from '../../../../../src/core/host/restore-rules.js';
 import { CallRouter } from '../../../../../src/host/call-router.js';
+import { RemovalConfirmations } from '../../../../../src/host/removal-confirmations.js';
 import { runScenario } from '../../../../../src/testing/engine/runner.js';
 import { action } from '../operator/stories.js';
 import { placementStory } from './plan.js';
@@ -56,6 +57,12 @@ test.each([
       ...[...'bcd'].map((whom) => action('failStart', { whom, forMs: 12_000 })),
     ],
     breaks: 'a restored group is replicated',
+  },
+  {
+    mutant: 'remove() waits for no confirmation (rule G32)',
+    mutate: () => vi.spyOn(RemovalConfirmations.prototype, 'untilEnded').mockResolvedValue(undefined),
+    actions: [action('remove', { via: 'd' })],
+    breaks: 'a removed group has no leader',
   },
   {
     mutant: 'no host ever counts as lost (rule G25)',

@@ -1,0 +1,130 @@
+// A group that is removed or replaced has no leader afterwards, and never runs again (docs/internals/groups.md, rule G32).
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { Catalogue } from '../../../src/host/catalogue.js';
+import { CopyStore } from '../../../src/host/copy-store.js';
+import { HostRequests } from '../../../src/host/host-requests.js';
+import { LocalGroups } from '../../../src/host/local-groups.js';
+import { ZonedHosts } from '../placement/clusters.js';
+import { backupOf } from './scenarios.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** `g0` has `copies`. The caller leads the catalogue and has no copy, and `successors` put a new `g0` on it. */
+async function startWithGroup(ids, options, callerOptions) {
+  const hosts = await ZonedHosts.start(ids, { balance: false, timeoutMs: 3_000, ...options });
+  await hosts.fill(1);
+  await hosts.untilResting(hosts.layout[0]);
+  const [leader] = hosts.leadersOf('g0');
+  const id = hosts.ids.find((each) => !hosts.layout[0].includes(each));
+  if (callerOptions !== undefined) {
+    await hosts.settle(hosts.host(id).close());
+    await hosts.start(id, callerOptions);
+    await hosts.clock.advance(6_000);
+  }
+  const [caller, backup] = [hosts.host(id), await backupOf(hosts, leader, 'g0')];
+  await hosts.handTo(id);
+  const successors = {
+    remove: () => caller.remove('g0').then(() => caller.open('g0', { voters: [id] })),
+    stage: () => caller.restore('g0', backup, { replace: true, voters: [id] }),
+  };
+  return { hosts, leader, id, caller, successors };
+}
+
+function beforeCommand(op, action) {
+  const { propose } = Catalogue.prototype;
+  vi.spyOn(Catalogue.prototype, 'propose').mockImplementation(function (command, waiting) {
+    if (command.op === op) action();
+    return propose.call(this, command, waiting);
+  });
+}
+
+async function restartCutOff(hosts, id) {
+  hosts.kill(id);
+  hosts.network.isolate(id);
+  await hosts.start(id);
+  await hosts.clock.advance(3_000);
+}
+
+describe.each([
+  ['a removal', 'remove'],
+  ['a restore', 'stage'],
+])('after %s', (_operation, op) => {
+  test.each([
+    ['the lease of a leader that was cut off has expired', false],
+    ['mutant: two lead if hosts confirm before their grants expire', true],
+  ])('%s', async (_claim, isMutant) => {
+    // The old group's hosts grant longer leases than the caller would.
+    const timings = { electionTimeoutMinMs: 2_000, electionTimeoutMaxMs: 2_500 };
+    const { hosts, leader, id, successors } = await startWithGroup('a b c d', { timings }, { timings: undefined });
+    if (isMutant) vi.spyOn(LocalGroups.prototype, 'grantsEndMs').mockReturnValue(0);
+    beforeCommand(op, () => hosts.network.isolate(leader));
+    const replacing = successors[op]();
+    await hosts.until(() => hosts.leadersOf('g0').includes(id));
+    expect(hosts.leadersOf('g0')).toEqual(isMutant ? [id, leader].sort() : [id]);
+    await hosts.settle(replacing);
+  });
+
+  test.each([
+    ['a host that restarts with the old copy does not run it', false],
+    ['mutant: two lead if a host confirms a stop that is not on its disk', true],
+  ])('%s', async (_claim, isMutant) => {
+    const { hosts, leader, id, successors } = await startWithGroup('a b c', { copies: 1 });
+    if (isMutant) vi.spyOn(Catalogue.prototype, 'savedIndex', 'get').mockReturnValue(Number.POSITIVE_INFINITY);
+    vi.spyOn(CopyStore.prototype, 'delete').mockResolvedValue(undefined);
+    beforeCommand('commit', () => hosts.network.isolate(leader));
+    await hosts.settle(successors[op]());
+    await restartCutOff(hosts, leader);
+    expect(hosts.leadersOf('g0')).toEqual(isMutant ? [id, leader].sort() : [id]);
+  });
+});
+
+test('after an abandoned restore, a host starts the old group without the catalogue again', async () => {
+  const { hosts, leader, id, successors } = await startWithGroup('a b c', { copies: 1 });
+  beforeCommand('commit', () => hosts.network.isolate(id));
+  await expect(hosts.settle(successors.stage())).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+  await restartCutOff(hosts, leader);
+  expect(hosts.leadersOf('g0')).toEqual([leader]);
+});
+
+test('remove() says so if the group is cut off after the check, and may still be serving', async () => {
+  const { hosts, leader, caller } = await startWithGroup('a b c', { copies: 1 });
+  beforeCommand('remove', () => hosts.network.isolate(leader));
+  await expect(hosts.settle(caller.remove('g0'))).rejects.toMatchObject({
+    code: 'OUTCOME_UNKNOWN',
+    message: expect.stringContaining(`no confirmation from ${leader}`),
+  });
+  expect([await hosts.settle(caller.names()), hosts.leadersOf('g0')]).toEqual([[], [leader]]);
+});
+
+test('remove() outlasts a short partition', async () => {
+  const { hosts, leader, caller } = await startWithGroup('a b c', { copies: 1 });
+  beforeCommand('remove', () => hosts.network.isolate(leader));
+  hosts.clock.setTimer(1_500, () => hosts.network.heal());
+  expect([await hosts.settle(caller.remove('g0')), hosts.leadersOf('g0')]).toEqual([true, []]);
+});
+
+describe('remove() waits for no lease', () => {
+  const LESS_THAN_A_LEASE_MS = 300;
+
+  test.each([{ copies: 3 }, { copies: undefined }])('while one host is down, with %o', async (options) => {
+    const hosts = await ZonedHosts.start('a b c', options);
+    await hosts.fill(3);
+    hosts.kill('c');
+    await hosts.clock.advance(2_000);
+    for (const name of hosts.names) expect(await hosts.settle(hosts.any.remove(name), LESS_THAN_A_LEASE_MS)).toBe(true);
+  });
+
+  test('of a group with voters whose majority is down', async () => {
+    const hosts = await ZonedHosts.start('a b c');
+    await hosts.fill(1, { voters: ['c'] });
+    hosts.kill('c');
+    await hosts.clock.advance(2_000);
+    expect(await hosts.settle(hosts.any.remove('g0'), LESS_THAN_A_LEASE_MS)).toBe(true);
+  });
+
+  test('on hosts that do not know the request', async () => {
+    vi.spyOn(HostRequests.prototype, 'handle').mockReturnValue(undefined);
+    const { hosts, caller } = await startWithGroup('a b c', { copies: 1 });
+    expect(await hosts.settle(caller.remove('g0'), LESS_THAN_A_LEASE_MS)).toBe(true);
+  });
+});
