@@ -36,14 +36,16 @@ export class RemovalConfirmations<Group> {
   async untilEnded(removed: Listing, { force, signal }: RemoveOptions): Promise<void> {
     const { clock, facts, reconciler, requests, settings } = this.#host;
     const { timeoutMs } = settings.catalogue;
-    const isRequired = removed.copies !== undefined && force !== true;
     const sets = voterSetsOf(facts, removed);
     const hosts = [...new Set(sets.flat())];
     const request = { kind: REMOVED_KIND, group: removed.number, payload: Buffer.from(removed.name) };
     const confirmations = new Map<NodeId, StopConfirmation>();
-    /** The hosts of an earlier release, and the unreachable ones unless a confirmation is required. */
-    const excused = new Set<NodeId>();
-    const isOver = (): boolean => hasEnded(sets, confirmations) || !leavesNoQuorum(sets, (id) => !excused.has(id));
+    /** The hosts that do not know the request. During an upgrade, another host is often down as well. */
+    const outdated = new Set<NodeId>();
+    const isRequired = (): boolean => removed.copies !== undefined && force !== true && outdated.size === 0;
+    const isExcused = (id: NodeId): boolean => outdated.has(id) || !(isRequired() || requests.hasSession(id));
+    const isOver = (): boolean =>
+      hasEnded(sets, confirmations) || !leavesNoQuorum(sets, (id) => confirmations.has(id) || !isExcused(id));
     const done = new AbortController();
     const endsAtMs = clock.nowMs() + timeoutMs;
     const ask = async (id: NodeId): Promise<void> => {
@@ -51,10 +53,9 @@ export class RemovalConfirmations<Group> {
         const outcome = await requests.send(id, request, { signal: done.signal, timeoutMs });
         const confirmation = outcome.kind === 'answer' ? decodeConfirmation(outcome.payload) : undefined;
         if (confirmation !== undefined) confirmations.set(id, confirmation);
-        else if (outcome.kind === 'notRun' && outcome.reason === UNKNOWN_KIND) excused.add(id);
-        else if (!isRequired && !requests.hasSession(id)) excused.add(id);
+        else if (outcome.kind === 'notRun' && outcome.reason === UNKNOWN_KIND) outdated.add(id);
         if (isOver()) done.abort('done');
-        if (excused.has(id) || confirmation?.hasGrants === false) return;
+        if (isExcused(id) || confirmation?.hasGrants === false) return;
         await sleepUnlessAborted(clock, RETRY_AFTER_MS, done.signal);
       } while (!done.signal.aborted && !reconciler.isStopped && clock.nowMs() < endsAtMs);
     };
@@ -62,7 +63,7 @@ export class RemovalConfirmations<Group> {
     const stopListening = onAbort(signal, () => done.abort('aborted'));
     const asking = this.#permits.acquire().then((release) => Promise.all(hosts.map(ask)).finally(release));
     await untilAborted(asking, signal).finally(stopListening);
-    if (!isRequired || excused.size > 0 || hasEnded(sets, confirmations)) return;
+    if (!isRequired() || hasEnded(sets, confirmations)) return;
     throw unconfirmed(
       removed.name,
       hosts.filter((id) => confirmations.get(id)?.hasGrants !== false),

@@ -122,9 +122,13 @@ describe('remove() waits for no lease', () => {
     expect(await hosts.settle(hosts.any.remove('g0'), LESS_THAN_A_LEASE_MS)).toBe(true);
   });
 
-  test('on hosts that do not know the request', async () => {
+  test('while one host is down and another does not know the request', async () => {
+    const hosts = await ZonedHosts.start('a b c');
+    await hosts.fill(1);
+    for (const id of ['b', 'c']) hosts.kill(id);
     vi.spyOn(HostRequests.prototype, 'handle').mockReturnValue(undefined);
-    const { hosts, caller } = await startWithGroup('a b c', { copies: 1 });
-    expect(await hosts.settle(caller.remove('g0'), LESS_THAN_A_LEASE_MS)).toBe(true);
+    await hosts.start('b');
+    await hosts.clock.advance(3_000);
+    expect(await hosts.settle(hosts.any.remove('g0'), LESS_THAN_A_LEASE_MS)).toBe(true);
   });
 });
