@@ -3,9 +3,9 @@ import { describe } from '../base/names.js';
 import type { StateChange } from '../base/node-events.js';
 import { checkValue, integerIn } from '../base/options.js';
 import { AsyncQueue } from '../runtime/async-queue.js';
-import { warnIgnored } from '../runtime/warnings.js';
+import { warn, warnIgnored } from '../runtime/warnings.js';
 import type { Handler } from './handler.js';
-import { checkHooks } from './handler.js';
+import { checkHooks, NODE_STARTED } from './handler.js';
 
 /** A change of state as a reader of {@link ChanHandler.stateChanges} receives it. */
 export interface ObservedChange extends StateChange {
@@ -28,12 +28,16 @@ export interface ChanHandlerOptions extends Pick<Handler, 'currentState' | 'gran
  * A slow reader never blocks the node, and its buffer is bounded: when it is full, the two oldest changes are merged.
  * The newest is always kept, so no reader is left with a stale state. A new reader starts with the latest change. All
  * iterators end when the node has closed; a reader that leaves its loop early ends its own.
+ *
+ * After its node has closed, the handler can be given to another one. Create the new iterators once that has started.
  */
 export class ChanHandler implements Handler {
   readonly #capacity: number;
   readonly #changeReaders = new Set<AsyncQueue<ObservedChange>>();
   readonly #errorReaders = new Set<AsyncQueue<GraftError>>();
   #latest: ObservedChange | undefined;
+  /** Whether the newest reader of changes came after `CLOSED`. It may have been meant for the next node. */
+  #isLastReaderLate = false;
 
   constructor(options: ChanHandlerOptions = {}) {
     // Unknown names are allowed, since `options` may be an application object that has the hooks among other methods.
@@ -62,10 +66,23 @@ export class ChanHandler implements Handler {
   /** See {@link Handler.grantVote}. Pass it as an option, or define it in a subclass. */
   grantVote?(position: Uint8Array): boolean;
 
+  /** @internal */
+  [NODE_STARTED](): void {
+    if (this.#latest?.to === 'CLOSED') this.#latest = undefined;
+  }
+
   /** Called by the node. */
   stateChange(change: StateChange): void {
     this.#latest = { ...change, missed: 0 };
     for (const reader of this.#changeReaders) reader.push(this.#latest);
+    if (change.to === 'LEADER' && this.#isLastReaderLate) {
+      this.#isLastReaderLate = false;
+      warn({
+        message:
+          'a node leads, but the reader of its ChanHandler has ended with the previous node: call stateChanges() ' +
+          'after start() has resolved, or give each node a new handler',
+      });
+    }
     if (change.to !== 'CLOSED') return;
     for (const reader of this.#changeReaders) reader.end();
     for (const reader of this.#errorReaders) reader.end();
@@ -90,7 +107,8 @@ export class ChanHandler implements Handler {
       onEnd: () => this.#changeReaders.delete(reader),
     });
     if (this.#latest !== undefined) reader.push(this.#latest);
-    if (this.#latest?.to === 'CLOSED') reader.end();
+    this.#isLastReaderLate = this.#latest?.to === 'CLOSED';
+    if (this.#isLastReaderLate) reader.end();
     else this.#changeReaders.add(reader);
     return reader;
   }

@@ -30,6 +30,21 @@ export interface Handler {
   grantVote?(position: Uint8Array): boolean;
 }
 
+/** The key of an internal hook, by which a `ChanHandler` learns that another node has started with it. */
+export const NODE_STARTED = Symbol.for('graft-election.nodeStarted');
+
+type InternalHandler = Handler & { [NODE_STARTED]?(): void };
+
+/** Leaves out `currentState` and `grantVote`, for a replica, whose log decides about votes. */
+export function withoutVoteHooks(handler: InternalHandler | undefined): InternalHandler {
+  const asyncError = handler?.asyncError?.bind(handler);
+  return {
+    ...(asyncError && { asyncError }),
+    stateChange: (change) => handler?.stateChange?.(change),
+    [NODE_STARTED]: () => handler?.[NODE_STARTED]?.(),
+  };
+}
+
 const HOOKS: OptionNames<Handler> = { stateChange: true, asyncError: true, currentState: true, grantVote: true };
 
 /**
@@ -73,12 +88,17 @@ type HookReporter = Pick<Reporter, 'guard' | 'callbackFailed'>;
 
 /** Calls the user's hooks. Errors that they throw, or reject with, reach neither the election nor the process. */
 export class UserHooks {
-  readonly #handler: Handler;
+  readonly #handler: InternalHandler;
   readonly #reporter: HookReporter;
 
   constructor(handler: Handler, reporter: HookReporter) {
     this.#handler = handler;
     this.#reporter = reporter;
+  }
+
+  /** Call this only once `CLOSED` is certain to follow, or the readers of a `ChanHandler` would never end. */
+  started(): void {
+    this.#reporter.guard('handler', () => this.#handler[NODE_STARTED]?.());
   }
 
   stateChange(change: StateChange): void {

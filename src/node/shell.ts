@@ -297,6 +297,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
       await closeSafely(() => rpc.close());
       throw signal.reason;
     }
+    this.reporter.hooks.started();
     this.#isListening = true;
     this.loop.post({ kind: 'start' });
     if (this.#failure?.code === 'INTERNAL') {

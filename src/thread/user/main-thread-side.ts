@@ -269,6 +269,7 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
         const origin = { cluster: settings.membership.name, id: settings.id, incarnation };
         this.#joined = event;
         this.reporter.identify(origin, this.#options.writeLine);
+        this.reporter.hooks.started();
         this.#startOutcome.resolve();
         return;
       }
