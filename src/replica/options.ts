@@ -18,7 +18,7 @@ import { parseCluster, type Settings, settle } from '../core/election/options.js
 import { MAX_ADDRESS_LENGTH, MAX_MEMBERS } from '../core/membership/roster.js';
 import type { MembershipOptions } from '../core/raft/admission.js';
 import type { RecoveredLog } from '../core/replication/log-view.js';
-import type { Handler } from '../node/handler.js';
+import { type Handler, withoutVoteHooks } from '../node/handler.js';
 import { parseShellOptions, type ShellSettings } from '../node/options.js';
 import type { Clock } from '../runtime/clock.js';
 import type { LoggerLike } from '../runtime/logger.js';
@@ -230,7 +230,7 @@ export function parseReplicaOptions<Command, Result>(
   const cluster = { name, voters: voters.includes(id) ? voters : [id] };
   // Terms may begin at 1, since a lost log is recognised by its storage id (docs/internals/replication.md, rule 22).
   const election = { cluster, timings, priority, firstTerm: 1 };
-  const handler = ownHooks(options.handler);
+  const handler = withoutVoteHooks(options.handler);
   const shell = parseShellOptions({ ...election, id, rpc, drainTimeoutMs, handler, logger, signal, clock, rng });
   const settings = settle(id, election);
   return {
@@ -299,12 +299,6 @@ export function parseMemberAddress(name: string, address: unknown, rpc: RpcDrive
   }
   rpc.checkAddress?.(address);
   return address;
-}
-
-/** Leaves out `currentState` and `grantVote`: a replica's log decides about votes. */
-function ownHooks(handler: ReplicationOptions['handler']): Handler {
-  const asyncError = handler?.asyncError?.bind(handler);
-  return { ...(asyncError && { asyncError }), stateChange: (change) => handler?.stateChange?.(change) };
 }
 
 /** Comes before the checks of the election, whose messages would also offer `size`. */
