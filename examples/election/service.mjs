@@ -5,7 +5,7 @@ const id = process.argv[2];
 const cluster = { name: 'reports', voters: ['a', 'b', 'c'] };
 const rpc = new NatsRpcDriver({ servers: process.env.NATS_URL ?? 'nats://127.0.0.1:4222' });
 const handler = new ChanHandler();
-const node = await Node.start({ id, cluster, rpc, handler, log: `./graft-${id}.json` });
+const node = await Node.start({ id, cluster, rpc, handler, log: `./graft-${id}.json`, logger: console });
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => node.close());
 
 for await (const { from, to, term } of handler.stateChanges()) {

@@ -15,20 +15,27 @@ export interface LeaderWatchOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly report: (error: GraftError) => void;
+  /** Receives the silent voters soon after the leader was lost. Undefined if nothing would log them. */
+  readonly waitingFor: ((voters: readonly NodeId[]) => void) | undefined;
   readonly remedy: (() => Remedy | undefined) | undefined;
 }
 
 /** A missing leader is reported after this time, or after three election timeouts if that is longer. */
 const NO_LEADER_TIMEOUT_MS = 30_000;
 const ELECTIONS_PER_TIMEOUT = 3;
+/** The silent voters are logged after this time, or after two election timeouts, which a failover may take. */
+const NOTICE_MS = 3_000;
+const ELECTIONS_PER_NOTICE = 2;
 
 /**
  * Reports a long period without a leader, once per period. Otherwise a cluster in which every instance is configured as
- * an observer would fail silently.
+ * an observer would fail silently. Well before that error, it logs which voters the node is waiting for.
  */
 export class LeaderWatch {
   readonly #options: LeaderWatchOptions;
   readonly #timeoutMs: number;
+  readonly #noticeMs: number;
+  #isNoticePending = false;
   /** The voters from which a message has arrived since the leader was lost. */
   readonly #reachable = new Set<NodeId>();
   /** Undefined while a leader is known, and after the report. */
@@ -45,13 +52,18 @@ export class LeaderWatch {
       NO_LEADER_TIMEOUT_MS,
       ELECTIONS_PER_TIMEOUT * options.settings.timings.electionTimeoutMaxMs,
     );
+    this.#noticeMs =
+      options.waitingFor === undefined
+        ? this.#timeoutMs
+        : Math.max(NOTICE_MS, ELECTIONS_PER_NOTICE * options.settings.timings.electionTimeoutMaxMs);
   }
 
   /** Must also be called at the start. */
   noteLeader(leader: NodeId | undefined): void {
     this.#missingSinceMs = leader === undefined ? this.#options.clock.nowMs() : undefined;
     this.#reachable.clear();
-    if (leader === undefined) this.#setAlarm(this.#timeoutMs);
+    this.#isNoticePending = true;
+    if (leader === undefined) this.#setAlarm(this.#noticeMs);
   }
 
   #setAlarm(delayMs: number): void {
@@ -63,9 +75,15 @@ export class LeaderWatch {
   #check(): void {
     this.#isAlarmSet = false;
     if (this.#missingSinceMs === undefined) return;
-    const leftMs = this.#missingSinceMs + this.#timeoutMs - this.#options.clock.nowMs();
+    const nowMs = this.#options.clock.nowMs();
+    if (this.#isNoticePending && nowMs >= this.#missingSinceMs + this.#noticeMs) {
+      this.#isNoticePending = false;
+      if (this.#silent.length > 0) this.#options.waitingFor?.(this.#silent);
+    }
+    const leftMs = this.#missingSinceMs + (this.#isNoticePending ? this.#noticeMs : this.#timeoutMs) - nowMs;
     if (leftMs > 0) {
-      this.#setAlarm(leftMs);
+      // A longer alarm would delay the notice of the next period.
+      this.#setAlarm(Math.min(leftMs, this.#noticeMs));
       return;
     }
     this.#missingSinceMs = undefined;
@@ -93,8 +111,12 @@ export class LeaderWatch {
     return elector.electorate.voters?.filter((voter) => voter !== settings.id) ?? [];
   }
 
+  get #silent(): readonly NodeId[] {
+    return this.#otherVoters.filter((voter) => !this.#reachable.has(voter));
+  }
+
   #silentVoters(): string {
-    const silent = this.#otherVoters.filter((voter) => !this.#reachable.has(voter));
+    const silent = this.#silent;
     return silent.length === 0 ? '' : `, and no message arrived from ${silent.join(', ')}`;
   }
 

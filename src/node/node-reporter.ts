@@ -1,5 +1,6 @@
 import type { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
+import type { NodeId } from '../base/names.js';
 import type { NodeEvents, StateChange } from '../base/node-events.js';
 import type { OnIgnored, OptionNames } from '../base/options.js';
 import type { State } from '../base/states.js';
@@ -58,6 +59,12 @@ export class NodeReporter extends Reporter<NodeEvents> {
     CHANNELS.leaderChange.publish(this.#origin, { leader, term });
     const text = leader === undefined ? 'no leader is known' : `${leader} leads`;
     this.log('info', `${text} in term ${term}`, { leader, term });
+  }
+
+  /** This is no error, since the nodes of a healthy cluster may start many seconds apart. */
+  waitingFor(voters: readonly NodeId[]): void {
+    const noun = voters.length === 1 ? 'voter' : 'voters';
+    this.log('info', `no leader yet: waiting for ${noun} ${voters.join(', ')}`, { waitingFor: voters });
   }
 
   /**

@@ -44,6 +44,8 @@ export interface StatusPublisher {
    * user's thread must see that before a message leaves that lets another node lead (rule 9, leadership transfer).
    */
   publish(elector: Elector, delay: EventLoopDelay): void;
+  /** Passes the voters that the node is waiting for to the logger, which is in the user's thread. */
+  readonly waitingFor: (voters: readonly NodeId[]) => void;
 }
 
 /** The remedies for the problems that a {@link Shell} detects, which differ between nodes and replicas. */
@@ -157,6 +159,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
       clock,
       timers,
       report,
+      waitingFor: publisher?.waitingFor ?? (options.writeLine && ((voters) => this.reporter.waitingFor(voters))),
       remedy: remedies.noLeader,
     });
     // Observers never campaign, and interop mode runs other code than the warm-up does.

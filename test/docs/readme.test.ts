@@ -30,6 +30,19 @@ describe('the README', () => {
     expect(run.output).toContain(exitCode === 0 ? 'pass 1' : 'notDeepStrictEqual');
   });
 
+  test('has a program that names the missing voters when it runs alone, and leads as a single voter', async () => {
+    await using server = await NatsServer.start();
+    await using project = await UserProject.create();
+    const code = election.code.replace('nats://127.0.0.1:4222', server.url);
+    const laptop = code.replace("'reports', voters: ['a', 'b', 'c']", "'laptop', voters: ['a']");
+    const folder = join(project.folder, 'laptop');
+    await mkdir(folder);
+    await using alone = new RunningService(await project.program('alone', code), ['a'], project.folder);
+    await using single = new RunningService(await project.program('single', laptop), ['a'], folder);
+    await vi.waitFor(() => expect(single.output).toContain('a leads term'), 20_000);
+    await vi.waitFor(() => expect(alone.output).toContain('no leader yet: waiting for voters b, c'), 20_000);
+  });
+
   test('has a program that three processes run over a real nats-server: one leads; after kill -9 and after SIGTERM another one', async () => {
     const block = codeBlocks(path, text).find(({ mark }) => mark === 'runs: three processes');
     await using server = await NatsServer.start();

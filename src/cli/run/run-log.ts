@@ -36,14 +36,14 @@ export class RunLog {
   }
 
   /**
-   * A logger for the node or pool. It forwards errors, which can occur before listeners can be added, and what a schedule
-   * says about itself. The supervisor logs the single runs.
+   * A logger for the node or pool. It forwards errors, which can occur before listeners can be added, the voters that a
+   * node is waiting for, and what a schedule says about itself. The supervisor logs the single runs.
    */
   get logger(): LoggerLike {
     const note = (text: unknown, fields: unknown): void => {
-      const { err, schedule, attempt } = Object(fields);
+      const { err, schedule, attempt, waitingFor } = Object(fields);
       if (err instanceof GraftError) this.noteError(err);
-      else if (schedule !== undefined && attempt === undefined) {
+      else if (waitingFor !== undefined || (schedule !== undefined && attempt === undefined)) {
         // Drops the name of the node, which each entry has anyway.
         this.note({ what: 'advice', message: String(text).replace(/^graft [^:]*: /, '') });
       }

@@ -71,6 +71,7 @@ export type WorkerEvent =
   | { readonly kind: 'startFailed'; readonly error: PackedError }
   | { readonly kind: 'stateChange'; readonly change: StateChange }
   | { readonly kind: 'leaderChange'; readonly leader: NodeId | undefined; readonly term: Term }
+  | { readonly kind: 'waitingFor'; readonly voters: readonly NodeId[] }
   | { readonly kind: 'error'; readonly error: PackedError }
   /** The node closes by itself, and has reported this error. Answered by the call `close`. */
   | { readonly kind: 'failed'; readonly error: PackedError }

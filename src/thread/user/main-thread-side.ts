@@ -284,6 +284,9 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
       case 'leaderChange':
         this.reporter.leaderChange(event);
         return;
+      case 'waitingFor':
+        this.reporter.waitingFor(event.voters);
+        return;
       case 'error':
         this.reporter.deliver(unpackGraftError(event.error));
         return;
