@@ -11,7 +11,7 @@ export interface ClusterTimings extends TimingsAdvice {
    * nodes whose timings differ.
    */
   readonly timings: Timings;
-  /** The worst values of any voter, since each of them may become the leader. */
+  /** The worst values of any voter, since each of them may become the leader. Expired leases are counted over all voters. */
   readonly measured: Measured;
 }
 
@@ -20,15 +20,22 @@ export function adviseCluster({ nodes, leader }: ClusterStatus): ClusterTimings 
   const voters = nodes.filter(({ observer, timings }) => !observer && timings !== undefined);
   const timings = (voters.find(({ id, isLeader }) => id === leader && isLeader) ?? voters[0])?.timings;
   if (timings === undefined) return undefined;
-  const of = (quantity: keyof Measured): readonly Spread[] => voters.map((node) => measuredBy(node)[quantity]);
+  const of = (quantity: keyof Measured): readonly Spread[] =>
+    voters.flatMap((node) => measuredBy(node)[quantity] ?? []);
   // A short-lived leader has too few round trips for useful percentiles, so use them only if there are no others.
   const roundTrips = of('roundTrip').filter(({ count }) => count >= ENOUGH_ROUND_TRIPS);
   const measured: Measured = {
     roundTrip: worstOf(roundTrips.length === 0 ? of('roundTrip') : roundTrips),
     eventLoopDelay: worstOf(of('eventLoopDelay')),
     persist: worstOf(of('persist')),
+    ...(of('leaseGap').length > 0 && { leaseGap: totalOf(of('leaseGap')), outage: totalOf(of('outage')) }),
   };
   return { timings, measured, ...adviseTimings(measured, timings) };
+}
+
+/** Leadership usually moves when a lease expires, so no single node sees how often that happens. */
+function totalOf(spreads: readonly Spread[]): Spread {
+  return { ...worstOf(spreads), count: spreads.reduce((sum, { count }) => sum + count, 0) };
 }
 
 function measuredBy({ measured = NOTHING_MEASURED }: NodeReport): Measured {

@@ -1,6 +1,7 @@
 import type { Elector } from '../core/election/elector.js';
 import type { Input } from '../core/election/inputs.js';
 import { type Measured, SlidingHistogram } from '../core/tuning/measured.js';
+import { LeaseLosses, type LeaseSource } from './lease-losses.js';
 
 const WINDOW_MS = 3_600_000;
 
@@ -12,12 +13,14 @@ export class Measurements {
   nowMs = 0;
   /** The number of round trips measured since the node was started. */
   roundTrips = 0;
+  readonly leaseLosses: LeaseLosses;
   readonly #elector: RoundTrips;
   readonly #roundTrip = new SlidingHistogram(WINDOW_MS);
   readonly #eventLoopDelay = new SlidingHistogram(WINDOW_MS);
   readonly #persist = new SlidingHistogram(Number.POSITIVE_INFINITY);
 
-  constructor(elector: RoundTrips) {
+  constructor(elector: RoundTrips & LeaseSource) {
+    this.leaseLosses = new LeaseLosses(elector, WINDOW_MS);
     this.#elector = elector;
   }
 
@@ -27,6 +30,7 @@ export class Measurements {
       roundTrip: this.#roundTrip.spread(this.nowMs),
       eventLoopDelay: this.#eventLoopDelay.spread(this.nowMs),
       persist: this.#persist.spread(this.nowMs),
+      ...this.leaseLosses.measured(this.nowMs),
     };
   }
 
@@ -36,6 +40,12 @@ export class Measurements {
    */
   before(input: Input): number | undefined {
     this.nowMs = input.nowMs;
+    const roundTripMs = this.#measureRoundTrip(input);
+    this.leaseLosses.before(input, roundTripMs);
+    return roundTripMs;
+  }
+
+  #measureRoundTrip(input: Input): number | undefined {
     if (input.kind !== 'message' || input.message.kind !== 'heartbeatResponse') return undefined;
     const roundTripMs = this.#elector.roundTripMs(input.message, input);
     if (roundTripMs === undefined) return undefined;

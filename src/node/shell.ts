@@ -384,6 +384,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     // CLOSED is reported only after the log was released, since a listener may start a new node on the same log.
     if (to === 'CLOSED') return;
     if (from === 'LEADER') {
+      if (reason === 'leaseExpired') this.#measurements.leaseLosses.expired();
       this.leaderTasks.abort(`leadership of term ${term} is over: ${reason}`);
       this.eligibility.update();
       this.leadershipTransfer.released();

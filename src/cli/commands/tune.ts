@@ -20,7 +20,7 @@ export const tuneCommand: Command = {
   summary: 'checks the timings against measured latencies, and recommends better ones',
   usage: '--cluster NAME [options]',
   details: [
-    'Nodes measure heartbeat round trips (on the leader), event loop delay and write latency. This command queries',
+    'Nodes measure heartbeat round trips, expired leases, event loop delay and write latency. This command queries',
     'all nodes and prints their timings, their measurements, and timings that leave enough room for the worst',
     'measurements, with the calculation. It changes nothing: set the timings yourself, the same on all nodes.',
     '',
@@ -83,6 +83,8 @@ const QUANTITIES: readonly (readonly [quantity: keyof Measured, text: string])[]
   ['roundTrip', 'round trip'],
   ['eventLoopDelay', 'event loop delay'],
   ['persist', 'write'],
+  ['leaseGap', 'lease lost in stall'],
+  ['outage', 'lease lost in outage'],
 ];
 
 /** Renders the result for the terminal. */
@@ -116,7 +118,7 @@ export function tuneLines(status: ClusterStatus, tuned: ClusterTimings, terminal
 /** Makes one row for each node that has measured `quantity`. */
 function spreadRows({ nodes }: ClusterStatus, quantity: keyof Measured, name: string): readonly (readonly string[])[] {
   const spreads = nodes.flatMap(({ id, measured }): readonly (readonly [string, Spread])[] =>
-    measured === undefined || measured[quantity].count === 0 ? [] : [[id, measured[quantity]]],
+    measured?.[quantity]?.count ? [[id, measured[quantity]]] : [],
   );
   return spreads.map(([id, { count, p50Ms, p99Ms, recurringMs, longestMs }], row) => [
     row === 0 ? name : '',

@@ -1,6 +1,6 @@
 import { leaseDurationMs } from '../../base/lease.js';
 import { DEFAULT_TIMINGS, MAX_TIMING_MS, type Timings } from '../../base/timings.js';
-import type { Measured } from './measured.js';
+import { type Measured, NO_SPREAD, RECURRING } from './measured.js';
 
 /** How well the timings suit the measurements. */
 export type TimingsVerdict =
@@ -54,6 +54,8 @@ export const ELECTIONS_PER_TIMEOUT = 2;
 export const HEARTBEATS_PER_LEASE = 4.5;
 /** The lease is this many times a round trip and a stall. */
 export const STALLS_PER_LEASE = 3;
+/** The lease is this many times an interruption that it must survive, which leaves room for a heartbeat interval. */
+const GAPS_PER_LEASE = 1.5;
 /** The lowest election timeout that the Raft paper calls conservative on any network (section 9.3). */
 export const MIN_TIMEOUT_MS = 150;
 /** The maximum timeout is twice the minimum, so that votes rarely split (diss. 9.2, 9.3). */
@@ -91,14 +93,15 @@ interface Calculation extends Pick<TimingsAdvice, 'verdict' | 'recommended'> {
 
 function calculate(measured: Measured, timings: Timings): Calculation {
   const { count } = measured.roundTrip;
-  if (count < ENOUGH_ROUND_TRIPS && !isHopeless(measured, timings)) {
+  const losses = checkLosses(measured, timings);
+  if (count < ENOUGH_ROUND_TRIPS && losses.every(({ holds }) => holds) && !isHopeless(measured, timings)) {
     const text = (): string =>
       `${count} round trips of heartbeats were measured, and it takes ${ENOUGH_ROUND_TRIPS} to say anything: ${MISSING}`;
-    return { verdict: 'notEnoughSamples', recommended: undefined, steps: [{ about: 'lease', text }] };
+    return { verdict: 'notEnoughSamples', recommended: undefined, steps: [...losses, { about: 'lease', text }] };
   }
   const costs = costsOf(measured);
-  const checks = [checkLease(costs, timings), checkElection(costs, timings)];
-  const { recommended, steps } = recommend(costs, timings);
+  const checks = [...losses, checkLease(costs, timings), checkElection(costs, timings)];
+  const { recommended, steps } = recommend(measured, timings);
   const isTight = checks.some(({ holds }) => !holds);
   const isSlack =
     timings.electionTimeoutMinMs > SLACK.recommended * recommended.electionTimeoutMinMs &&
@@ -171,6 +174,27 @@ function checkLease({ roundTripMs, stallMs }: Costs, timings: Timings): Check {
   };
 }
 
+/**
+ * Judges the leases that have actually expired. A gap is compared with the lease of `timings`, because it may have been
+ * measured while a voter still had shorter ones.
+ */
+function checkLosses({ leaseGap = NO_SPREAD, outage = NO_SPREAD }: Measured, timings: Timings): readonly Check[] {
+  const leaseMs = leaseDurationMs(timings.electionTimeoutMinMs, timings.maxClockDrift);
+  const isSurvived = leaseGap.longestMs + timings.heartbeatIntervalMs <= leaseMs;
+  const holds = isSurvived || leaseGap.count < RECURRING;
+  const stalls = (): string =>
+    `${leaseGap.count} expired in the past hour, in stalls of up to ${formatMs(leaseGap.longestMs)}, ` +
+    `${isSurvived ? 'within' : 'too long for'} the lease of ${lease(leaseMs)}` +
+    (holds && !isSurvived ? `: fewer than ${RECURRING} count as one-off events` : '');
+  const outages = (): string =>
+    `${outage.count} expired in the past hour, in outages of up to ${formatMs(outage.longestMs)}: check the network ` +
+    'and the voters, rather than the timings';
+  const checks: Check[] = [];
+  if (leaseGap.count > 0) checks.push({ about: 'lease', holds, text: stalls });
+  if (outage.count > 0) checks.push({ about: 'lease', holds: true, text: outages });
+  return checks;
+}
+
 /** An election that takes longer than the minimum election timeout is disrupted by the next candidate. */
 function checkElection({ roundTripMs, writeMs }: Costs, { electionTimeoutMinMs }: Timings): Check {
   const neededMs = electionMs({ roundTripMs, writeMs });
@@ -191,10 +215,14 @@ function electionMs({ roundTripMs, writeMs }: Pick<Costs, 'roundTripMs' | 'write
 }
 
 function recommend(
-  costs: Costs,
-  { maxClockDrift }: Timings,
+  measured: Measured,
+  { maxClockDrift, electionTimeoutMinMs: currentMs }: Timings,
 ): { readonly recommended: RecommendedTimings; readonly steps: readonly Step[] } {
+  const costs = costsOf(measured);
   const { roundTripMs, stallMs } = costs;
+  const { roundTrip, leaseGap = NO_SPREAD, outage = NO_SPREAD } = measured;
+  // Stalls that the current lease survives are too rare for the 99th percentile, but would cost a shorter lease.
+  const gapMs = Math.max(roundTrip.recurringMs, leaseGap.count >= RECURRING ? leaseGap.longestMs : 0);
   const leasePerTimeout = leaseDurationMs(1, maxClockDrift);
   const broadcast = ROUND_TRIPS_PER_TIMEOUT * roundTripMs;
   const election = ELECTIONS_PER_TIMEOUT * electionMs(costs);
@@ -211,6 +239,11 @@ function recommend(
         `a lease of ${STALLS_PER_LEASE} times round trip ${formatMs(roundTripMs)} + stall ${formatMs(stallMs)}, so that two ` +
         'heartbeats lost in a row are survived (rule 8)',
     ],
+    [
+      (GAPS_PER_LEASE * gapMs) / leasePerTimeout,
+      () => `a lease of ${GAPS_PER_LEASE} times the recurring stalls of ${formatMs(gapMs)} (rule 8)`,
+    ],
+    [leaseGap.count + outage.count > 0 ? currentMs : 0, () => 'no shorter than now, since a lease has expired'],
     [MIN_TIMEOUT_MS, () => 'the shortest that is called conservative, whatever the network (Raft paper, 9.3)'],
   ];
   const [leastMs, why] = lowerBounds.reduce((greatest, each) => (each[0] > greatest[0] ? each : greatest));

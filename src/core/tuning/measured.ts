@@ -23,7 +23,17 @@ export interface Measured {
   readonly eventLoopDelay: Spread;
   /** Latency of writes of term and vote, including failed ones, since the node started. */
   readonly persist: Spread;
+  /**
+   * One sample for each lease that a stall has cost in the past hour: the time from its last renewal until the node had
+   * contact with a quorum or a leader again. Absent until a lease has expired.
+   */
+  readonly leaseGap?: Spread | undefined;
+  /** The same for interruptions that outlasted the lease by more than 5 s, which the timings are not to blame for. */
+  readonly outage?: Spread | undefined;
 }
+
+/** An interruption that outlasts the lease by more than this is an outage. Failing over is then the right response. */
+export const OUTAGE_MS = 5_000;
 
 export const NO_SPREAD: Spread = Object.freeze({ count: 0, p50Ms: 0, p99Ms: 0, recurringMs: 0, longestMs: 0 });
 export const NOTHING_MEASURED: Measured = Object.freeze({
@@ -55,7 +65,7 @@ const BUCKETS = 26 * BUCKETS_PER_OCTAVE + 1;
 /** The window is split into parts. The oldest is dropped when a new one begins, so 3 to 4 of them are covered. */
 const PARTS = 4;
 /** A value counts as recurring once it is reached this often. */
-const RECURRING = 3;
+export const RECURRING = 3;
 
 const MAX_UINT16 = 0xffff;
 
