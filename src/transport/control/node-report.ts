@@ -145,7 +145,13 @@ const spread = objectWith<Spread>({
   recurringMs: finite,
   longestMs: finite,
 });
-const readMeasured = objectWith<Measured>({ roundTrip: spread, eventLoopDelay: spread, persist: spread });
+const readMeasured = objectWith<Measured>({
+  roundTrip: spread,
+  eventLoopDelay: spread,
+  persist: spread,
+  leaseGap: optional(spread),
+  outage: optional(spread),
+});
 const ROLES = ['voter', 'staging', 'learner'] as const;
 const readMember = objectWith<ReplicaMember>({
   id,
