@@ -7,10 +7,14 @@ import { degraded, type Finding, noAnswerText, outage } from '../base/verdict.js
 import type { NodeReport } from '../transport/control/node-report.js';
 
 /** Names the voters that do not answer, and says how close the cluster is to losing its quorum. */
-export function absentVoters(nodes: readonly NodeReport[], voters: readonly NodeId[] = []): readonly Finding[] {
+export function absentVoters(
+  nodes: readonly NodeReport[],
+  voters: readonly NodeId[] = [],
+  silentLeader?: NodeId,
+): readonly Finding[] {
   const leading = nodes.find(({ isLeader }) => isLeader);
   const [code, noun] = nodes.some(({ groups }) => groups) ? ['hostDown', 'host'] : ['voterDown', 'voter'];
-  const absent = voters.filter((voter) => !nodes.some(({ id }) => id === voter));
+  const absent = voters.filter((voter) => voter !== silentLeader && !nodes.some(({ id }) => id === voter));
   // Never advise removing a voter that only this client cannot reach.
   const hidden = absent.filter((voter) =>
     leading?.replica?.members?.some(({ id, isActive }) => id === voter && isActive),
@@ -28,7 +32,7 @@ export function absentVoters(nodes: readonly NodeReport[], voters: readonly Node
   );
   const remaining = voters.length - down.length;
   const spare = remaining - notCounting.length - quorumSize(voters.length);
-  if (leading === undefined && spare < 0) {
+  if (leading === undefined && silentLeader === undefined && spare < 0) {
     return [outage(code, subject, `${what}, so there is no quorum: start ${them}`)];
   }
   // A change of members needs a leader and a quorum.

@@ -30,6 +30,7 @@ import { type ClusterMembers, RemoteMembers } from './cluster-members.js';
 import { type ClusterStatus, Round } from './cluster-status.js';
 import { StallWatch } from './problems.js';
 import { RemoteGroups } from './remote-groups.js';
+import { noLeaderError } from './silent-leader.js';
 
 export interface ClusterClientOptions {
   /** The cluster's name. */
@@ -179,8 +180,9 @@ export class ClusterClient {
   async stepDown({ to, limitMs = STEP_DOWN_LIMIT_MS, signal }: StepDownRequest = {}): Promise<StepDownResult> {
     const successor = to === undefined ? undefined : parseNodeId(to, 'to');
     checkValue('limitMs', limitMs, milliseconds(1));
-    const { leader, missing } = await this.status({ limitMs: Math.min(limitMs, STATUS_LIMIT_MS), signal });
-    if (leader === undefined) throw this.#noLeader(missing);
+    const status = await this.status({ limitMs: Math.min(limitMs, STATUS_LIMIT_MS), signal });
+    const { leader } = status;
+    if (leader === undefined) throw noLeaderError(status);
     if (leader === successor) throw new GraftError('INVALID_OPTION', `to is ${describe(to)}, which leads already`);
     return await this.#stepDown(leader, successor, limitMs, signal);
   }
@@ -219,9 +221,10 @@ export class ClusterClient {
   static trigger(client: ClusterClient, call: TriggerCall): Promise<Date> {
     const { timeoutMs, signal } = call;
     const findLeader = async (): Promise<NodeReport> => {
-      const { leader, nodes, missing } = await client.status({ limitMs: Math.min(timeoutMs, STATUS_LIMIT_MS), signal });
+      const status = await client.status({ limitMs: Math.min(timeoutMs, STATUS_LIMIT_MS), signal });
+      const { leader, nodes } = status;
       const report = nodes.find(({ id, isLeader }) => id === leader && isLeader);
-      if (report === undefined) throw client.#noLeader(missing);
+      if (report === undefined) throw noLeaderError(status);
       if (!/^0\.[0-3]\./.test(report.version)) return report;
       throw new GraftError(
         'PEER_TOO_OLD',
@@ -252,11 +255,6 @@ export class ClusterClient {
       throw new GraftError('DRIVER_FAILED', `${leader} cannot be asked to run ${request.schedule}: ${failure.reason}`);
     }
     throw unconfirmedTrigger(request.schedule, failure?.reason ?? `${leader} has not responded`);
-  }
-
-  #noLeader(missing: readonly NodeId[]): GraftError {
-    const silent = missing.length === 0 ? '' : `; no answer from ${missing.join(', ')}`;
-    return new GraftError('NO_LEADER', `nobody leads cluster ${this.#cluster}, according to its nodes${silent}`);
   }
 
   async #stepDown(

@@ -4,6 +4,7 @@ import { checkOptions, type OptionGroup, ofType, oneOf, required } from '../base
 import type { ReplicaMember } from '../base/states.js';
 import { ABORT_SIGNAL, type Waiting } from '../runtime/timeouts.js';
 import type { AdminClient, StatusSource } from './admin-client.js';
+import { noLeaderError } from './silent-leader.js';
 
 /** The timeout of a change of members. */
 export interface ChangeLimit extends Waiting {
@@ -62,8 +63,9 @@ export class RemoteMembers implements ClusterMembers {
 
   async list(options: ChangeLimit = {}): Promise<readonly ReplicaMember[]> {
     checkOptions(options, { call: 'list', prefix: '', names: LIMIT });
-    const { cluster, leader, members } = await this.#source.status(options);
-    if (leader === undefined) throw new GraftError('NO_LEADER', `nobody leads cluster ${cluster}: see status()`);
+    const status = await this.#source.status(options);
+    const { leader, members } = status;
+    if (leader === undefined) throw noLeaderError(status);
     if (members !== undefined) return members;
     throw new GraftError('UPGRADE_NEEDED', `${leader} reports no members: it is not a replica, or needs an upgrade`);
   }

@@ -2,6 +2,7 @@ import type { ClusterName, NodeId } from '../base/names.js';
 import type { ReplicaMember, ReplicaRole } from '../base/states.js';
 import type { NodeReport } from '../transport/control/node-report.js';
 import { troublesOf, withoutHeld } from './problems.js';
+import { silentLeaderAmong } from './silent-leader.js';
 
 /** The status of a cluster's nodes. Each responds at its own instant within one round of requests. */
 export interface ClusterStatus {
@@ -10,6 +11,11 @@ export interface ClusterStatus {
   readonly atMs: number;
   /** The node that claims to lead. During a leadership transfer there can be two, and the higher term wins. */
   readonly leader: NodeId | undefined;
+  /**
+   * Present instead of `leader` if the nodes follow one that did not respond. It may be a Go node, slow or out of reach,
+   * or it may have died within the last election timeout.
+   */
+  readonly silentLeader?: NodeId;
   /** The highest reported term, except that of a held replica; 0 if no node responded. */
   readonly term: number;
   /** As given to the client, or else as the nodes report. `undefined` if only their number is known. */
@@ -63,10 +69,12 @@ export class Round {
     );
     const voters = this.#voterList(nodes);
     const members = bestInformed(nodes)?.replica?.members;
+    const silentLeader = silentLeaderAmong(withoutHeld(nodes));
     return {
       cluster: this.#cluster,
       atMs,
       leader: leaderAmong(nodes)?.id,
+      ...(silentLeader && { silentLeader }),
       term: Math.max(0, ...withoutHeld(nodes).map(({ term }) => term)),
       voters,
       ...(members && { members }),
@@ -114,6 +122,7 @@ function missingAmong(nodes: readonly NodeReport[], voters: readonly NodeId[] | 
 
 /** A difference between one round of requests and the next. */
 export type ClusterChange =
+  /** Also reported when only {@link ClusterStatus.silentLeader} has changed. */
   | {
       readonly kind: 'leader';
       readonly from: NodeId | undefined;
@@ -135,7 +144,8 @@ export type ClusterChange =
 export function changesBetween(before: ClusterStatus | undefined, now: ClusterStatus): readonly ClusterChange[] {
   const { leader, term } = now;
   const changes: ClusterChange[] = [];
-  if (before === undefined || before.leader !== leader || (leader !== undefined && before.term !== term)) {
+  const isOther = before?.leader !== leader || before?.silentLeader !== now.silentLeader;
+  if (before === undefined || isOther || (leader !== undefined && before.term !== term)) {
     changes.push({ kind: 'leader', from: before?.leader, to: leader, term });
   }
   if (before?.members !== undefined && now.members !== undefined) {

@@ -9,7 +9,7 @@ const PLANNED_CHANGES: readonly string[] = ['notCounting', 'retiring', 'groupsCa
 
 /** Judges a cluster of nodes, replicas or hosts (docs/operations/health.md). */
 export function clusterVerdict(status: ClusterStatus): HealthVerdict & { readonly headline: string } {
-  const { cluster, leader, nodes, voters, missing, missingCount } = status;
+  const { cluster, silentLeader, leader = silentLeader, nodes, voters, missing, missingCount } = status;
   if (nodes.length === 0) {
     const text = `no node of cluster ${cluster} answers: start the nodes, or check the cluster's name`;
     return { ...verdictFrom([outage('noAnswer', '', text)]), headline: 'Nobody answers' };
@@ -29,7 +29,7 @@ export function clusterVerdict(status: ClusterStatus): HealthVerdict & { readonl
   }
   const { listed = 0, led = 0 } = countGroups(nodes) ?? {};
   // Healthy hosts briefly lead fewer groups too, while they balance them or drain a host.
-  if (findings.some(({ code }) => !PLANNED_CHANGES.includes(code)) && led < listed) {
+  if (findings.some(({ code }) => !PLANNED_CHANGES.includes(code)) && led < listed && !maySilentHostsLead(status)) {
     findings.push(outage('groupsLeaderless', '', 'some groups have no leader on the hosts that answer'));
     return { ...verdictFrom(findings), headline: 'Groups have no leader' };
   }
@@ -38,7 +38,17 @@ export function clusterVerdict(status: ClusterStatus): HealthVerdict & { readonl
   }
   const zone = dominantZone(nodes);
   if (zone !== undefined) findings.push(zone);
-  return { ...verdictFrom(findings), headline: `${leader} leads` };
+  return {
+    ...verdictFrom(findings),
+    headline: silentLeader === undefined ? `${leader} leads` : `Leader ${leader} does not answer`,
+  };
+}
+
+/** Whether the groups that no responding host leads may be led by hosts that only this client gets no response from. */
+function maySilentHostsLead({ silentLeader, nodes, members = [] }: ClusterStatus): boolean {
+  if (nodes.some(({ groups }) => groups?.problems.noLeader)) return false;
+  const silent = members.filter(({ id }) => !nodes.some((node) => node.id === id));
+  return silent.length > 0 && silent.every(({ id, isActive }) => isActive || id === silentLeader);
 }
 
 /** The catalogue's leader's summary, and how many groups these nodes lead. Returns undefined unless the nodes are hosts. */

@@ -4,24 +4,29 @@ import type { NodeReport } from '../transport/control/node-report.js';
 import { absentVoters, possibleHandovers, silentLearners, unhealthyGroups } from './absent-members.js';
 import { clusterSchedules } from './cluster-schedules.js';
 import { lostMajority } from './lost-majority.js';
+import { silentLeaderAmong, silentLeaderFinding } from './silent-leader.js';
 
-/** The `troubles` of a status. They leave out the voters that `missing` lists, unless those are hosts of groups. */
+/** The `troubles` of a status. They leave out `silentLeader`, and the voters in `missing` unless those are hosts. */
 export function troublesOf(all: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
   return findingsAmong(all, voters)
-    .filter(({ code }) => code !== 'voterDown')
+    .filter(({ code }) => code !== 'voterDown' && code !== 'leaderSilent')
     .map(({ text }) => text);
 }
 
 /** Finds the signs of a misconfigured or broken cluster that one round of responses shows. */
 export function findingsAmong(all: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly Finding[] {
   const nodes = withoutHeld(all);
-  const lost = lostMajority(nodes, voters).map((text) => outage('majorityLost', '', text));
-  const absent = lost.length > 0 ? lost : absentVoters(all, voters);
+  const silentLeader = silentLeaderAmong(nodes);
+  const silent = silentLeader === undefined ? [] : [silentLeaderFinding(silentLeader, nodes)];
+  const lost = (silent.length > 0 ? [] : lostMajority(nodes, voters)).map((text) => outage('majorityLost', '', text));
+  const absent = lost.length > 0 ? lost : absentVoters(all, voters, silentLeader);
   const learners = silentLearners(nodes);
-  const isHostDown = lost.length + learners.length > 0 || absent.some(({ code }) => code === 'hostDown');
+  const isHostDown =
+    silent.length + lost.length + learners.length > 0 || absent.some(({ code }) => code === 'hostDown');
   return [
     ...held(all),
     ...severalClusters(nodes),
+    ...silent,
     ...absent,
     ...sharedIds(nodes),
     ...sharedTerms(nodes),

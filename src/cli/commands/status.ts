@@ -2,6 +2,7 @@ import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
 import { clusterVerdict } from '../../client/cluster-verdict.js';
 import type { CallLimit, ClusterClient, ClusterStatus } from '../../client/index.js';
 import { mayBeStalled, STALL_MS } from '../../client/problems.js';
+import { followerTimeoutMs } from '../../client/silent-leader.js';
 import { parseGivenElection } from '../../core/pool/shard-names.js';
 import { VoterClient } from '../../pool/client/pool-client.js';
 import { backendVerdict, electionVerdict, listedTroubles, poolVerdict } from '../../pool/client/pool-verdict.js';
@@ -23,13 +24,16 @@ import { SHOWN_AS } from '../text/verdict-text.js';
 
 /** The polling interval while a node may be stalled. */
 const RECHECK_MS = 100;
+/** The longest wait for followers to notice that their leader has died. It is enough for the relaxed timings. */
+const MAX_CONFIRM_MS = 10_000;
 
 export const statusCommand: Command = {
   summary: 'shows the leader and every node of a cluster',
   usage: '--cluster NAME [options]',
   details: [
     'Queries every node for its status, and lists the voters that do not respond. It does not vote, and needs fewer',
-    'permissions than a node (see docs/reference/nats.md).',
+    'permissions than a node (see docs/reference/nats.md). If the leader does not respond, it polls for another',
+    'election timeout, to tell a dead leader from one that the other nodes still follow.',
   ],
   examples: [
     'graft status --cluster reports',
@@ -47,9 +51,22 @@ export const statusCommand: Command = {
   },
 };
 
+/** Polls again while the leader is silent, until its followers would have noticed its death. */
+export async function confirmedStatus(client: ClusterClient, limit: CallLimit): Promise<ClusterStatus> {
+  let status = await client.status(limit);
+  const endMs = performance.now() + Math.min(MAX_CONFIRM_MS, followerTimeoutMs(status.nodes));
+  let askedMs = 0;
+  while (askedMs < endMs && status.silentLeader !== undefined) {
+    await pause(RECHECK_MS, limit.signal);
+    askedMs = performance.now();
+    status = await client.status(limit);
+  }
+  return status;
+}
+
 /** Polls again while a replica lags, until it has made progress or counts as stalled. */
 async function settledStatus(client: ClusterClient, limit: CallLimit): Promise<ClusterStatus> {
-  const first = await client.status(limit);
+  const first = await confirmedStatus(client, limit);
   const endMs = performance.now() + STALL_MS;
   let status = first;
   let askedMs = 0;

@@ -9,12 +9,14 @@ import {
   type Spread,
   type TimingsVerdict,
 } from '../../client/index.js';
+import { leaderText } from '../../client/silent-leader.js';
 import { timingsSetting } from '../../core/tuning/advise-timings.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import { type Style, type Terminal, table } from '../output/terminal.js';
 import { brief } from '../text/time-text.js';
+import { confirmedStatus } from './status.js';
 
 export const tuneCommand: Command = {
   summary: 'checks the timings against measured latencies, and recommends better ones',
@@ -41,7 +43,7 @@ export const tuneCommand: Command = {
   async run(call) {
     const { flags, terminal, signal } = call;
     await using client = await openClient(call);
-    const status = await client.status({ limitMs: flags.durationMs('timeout'), signal });
+    const status = await confirmedStatus(client, { limitMs: flags.durationMs('timeout'), signal });
     const tuned = adviseCluster(status);
     if (tuned === undefined) throw nothingToJudge(status);
     const { cluster, leader, term, nodes, missing, troubles } = status;
@@ -50,7 +52,7 @@ export const tuneCommand: Command = {
       { cluster, leader, term, ...tuned, nodes: reports, missing, troubles },
       tuneLines(status, tuned, terminal),
     );
-    return exitCodeFor(tuned.verdict, leader);
+    return exitCodeFor(tuned.verdict, leader ?? status.silentLeader);
   },
 };
 
@@ -89,12 +91,12 @@ const QUANTITIES: readonly (readonly [quantity: keyof Measured, text: string])[]
 
 /** Renders the result for the terminal. */
 export function tuneLines(status: ClusterStatus, tuned: ClusterTimings, terminal: Terminal): readonly string[] {
-  const { cluster, leader, term, missing, troubles } = status;
+  const { cluster, term, missing, troubles } = status;
   const { verdict, timings, recommended, reasons } = tuned;
   const [text, style] = VERDICTS[verdict];
   const title = (each: string): string => terminal.paint('dim', each);
   return [
-    `${terminal.paint('bold', cluster)}: ${leader ?? 'nobody'} leads, term ${term}; ${terminal.paint(style, text)}`,
+    `${terminal.paint('bold', cluster)}: ${leaderText(status)}, term ${term}; ${terminal.paint(style, text)}`,
     '',
     ...table([
       ['', 'current', 'recommended', 'graft run'].map(title),

@@ -2,6 +2,7 @@ import { verdictMessages } from '../../base/verdict.js';
 import { clusterSchedules, omittedScheduleCount } from '../../client/cluster-schedules.js';
 import { clusterVerdict } from '../../client/cluster-verdict.js';
 import { type ClusterStatus, changesBetween, type NodeReport } from '../../client/index.js';
+import { followerTimeoutMs } from '../../client/silent-leader.js';
 import { changeText, percentOf } from '../text/cluster-text.js';
 import { summariseGroups } from '../text/groups-text.js';
 import { scheduleViewOf } from '../text/schedule-text.js';
@@ -42,7 +43,11 @@ export class Observation {
     for (const change of changesBetween(this.#status, status)) {
       this.#note({ atMs, kind: change.kind, text: changeText(change, status, PLAIN) });
     }
-    this.#history.take({ kind: kindOf(status), leader: leader ?? null, term }, atMs);
+    const named = leader ?? status.silentLeader;
+    const hasEnded = named !== this.#status?.silentLeader || term !== this.#status?.term;
+    // Twice the timeout leaves room for the polls. If no node responds, the timeout is 0 and nothing is concluded.
+    if (hasEnded) this.#history.markDeadIfSilentSince(atMs - 2 * followerTimeoutMs(status.nodes));
+    this.#history.take({ kind: kindOf(status), leader: named ?? null, term }, atMs);
     const isOther = this.#status?.leader !== leader || this.#status?.term !== term;
     this.#longestLeaseMs = Math.max(isOther ? 0 : this.#longestLeaseMs, leaseLeftOf(status));
     this.#status = status;
@@ -66,6 +71,7 @@ export class Observation {
     return {
       ...{ atMs, ageMs, sinceMs: this.#sinceMs },
       leader: status?.leader ?? null,
+      ...(status?.silentLeader && { silentLeader: status.silentLeader }),
       term: status?.term ?? 0,
       longestLeaseMs: this.#longestLeaseMs,
       nodes: nodes.map((node) => viewOf(node, status?.members)),
@@ -104,10 +110,10 @@ function truncate(text: string): string {
   return text.length <= MAX_TEXT ? text : `${text.slice(0, MAX_TEXT - 1)}…`;
 }
 
-function kindOf({ leader, nodes }: ClusterStatus): LeaderPeriod['kind'] {
+function kindOf({ leader, silentLeader, nodes }: ClusterStatus): LeaderPeriod['kind'] {
   if (leader !== undefined) return 'leader';
   // If nobody answers, there may still be a leader.
-  return nodes.length === 0 ? 'unseen' : 'nobody';
+  return nodes.length === 0 || silentLeader !== undefined ? 'unseen' : 'nobody';
 }
 
 /** The time left on the leader's lease; 0 if there is no lease. */
@@ -148,6 +154,13 @@ class LeaderHistory {
     return [...this.#past];
   }
 
+  /** A leader that fell silent just before its followers gave up on it had died, so that period was the failover. */
+  markDeadIfSilentSince(earliestMs: number): void {
+    const [before, last] = this.#past.slice(-2);
+    if (last?.kind !== 'unseen' || before?.kind !== 'leader' || before.leader !== last.leader) return;
+    if (last.sinceMs > earliestMs) this.#past.splice(-1, 1, { ...last, kind: 'nobody', leader: null });
+  }
+
   /** Records the state from `atMs` on. */
   take(now: Pick<LeaderPeriod, 'kind' | 'leader' | 'term'>, atMs: number): void {
     const last = this.#past.at(-1);
@@ -165,9 +178,9 @@ function isSame(
   one: Pick<LeaderPeriod, 'kind' | 'leader' | 'term'>,
   other: Pick<LeaderPeriod, 'kind' | 'leader' | 'term'>,
 ): boolean {
-  if (one.kind !== other.kind) return false;
+  if (one.kind !== other.kind || one.leader !== other.leader) return false;
   // Without a leader, a new term begins no new period.
-  return one.kind !== 'leader' || (one.leader === other.leader && one.term === other.term);
+  return one.kind !== 'leader' || one.term === other.term;
 }
 
 /**

@@ -65,7 +65,7 @@ export interface GroupsSummary {
 /** A period with one leader, without a leader, or in which the cluster was unreachable. */
 export interface LeaderPeriod {
   readonly kind: 'leader' | 'nobody' | 'unseen';
-  /** Null if nobody led. */
+  /** Null if nobody led. In an `unseen` period, the leader that other nodes followed, if any. */
   readonly leader: string | null;
   readonly term: number;
   readonly sinceMs: number;
@@ -96,6 +96,8 @@ export interface Snapshot {
   /** The maximum age of the reports, counted from when they were requested. */
   readonly ageMs: number;
   readonly leader: string | null;
+  /** The node that the others follow, if it did not answer. */
+  readonly silentLeader?: string;
   readonly term: number;
   /** The most time left that this leader has reported on its lease, which is nearly the whole lease. */
   readonly longestLeaseMs: number;

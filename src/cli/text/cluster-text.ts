@@ -3,6 +3,7 @@ import { verdictMessages } from '../../base/verdict.js';
 import { clusterSchedules, omittedScheduleCount } from '../../client/cluster-schedules.js';
 import { clusterVerdict } from '../../client/cluster-verdict.js';
 import type { ClusterChange, ClusterStatus, NodeReport } from '../../client/index.js';
+import { leaderText } from '../../client/silent-leader.js';
 import { fitLines, fitTable } from '../output/fit.js';
 import { type Terminal, table } from '../output/terminal.js';
 import { summariseGroups } from './groups-text.js';
@@ -42,9 +43,9 @@ const OPTIONAL_HEADINGS: readonly string[] = [
 
 /** Renders the status of a cluster for the terminal. */
 export function statusLines(status: ClusterStatus, terminal: Terminal): readonly string[] {
-  const { cluster, leader, term, nodes, missing } = status;
+  const { cluster, term, nodes, missing } = status;
   const verdict = clusterVerdict(status);
-  const head = terminal.paint(SHOWN_AS[verdict.severity].style, `${leader ?? 'nobody'} leads`);
+  const head = terminal.paint(SHOWN_AS[verdict.severity].style, leaderText(status));
   const headings = nodes.some(({ replica }) => replica !== undefined) ? [...HEADINGS, ...REPLICA_HEADINGS] : HEADINGS;
   const rows = [
     headings.map((heading) => terminal.paint('dim', heading)),
@@ -122,7 +123,7 @@ export function memberLines(status: ClusterStatus, terminal: Terminal): readonly
   const { cluster, leader, members = [] } = status;
   const head =
     leader === undefined
-      ? terminal.paint('red', 'nobody leads, so this list may be out of date')
+      ? terminal.paint('red', `${leaderText(status)}, so this list may be out of date`)
       : terminal.paint('green', `${leader} leads`);
   const headings = ['', 'id', 'role', 'active', 'last heard', 'behind', 'address'];
   const rows = members.map(({ id, role, isLeader, isActive, lastHeardMs, entriesBehind, snapshot, address }) => [
@@ -144,6 +145,7 @@ export function memberLines(status: ClusterStatus, terminal: Terminal): readonly
 export function changeText(change: ClusterChange, now: ClusterStatus, terminal: Pick<Terminal, 'paint'>): string {
   switch (change.kind) {
     case 'leader':
+      if (now.silentLeader !== undefined) return terminal.paint('yellow', leaderText(now));
       if (change.to === undefined) return terminal.paint('red', 'nobody leads');
       return terminal.paint('green', `${change.to} leads term ${change.term}`);
     case 'state':

@@ -28,9 +28,10 @@ export class Ring {
   show(snapshot: Snapshot): void {
     this.lease.take(snapshot);
     const members = membersOf(snapshot);
-    const shown = JSON.stringify(
+    const shown = JSON.stringify([
+      snapshot.silentLeader,
       members.map(({ key, role, link, isHeir, node }) => [key, role, link, isHeir, node?.term]),
-    );
+    ]);
     if (shown === this.#drawn) return;
     this.#drawn = shown;
     this.#draw(members, snapshot);
@@ -46,7 +47,8 @@ export class Ring {
       ...placed.flatMap(({ member, at }) => (leader === undefined ? [] : linkBetween(leader.at, at, radius, member))),
     );
     this.#nodes.replaceChildren(...placed.map(({ member, at }) => nodeAt(at, radius, member, members.length)));
-    this.#termText.textContent = leading === undefined ? 'nobody leads' : `term ${leading.term}`;
+    const withoutLeader = snapshot.silentLeader === undefined ? 'nobody leads' : 'the leader does not answer';
+    this.#termText.textContent = leading === undefined ? withoutLeader : `term ${leading.term}`;
     if (leader !== undefined) this.lease.surround(leader.at, radius + LEASE_GAP);
     const [left, top, width, height] = frameOf(places, radius, Math.max(...members.map(({ id }) => id.length)));
     this.#caption.setAttribute('transform', `translate(0 ${top + height})`);

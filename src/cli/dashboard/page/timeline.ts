@@ -76,7 +76,7 @@ function periodText(period: LeaderPeriod, nowMs: number): string {
   const { kind, leader, term, untilMs } = period;
   const lastedMs = Math.max(0, (untilMs ?? nowMs) - period.sinceMs);
   const lasted = lastedMs < 1_000 ? `${Math.round(lastedMs)} ms` : elapsed(lastedMs);
-  const what = kind === 'leader' ? `${leader}, term ${term}` : laneOf(period);
+  const what = leader === null ? laneOf(period) : `${leader}, ${kind === 'leader' ? `term ${term}` : 'not answering'}`;
   return `${what}, for ${lasted}${untilMs === null ? ' so far' : ''}`;
 }
 
@@ -137,12 +137,14 @@ export function spansWithin(periods: readonly LeaderPeriod[], untilMs: number, w
 export function lanesOf(spans: readonly Span[]): readonly string[] {
   const leaders = [...new Set(spans.flatMap(({ period }) => period.leader ?? []))];
   const { compare } = new Intl.Collator('en', { numeric: true });
-  const others = (['nobody', 'unseen'] as const).filter((kind) => spans.some(({ period }) => period.kind === kind));
+  const others = (['nobody', 'unseen'] as const).filter((kind) =>
+    spans.some(({ period }) => laneOf(period) === LANE_OF[kind]),
+  );
   return [...leaders.sort(compare), ...others.map((kind) => LANE_OF[kind])];
 }
 
 function laneOf({ kind, leader }: LeaderPeriod): string {
-  return kind === 'leader' ? (leader ?? '') : LANE_OF[kind];
+  return leader ?? (kind === 'leader' ? '' : LANE_OF[kind]);
 }
 
 /** The names of the lanes without a leader. They contain spaces, and ids do not. */
