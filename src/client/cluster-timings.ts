@@ -7,8 +7,8 @@ import type { ClusterStatus } from './cluster-status.js';
 /** The measurements of all nodes of a cluster, and the timings that follow from them. */
 export interface ClusterTimings extends TimingsAdvice {
   /**
-   * The current timings: the leader's, or a voter's if there is no leader. {@link ClusterStatus.troubles} names the
-   * nodes whose timings differ.
+   * The timings that were judged: those of the voter with the shortest election timeout, which limits the lease. Among
+   * equal ones, the leader's.
    */
   readonly timings: Timings;
   /** The worst values of any voter, since each of them may become the leader. Expired leases are counted over all voters. */
@@ -16,9 +16,11 @@ export interface ClusterTimings extends TimingsAdvice {
 }
 
 /** Recommends timings from one round of responses. `undefined` if no voter reports its timings. */
-export function adviseCluster({ nodes, leader }: ClusterStatus): ClusterTimings | undefined {
+export function adviseCluster({ nodes }: ClusterStatus): ClusterTimings | undefined {
   const voters = nodes.filter(({ observer, timings }) => !observer && timings !== undefined);
-  const timings = (voters.find(({ id, isLeader }) => id === leader && isLeader) ?? voters[0])?.timings;
+  const [timings] = [...voters.filter(({ isLeader }) => isLeader), ...voters]
+    .flatMap((voter) => voter.timings ?? [])
+    .sort((one, other) => one.electionTimeoutMinMs - other.electionTimeoutMinMs);
   if (timings === undefined) return undefined;
   const of = (quantity: keyof Measured): readonly Spread[] =>
     voters.flatMap((node) => measuredBy(node)[quantity] ?? []);

@@ -3,13 +3,14 @@ import { degraded, type Finding, outage, scheduleFinding } from '../base/verdict
 import type { NodeReport } from '../transport/control/node-report.js';
 import { absentVoters, possibleHandovers, silentLearners, unhealthyGroups } from './absent-members.js';
 import { clusterSchedules } from './cluster-schedules.js';
+import { differingTimings } from './differing-timings.js';
 import { lostMajority } from './lost-majority.js';
 import { silentLeaderAmong, silentLeaderFinding } from './silent-leader.js';
 
 /** The `troubles` of a status. They leave out `silentLeader`, and the voters in `missing` unless those are hosts. */
 export function troublesOf(all: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
   return findingsAmong(all, voters)
-    .filter(({ code }) => code !== 'voterDown' && code !== 'leaderSilent')
+    .filter(({ code, severity }) => severity !== 'notice' && code !== 'voterDown' && code !== 'leaderSilent')
     .map(({ text }) => text);
 }
 
@@ -145,28 +146,6 @@ function unlisted(nodes: readonly NodeReport[], voters: readonly NodeId[] | unde
     .filter(({ replica }) => replica?.format !== 2 && (replica?.role ?? 'voter') === 'voter')
     .filter(({ id, observer }) => !observer && voters !== undefined && !voters.includes(id))
     .map(({ id }) => degraded('unlisted', id, `${id} takes part but is not a voter: its messages are ignored`));
-}
-
-/** The timings that leases depend on. The others may differ. */
-const LEASE_TIMINGS = ['electionTimeoutMinMs', 'electionTimeoutMaxMs', 'maxClockDrift'] as const;
-
-/**
- * If a voter grants a shorter lease than its leader assumes, a second leader can be elected while the lease of the
- * first still holds (rule 8, lease).
- */
-function differingTimings(nodes: readonly NodeReport[]): readonly Finding[] {
-  const voters = nodes.filter(({ observer, timings }) => !observer && timings !== undefined);
-  const reference = voters.find(({ isLeader }) => isLeader) ?? voters[0];
-  return voters.flatMap(({ id, timings }) =>
-    LEASE_TIMINGS.filter((name) => timings?.[name] !== reference?.timings?.[name]).map((name) =>
-      degraded(
-        'timingsDiffer',
-        id,
-        `${id} has ${name} ${timings?.[name]}, and ${reference?.id} ${reference?.timings?.[name]}: stop all nodes, then ` +
-          'start them with the same timings',
-      ),
-    ),
-  );
 }
 
 /** Finds a leader whose work is not running, and other nodes whose work has failed or outlived their leadership. */

@@ -260,6 +260,12 @@ export const NODE_READINGS: readonly Reading<NodeStatus>[] = [
     }),
   ),
   {
+    name: 'graft_info',
+    help: 'Always 1. The label has the version of graft-election that this node runs.',
+    labels: ['version'],
+    read: (status) => [[{ ...labelsOf(status), version: status.version }, 1]],
+  },
+  {
     name: 'graft_errors_total',
     help: 'Errors by code, including those whose report was suppressed.',
     labels: ['code'],

@@ -54,7 +54,7 @@ export interface NodeStatus {
    * the lease.
    */
   readonly longestEventLoopDelayMs: number;
-  /** The timings of this node. They must be the same on every node of a cluster. */
+  /** The timings of this node. Those of other nodes may differ. */
   readonly timings: Timings;
   /** The delays that this node has measured. Round trips are measured while it leads. */
   readonly measured: Measured;

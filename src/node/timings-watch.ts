@@ -64,7 +64,7 @@ export class TimingsWatch {
     this.#options.report(
       new GraftError(
         code,
-        `the timings ${how}; recommended, on all nodes alike (docs/operations/timings.md explains how to change them): ` +
+        `the timings ${how}; recommended for all nodes (docs/operations/timings.md explains how to change them): ` +
           `${timingsSetting(recommended)}. ${why}`,
       ),
     );

@@ -1,6 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
+import { needsEqualTimings } from '../../client/differing-timings.js';
 import {
   adviseCluster,
   type ClusterStatus,
@@ -24,7 +25,8 @@ export const tuneCommand: Command = {
   details: [
     'Nodes measure heartbeat round trips, expired leases, event loop delay and write latency. This command queries',
     'all nodes and prints their timings, their measurements, and timings that leave enough room for the worst',
-    'measurements, with the calculation. It changes nothing: set the timings yourself, the same on all nodes.',
+    'measurements, with the calculation. It changes nothing: set the timings yourself, one node at a time.',
+    'While the voters have different timings, it judges the shortest, since those limit the lease.',
     '',
     '  too tight         leaders will lose their lease, or elections will fail, although nothing is broken. Raise them.',
     '  fit               nothing to do. The recommended timings allow for two lost heartbeats and a latency spike.',
@@ -102,6 +104,7 @@ export function tuneLines(status: ClusterStatus, tuned: ClusterTimings, terminal
       ['', 'current', 'recommended', 'graft run'].map(title),
       ...SETTINGS.map(([name, flag]) => [name, String(timings[name]), String(recommended?.[name] ?? ''), flag]),
     ]),
+    ...rolloutLines(status, title),
     '',
     ...table([
       ['measured', 'by', 'samples', 'p50', 'p99', 'recurring', 'max'].map(title),
@@ -112,9 +115,30 @@ export function tuneLines(status: ClusterStatus, tuned: ClusterTimings, terminal
     ...table(reasons.map((reason) => [title(reason.about), reason.text])),
     ...(recommended === undefined || verdict === 'fits'
       ? []
-      : ['', `set on all nodes: ${timingsSetting(recommended)}`]),
+      : ['', `set on all nodes: ${timingsSetting(recommended)}`, rolloutAdvice(status)]),
     ...(troubles.length > 0 ? ['', ...troubles.map((each) => terminal.paint('yellow', `! ${each}`))] : []),
   ];
+}
+
+/** Lists the timings of each voter, if they differ. */
+function rolloutLines({ nodes }: ClusterStatus, title: (text: string) => string): readonly string[] {
+  const names = SETTINGS.map(([name]) => name);
+  const rows = nodes.flatMap(({ id, observer, timings }) =>
+    observer || timings === undefined ? [] : [[id, ...names.map((name) => String(timings[name]))]],
+  );
+  if (new Set(rows.map((row) => row.slice(1).join())).size < 2) return [];
+  return [
+    '',
+    'the timings differ; "current" is the shortest, which limits the lease:',
+    ...table([['', ...names].map(title), ...rows]),
+  ];
+}
+
+function rolloutAdvice({ nodes }: ClusterStatus): string {
+  const older = needsEqualTimings(nodes);
+  return older === undefined
+    ? 'restart one node at a time, and wait for graft status to exit with 0 after each'
+    : `upgrade all nodes first: ${older.id} runs ${older.version}, with which unequal timings are unsafe`;
 }
 
 /** Makes one row for each node that has measured `quantity`. */

@@ -1,6 +1,7 @@
 import { verdictMessages } from '../../base/verdict.js';
 import { clusterSchedules, omittedScheduleCount } from '../../client/cluster-schedules.js';
 import { clusterVerdict } from '../../client/cluster-verdict.js';
+import { timingsNotices } from '../../client/differing-timings.js';
 import { type ClusterStatus, changesBetween, type NodeReport } from '../../client/index.js';
 import { followerTimeoutMs } from '../../client/silent-leader.js';
 import { changeText, percentOf } from '../text/cluster-text.js';
@@ -85,6 +86,7 @@ export class Observation {
       schedules: schedules.slice(0, MAX_SCHEDULES).map(scheduleViewOf),
       omittedSchedules: omittedScheduleCount(nodes) + Math.max(0, schedules.length - MAX_SCHEDULES),
       troubles: (verdict === undefined ? [] : verdictMessages(verdict)).slice(0, MAX_WARNINGS).map(truncate),
+      notices: (verdict === undefined ? [] : timingsNotices(verdict)).slice(0, MAX_WARNINGS).map(truncate),
       obstacle: this.#obstacle ?? null,
       ...(groups && { groups: { ...groups, unhealthy: groups.unhealthy.slice(0, MAX_WARNINGS).map(truncate) } }),
       periods,

@@ -112,6 +112,8 @@ export interface Snapshot {
   readonly headline: StateView;
   /** The messages of the health verdict. */
   readonly troubles: readonly string[];
+  /** Differences between the nodes that are no fault. */
+  readonly notices?: readonly string[];
   readonly schedules: readonly ScheduleView[];
   /** The number of schedules that are not shown. */
   readonly omittedSchedules: number;

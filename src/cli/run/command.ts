@@ -49,7 +49,7 @@ export const runCommand: Command = {
     { title: 'The node', flags: NODE_FLAGS },
     { title: 'The program', flags: PROGRAM_FLAGS },
     { title: 'A schedule', flags: SCHEDULE_FLAGS },
-    { title: 'Timings (the same on every node)', flags: TIMING_FLAGS },
+    { title: 'Timings', flags: TIMING_FLAGS },
     ...transportFlags(SERVING_FLAGS),
   ],
   exits: ['unreachable', 'log'],

@@ -2,6 +2,7 @@ import type { ReplicaMember, TransferProgress } from '../../base/states.js';
 import { verdictMessages } from '../../base/verdict.js';
 import { clusterSchedules, omittedScheduleCount } from '../../client/cluster-schedules.js';
 import { clusterVerdict } from '../../client/cluster-verdict.js';
+import { timingsNotices } from '../../client/differing-timings.js';
 import type { ClusterChange, ClusterStatus, NodeReport } from '../../client/index.js';
 import { leaderText } from '../../client/silent-leader.js';
 import { fitLines, fitTable } from '../output/fit.js';
@@ -52,12 +53,14 @@ export function statusLines(status: ClusterStatus, terminal: Terminal): readonly
     ...nodes.map((node) => row(node, status, terminal)),
     ...missing.map((id) => ['✗', id, terminal.paint('red', 'no answer')]),
   ];
+  const notices = timingsNotices(verdict);
   const lines = [
     `${terminal.paint('bold', cluster)}: ${head}, term ${term}`,
     '',
     ...fitTable(rows, terminal.width, OPTIONAL_HEADINGS),
     ...groupLines(nodes, terminal),
     ...['', ...scheduleLines(clusterSchedules(nodes), terminal, omittedScheduleCount(nodes))].slice(0, -1),
+    ...(notices.length > 0 ? ['', ...notices] : []),
     ...warningLines(verdictMessages(verdict), terminal),
   ];
   return fitLines(lines, terminal.width);

@@ -34,7 +34,8 @@ async function scrape(nodes): Promise<string> {
     const registry = new prom.Registry();
     registry.setDefaultLabels({ instance: `${status.cluster}-${status.id}-${status.incarnation}` });
     const metrics = new NodeMetrics({ prom, registry }).watch({ status: () => status });
-    const text = await registry.metrics();
+    const all = await registry.metrics();
+    const text = status.version === '0.4.0' ? all.replace(/^graft_info.*\n/m, '') : all;
     metrics.close();
     const failures = status.errors.LOG_WRITE_FAILED ?? 0;
     // This one is counted from events, not read from the status.
@@ -108,6 +109,11 @@ export const NODE_STATES: Record<string, Record<string, HealthState>> = {
     'two processes have one id': state([a, b, c, node('c', { incarnation: 2, errors: { DUPLICATE_ID: 1 } })]),
     'the lists of voters differ': state([a, b, node('c', { voters: ['a', 'b', 'c', 'd'], size: 4 })]),
     'the election timeouts differ': state([a, b, node('c', { timings: { ...TIMINGS, electionTimeoutMinMs: 400 } })]),
+    'they differ, and a node is [not upgraded](upgrading.md)': state([
+      a,
+      node('b', { version: '0.4.0' }),
+      node('c', { timings: parseTimings('relaxed') }),
+    ]),
     "the leader's work fails": state([node('a', { work: 'failing' }), b, c]),
     "a follower's work has failed": state([a, b, node('c', { work: 'failed' })]),
     "a former leader's work has not returned": state([a, b, node('c', { work: 'stopping' })]),

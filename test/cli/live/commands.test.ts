@@ -203,10 +203,11 @@ describe('graft tune', () => {
     expect(silent).toMatchObject({ code: 6, stderr: expect.stringContaining('no answer from x') });
     await using cluster = await startVoters('mixed', { ids: ['a', 'b'] });
     await cluster.start('c', { timings: { ...STEADY, electionTimeoutMinMs: 1_499 } });
+    await vi.waitUntil(() => cluster.leader, 20_000);
     const { code, stdout } = await graftHere(ask('mixed', 'status', ...PATIENT));
-    expect(code).toBe(4);
+    expect(code).toBe(0);
     expect(stdout).toMatch(
-      /^! (?:c has electionTimeoutMinMs 1499, and [ab] 1500|[ab] has .* 1500, and c 1499): stop all/m,
+      /^timings differ: (?:c has electionTimeoutMinMs 1499, and [ab] 1500|[ab] has .* 1500, and c 1499)$/m,
     );
   });
 });

@@ -25,6 +25,7 @@ export class Summary {
       ...(unshownNodes > 0 ? [`${unshownNodes} more are not shown`] : []),
       `term ${term}`,
       ...sinceNobodyLeads(snapshot),
+      ...(snapshot.notices ?? []),
     ];
     setText(this.#counts, obstacle === null ? parts.join(' · ') : '');
     this.#list([
