@@ -63,7 +63,7 @@ export interface ReplicationOptions {
   readonly directory?: string | undefined;
   /** A storage of your own, in place of `directory`. */
   readonly storage?: LogStorage | undefined;
-  /** The timings of the election, as for `Node`. The same on every replica. Default: `default`. */
+  /** The timings of the election, as for `Node`. Default: `default`. */
   readonly timings?: TimingsName | Partial<Timings> | undefined;
   /** From 1 to 255. The replica with the highest priority takes over first, if it has the whole log. Default 1. */
   readonly priority?: number | undefined;

@@ -89,7 +89,7 @@ export const kvCommand: Command = {
     { title: 'The node', flags: REPLICA_FLAGS },
     { title: 'Clients', flags: CLIENT_FLAGS },
     { title: 'Size', flags: SIZE_FLAGS },
-    { title: 'Timings (the same on every node)', flags: TIMING_FLAGS },
+    { title: 'Timings', flags: TIMING_FLAGS },
     ...transportFlags(ADDRESS_FLAGS),
   ],
   exits: ['unreachable', 'log'],
