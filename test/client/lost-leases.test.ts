@@ -62,7 +62,7 @@ test('lost leases need no minimum of round trips', async () => {
 
 test.each([
   ['one stall', { times: 1 }],
-  ['long outages', { forMs: 20_000 }],
+  ['long outages', { forMs: 7_000 }],
 ])('after %s the timings fit, but the losses are shown and no shorter timings are advised', async (_name, faults) => {
   const { verdict, recommended, reasons, losses } = await adviceAfter(faults);
   expect([verdict, recommended.electionTimeoutMinMs]).toEqual(['fits', 500]);

@@ -216,13 +216,15 @@ function electionMs({ roundTripMs, writeMs }: Pick<Costs, 'roundTripMs' | 'write
 
 function recommend(
   measured: Measured,
-  { maxClockDrift, electionTimeoutMinMs: currentMs }: Timings,
+  { maxClockDrift, electionTimeoutMinMs: currentMs, heartbeatIntervalMs: currentIntervalMs }: Timings,
 ): { readonly recommended: RecommendedTimings; readonly steps: readonly Step[] } {
   const costs = costsOf(measured);
   const { roundTripMs, stallMs } = costs;
   const { roundTrip, leaseGap = NO_SPREAD, outage = NO_SPREAD } = measured;
   // Stalls that the current lease survives are too rare for the 99th percentile, but would cost a shorter lease.
-  const gapMs = Math.max(roundTrip.recurringMs, leaseGap.count >= RECURRING ? leaseGap.longestMs : 0);
+  // A stall may have begun up to one interval before the heartbeat that it delayed.
+  const survivedMs = roundTrip.recurringMs + Math.min(roundTrip.recurringMs, currentIntervalMs);
+  const gapMs = Math.max(survivedMs, leaseGap.count >= RECURRING ? leaseGap.longestMs : 0);
   const leasePerTimeout = leaseDurationMs(1, maxClockDrift);
   const broadcast = ROUND_TRIPS_PER_TIMEOUT * roundTripMs;
   const election = ELECTIONS_PER_TIMEOUT * electionMs(costs);
