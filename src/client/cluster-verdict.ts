@@ -17,7 +17,7 @@ export function clusterVerdict(status: ClusterStatus): HealthVerdict & { readonl
   const findings: Finding[] = [...findingsAmong(nodes, voters)];
   const cutOff = findings.filter(({ code }) => code === 'hostCutOff').map(({ subject }) => subject);
   findings.push(...stallsIn(status).filter(({ subject }) => !cutOff.includes(subject)));
-  const unnamed = missingCount - missing.length;
+  const unnamed = missingCount - missing.length - (voters === undefined && silentLeader !== undefined ? 1 : 0);
   if (unnamed > 0) {
     findings.push(degraded('voterDown', '', `${unnamed} of the voters did not answer; their ids are not known`));
   }

@@ -1,13 +1,9 @@
 import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
 import { clusterVerdict } from '../../client/cluster-verdict.js';
-import type { CallLimit, ClusterClient, ClusterStatus } from '../../client/index.js';
-import { mayBeStalled, STALL_MS } from '../../client/problems.js';
-import { followerTimeoutMs } from '../../client/silent-leader.js';
 import { parseGivenElection } from '../../core/pool/shard-names.js';
 import { VoterClient } from '../../pool/client/pool-client.js';
 import { backendVerdict, electionVerdict, listedTroubles, poolVerdict } from '../../pool/client/pool-verdict.js';
 import { missingOf, poolTroublesOf } from '../../pool/client/voter-health.js';
-import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import {
@@ -21,11 +17,7 @@ import {
 import { statusLines } from '../text/cluster-text.js';
 import { electionLines, overviewLines, voterLines } from '../text/pool-text.js';
 import { SHOWN_AS } from '../text/verdict-text.js';
-
-/** The polling interval while a node may be stalled. */
-const RECHECK_MS = 100;
-/** The longest wait for followers to notice that their leader has died. It is enough for the relaxed timings. */
-const MAX_CONFIRM_MS = 10_000;
+import { settledStatus } from './settled-status.js';
 
 export const statusCommand: Command = {
   summary: 'shows the leader and every node of a cluster',
@@ -50,33 +42,6 @@ export const statusCommand: Command = {
     return SHOWN_AS[clusterVerdict(status).severity].exitCode;
   },
 };
-
-/** Polls again while the leader is silent, until its followers would have noticed its death. */
-export async function confirmedStatus(client: ClusterClient, limit: CallLimit): Promise<ClusterStatus> {
-  let status = await client.status(limit);
-  const endMs = performance.now() + Math.min(MAX_CONFIRM_MS, followerTimeoutMs(status.nodes));
-  let askedMs = 0;
-  while (askedMs < endMs && status.silentLeader !== undefined) {
-    await pause(RECHECK_MS, limit.signal);
-    askedMs = performance.now();
-    status = await client.status(limit);
-  }
-  return status;
-}
-
-/** Polls again while a replica lags, until it has made progress or counts as stalled. */
-async function settledStatus(client: ClusterClient, limit: CallLimit): Promise<ClusterStatus> {
-  const first = await confirmedStatus(client, limit);
-  const endMs = performance.now() + STALL_MS;
-  let status = first;
-  let askedMs = 0;
-  while (askedMs < endMs && mayBeStalled(first, status)) {
-    await pause(RECHECK_MS, limit.signal);
-    askedMs = performance.now();
-    status = await client.status(limit);
-  }
-  return status;
-}
 
 export const poolStatusCommand: Command = {
   summary: 'shows the elections of a pool, their leaders, and the voters',

@@ -17,7 +17,7 @@ import { EXIT } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import { type Style, type Terminal, table } from '../output/terminal.js';
 import { brief } from '../text/time-text.js';
-import { confirmedStatus } from './status.js';
+import { confirmedStatus } from './settled-status.js';
 
 export const tuneCommand: Command = {
   summary: 'checks the timings against measured latencies, and recommends better ones',

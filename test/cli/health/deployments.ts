@@ -15,7 +15,8 @@ export function replicasOf(ids: readonly string[], { down = [], inactive = down,
   const round = new Round('jobs', undefined);
   for (const id of ids.filter((each) => !down.includes(each))) {
     const fields = { voters: ids, size: ids.length, replica, ...more(id) };
-    const report = id === ids[0] ? leading(id, 7, { heir: ids[1], ...fields }) : following(id, ids[0], 7, fields);
+    const leader = down.includes(ids[0]) ? undefined : ids[0];
+    const report = id === ids[0] ? leading(id, 7, { heir: ids[1], ...fields }) : following(id, leader, 7, fields);
     round.add(statusOf(0, report).nodes[0]);
   }
   return round.end(0);

@@ -47,7 +47,7 @@ export class Ring {
       ...placed.flatMap(({ member, at }) => (leader === undefined ? [] : linkBetween(leader.at, at, radius, member))),
     );
     this.#nodes.replaceChildren(...placed.map(({ member, at }) => nodeAt(at, radius, member, members.length)));
-    const withoutLeader = snapshot.silentLeader === undefined ? 'nobody leads' : 'the leader does not answer';
+    const withoutLeader = snapshot.silentLeader === undefined ? 'nobody leads' : 'silent leader';
     this.#termText.textContent = leading === undefined ? withoutLeader : `term ${leading.term}`;
     if (leader !== undefined) this.lease.surround(leader.at, radius + LEASE_GAP);
     const [left, top, width, height] = frameOf(places, radius, Math.max(...members.map(({ id }) => id.length)));
