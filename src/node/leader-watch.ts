@@ -92,8 +92,10 @@ export class LeaderWatch {
 
   /** Called for every message, so it returns at once while a leader is known. */
   noteMessage(message: Message): void {
-    if (this.#missingSinceMs === undefined) return;
-    const sender = senderOf(message);
+    if (this.#missingSinceMs !== undefined) this.noteSender(senderOf(message));
+  }
+
+  noteSender(sender: NodeId | undefined): void {
     // Only configured voters are recorded, since unknown senders could grow the set without bound.
     if (sender !== undefined && this.#otherVoters.includes(sender)) this.#reachable.add(sender);
   }

@@ -89,7 +89,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   readonly #view: StatusView;
   readonly #location: ProcessLocation;
   readonly #timingsWatch: TimingsWatch;
-  readonly #leaderWatch: LeaderWatch;
+  protected readonly leaderWatch: LeaderWatch;
   readonly #warmUps: WarmUpSchedule | undefined;
   #isListening = false;
   #closing: Promise<void> | undefined;
@@ -152,7 +152,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     this.#measurements = new Measurements(elector);
     this.delay = new EventLoopDelay({ leaseMs, remedy: remedies.blocked, report });
     this.#timingsWatch = new TimingsWatch({ timings, measurements: this.#measurements, report });
-    this.#leaderWatch = new LeaderWatch({
+    this.leaderWatch = new LeaderWatch({
       settings,
       elector,
       eligibility: this.eligibility,
@@ -204,7 +204,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
 
   /** Shows an input to the observers, before the elector handles it. */
   protected observe(input: Input): void {
-    if (input.kind === 'message') this.#leaderWatch.noteMessage(input.message);
+    if (input.kind === 'message') this.leaderWatch.noteMessage(input.message);
     this.tracer.before(input, this.#measurements.before(input));
   }
 
@@ -255,7 +255,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
         this.reporter.report(diagnose(effect.code, effect));
         return;
       case 'leaderChange':
-        this.#leaderWatch.noteLeader(effect.leader);
+        this.leaderWatch.noteLeader(effect.leader);
         this.eligibility.noteLeader(effect.leader);
         if (!this.#view.isWithheld) this.reporter.leaderChange(effect);
         return;
@@ -307,7 +307,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
       await this.#closing;
       throw this.#failure;
     }
-    this.#leaderWatch.noteLeader(undefined);
+    this.leaderWatch.noteLeader(undefined);
     this.delay.watch(clock, (lateMs) => this.loop.timer.wake(lateMs));
     this.#warmUps?.repeat();
   }
