@@ -367,6 +367,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       this.loop.post({ kind: 'foreignMessage', message });
       return;
     }
+    // Until a cluster is founded, its replicas send no election messages.
+    if (message.kind === 'seatNotice') this.leaderWatch.noteSender(message.voter);
     switch (message.kind) {
       case 'proposal':
       case 'refusal':

@@ -1,5 +1,7 @@
 // A node without a leader soon logs which voters it is waiting for, long before it reports NO_LEADER.
 import { expect, test } from 'vitest';
+import { ReplicatedMap } from '../../src/host/index.js';
+import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
 import { Sim } from './sim.js';
 
 function recordWaiting() {
@@ -35,3 +37,18 @@ test.each(['default', 'relaxed'])(
     expect(lines).toHaveLength(1);
   },
 );
+
+test('two of three founding replicas name only the third', async () => {
+  const sim = new Sim();
+  const { lines, logger } = recordWaiting();
+  const maps = [];
+  for (const id of ['a', 'b']) {
+    const { log: _log, ...options } = sim.options(id, { logger });
+    const storage = new SimulatedLogStorage({ owner: { cluster: 'test', id }, rng: options.rng });
+    maps.push(await sim.run(ReplicatedMap.start({ ...options, storage })));
+    await sim.clock.advance(1_000);
+  }
+  await sim.clock.advance(3_000);
+  expect(lines).toEqual(['a', 'b'].map((id) => `graft test/${id}: no leader yet: waiting for voter c`));
+  await sim.run(Promise.all(maps.map((map) => map.close())));
+});
