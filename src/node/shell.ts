@@ -44,6 +44,8 @@ export interface StatusPublisher {
    * user's thread must see that before a message leaves that lets another node lead (rule 9, leadership transfer).
    */
   publish(elector: Elector, delay: EventLoopDelay): void;
+  /** Passes the voters that the node is waiting for to the logger, which is in the user's thread. */
+  readonly waitingFor: (voters: readonly NodeId[]) => void;
 }
 
 /** The remedies for the problems that a {@link Shell} detects, which differ between nodes and replicas. */
@@ -87,7 +89,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   readonly #view: StatusView;
   readonly #location: ProcessLocation;
   readonly #timingsWatch: TimingsWatch;
-  readonly #leaderWatch: LeaderWatch;
+  protected readonly leaderWatch: LeaderWatch;
   readonly #warmUps: WarmUpSchedule | undefined;
   #isListening = false;
   #closing: Promise<void> | undefined;
@@ -150,13 +152,14 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     this.#measurements = new Measurements(elector);
     this.delay = new EventLoopDelay({ leaseMs, remedy: remedies.blocked, report });
     this.#timingsWatch = new TimingsWatch({ timings, measurements: this.#measurements, report });
-    this.#leaderWatch = new LeaderWatch({
+    this.leaderWatch = new LeaderWatch({
       settings,
       elector,
       eligibility: this.eligibility,
       clock,
       timers,
       report,
+      waitingFor: publisher?.waitingFor ?? (options.writeLine && ((voters) => this.reporter.waitingFor(voters))),
       remedy: remedies.noLeader,
     });
     // Observers never campaign, and interop mode runs other code than the warm-up does.
@@ -201,7 +204,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
 
   /** Shows an input to the observers, before the elector handles it. */
   protected observe(input: Input): void {
-    if (input.kind === 'message') this.#leaderWatch.noteMessage(input.message);
+    if (input.kind === 'message') this.leaderWatch.noteMessage(input.message);
     this.tracer.before(input, this.#measurements.before(input));
   }
 
@@ -252,7 +255,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
         this.reporter.report(diagnose(effect.code, effect));
         return;
       case 'leaderChange':
-        this.#leaderWatch.noteLeader(effect.leader);
+        this.leaderWatch.noteLeader(effect.leader);
         this.eligibility.noteLeader(effect.leader);
         if (!this.#view.isWithheld) this.reporter.leaderChange(effect);
         return;
@@ -297,13 +300,14 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
       await closeSafely(() => rpc.close());
       throw signal.reason;
     }
+    this.reporter.hooks.started();
     this.#isListening = true;
     this.loop.post({ kind: 'start' });
     if (this.#failure?.code === 'INTERNAL') {
       await this.#closing;
       throw this.#failure;
     }
-    this.#leaderWatch.noteLeader(undefined);
+    this.leaderWatch.noteLeader(undefined);
     this.delay.watch(clock, (lateMs) => this.loop.timer.wake(lateMs));
     this.#warmUps?.repeat();
   }
@@ -380,6 +384,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     // CLOSED is reported only after the log was released, since a listener may start a new node on the same log.
     if (to === 'CLOSED') return;
     if (from === 'LEADER') {
+      if (reason === 'leaseExpired') this.#measurements.leaseLosses.expired();
       this.leaderTasks.abort(`leadership of term ${term} is over: ${reason}`);
       this.eligibility.update();
       this.leadershipTransfer.released();

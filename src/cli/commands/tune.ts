@@ -1,6 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
+import { needsEqualTimings } from '../../client/differing-timings.js';
 import {
   adviseCluster,
   type ClusterStatus,
@@ -9,20 +10,23 @@ import {
   type Spread,
   type TimingsVerdict,
 } from '../../client/index.js';
+import { leaderText } from '../../client/silent-leader.js';
 import { timingsSetting } from '../../core/tuning/advise-timings.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import { type Style, type Terminal, table } from '../output/terminal.js';
 import { brief } from '../text/time-text.js';
+import { confirmedStatus } from './settled-status.js';
 
 export const tuneCommand: Command = {
   summary: 'checks the timings against measured latencies, and recommends better ones',
   usage: '--cluster NAME [options]',
   details: [
-    'Nodes measure heartbeat round trips (on the leader), event loop delay and write latency. This command queries',
+    'Nodes measure heartbeat round trips, expired leases, event loop delay and write latency. This command queries',
     'all nodes and prints their timings, their measurements, and timings that leave enough room for the worst',
-    'measurements, with the calculation. It changes nothing: set the timings yourself, the same on all nodes.',
+    'measurements, with the calculation. It changes nothing: set the timings yourself, one node at a time.',
+    'While the voters have different timings, it judges the shortest, since those limit the lease.',
     '',
     '  too tight         leaders will lose their lease, or elections will fail, although nothing is broken. Raise them.',
     '  fit               nothing to do. The recommended timings allow for two lost heartbeats and a latency spike.',
@@ -41,7 +45,7 @@ export const tuneCommand: Command = {
   async run(call) {
     const { flags, terminal, signal } = call;
     await using client = await openClient(call);
-    const status = await client.status({ limitMs: flags.durationMs('timeout'), signal });
+    const status = await confirmedStatus(client, { limitMs: flags.durationMs('timeout'), signal });
     const tuned = adviseCluster(status);
     if (tuned === undefined) throw nothingToJudge(status);
     const { cluster, leader, term, nodes, missing, troubles } = status;
@@ -50,7 +54,7 @@ export const tuneCommand: Command = {
       { cluster, leader, term, ...tuned, nodes: reports, missing, troubles },
       tuneLines(status, tuned, terminal),
     );
-    return exitCodeFor(tuned.verdict, leader);
+    return exitCodeFor(tuned.verdict, leader ?? status.silentLeader);
   },
 };
 
@@ -83,21 +87,24 @@ const QUANTITIES: readonly (readonly [quantity: keyof Measured, text: string])[]
   ['roundTrip', 'round trip'],
   ['eventLoopDelay', 'event loop delay'],
   ['persist', 'write'],
+  ['leaseGap', 'lease lost in stall'],
+  ['outage', 'lease lost in outage'],
 ];
 
 /** Renders the result for the terminal. */
 export function tuneLines(status: ClusterStatus, tuned: ClusterTimings, terminal: Terminal): readonly string[] {
-  const { cluster, leader, term, missing, troubles } = status;
+  const { cluster, term, missing, troubles } = status;
   const { verdict, timings, recommended, reasons } = tuned;
   const [text, style] = VERDICTS[verdict];
   const title = (each: string): string => terminal.paint('dim', each);
   return [
-    `${terminal.paint('bold', cluster)}: ${leader ?? 'nobody'} leads, term ${term}; ${terminal.paint(style, text)}`,
+    `${terminal.paint('bold', cluster)}: ${leaderText(status)}, term ${term}; ${terminal.paint(style, text)}`,
     '',
     ...table([
       ['', 'current', 'recommended', 'graft run'].map(title),
       ...SETTINGS.map(([name, flag]) => [name, String(timings[name]), String(recommended?.[name] ?? ''), flag]),
     ]),
+    ...rolloutLines(status, title),
     '',
     ...table([
       ['measured', 'by', 'samples', 'p50', 'p99', 'recurring', 'max'].map(title),
@@ -108,15 +115,36 @@ export function tuneLines(status: ClusterStatus, tuned: ClusterTimings, terminal
     ...table(reasons.map((reason) => [title(reason.about), reason.text])),
     ...(recommended === undefined || verdict === 'fits'
       ? []
-      : ['', `set on all nodes: ${timingsSetting(recommended)}`]),
+      : ['', `set on all nodes: ${timingsSetting(recommended)}`, rolloutAdvice(status)]),
     ...(troubles.length > 0 ? ['', ...troubles.map((each) => terminal.paint('yellow', `! ${each}`))] : []),
   ];
+}
+
+/** Lists the timings of each voter, if they differ. */
+function rolloutLines({ nodes }: ClusterStatus, title: (text: string) => string): readonly string[] {
+  const names = SETTINGS.map(([name]) => name);
+  const rows = nodes.flatMap(({ id, observer, timings }) =>
+    observer || timings === undefined ? [] : [[id, ...names.map((name) => String(timings[name]))]],
+  );
+  if (new Set(rows.map((row) => row.slice(1).join())).size < 2) return [];
+  return [
+    '',
+    'the timings differ; "current" is the shortest, which limits the lease:',
+    ...table([['', ...names].map(title), ...rows]),
+  ];
+}
+
+function rolloutAdvice({ nodes }: ClusterStatus): string {
+  const older = needsEqualTimings(nodes);
+  return older === undefined
+    ? 'restart one node at a time, and wait for graft status to exit with 0 after each'
+    : `upgrade all nodes first: ${older.id} runs ${older.version}, with which unequal timings are unsafe`;
 }
 
 /** Makes one row for each node that has measured `quantity`. */
 function spreadRows({ nodes }: ClusterStatus, quantity: keyof Measured, name: string): readonly (readonly string[])[] {
   const spreads = nodes.flatMap(({ id, measured }): readonly (readonly [string, Spread])[] =>
-    measured === undefined || measured[quantity].count === 0 ? [] : [[id, measured[quantity]]],
+    measured?.[quantity]?.count ? [[id, measured[quantity]]] : [],
   );
   return spreads.map(([id, { count, p50Ms, p99Ms, recurringMs, longestMs }], row) => [
     row === 0 ? name : '',
