@@ -169,7 +169,7 @@ export class CoverRole {
     if (leaderState.heirs()[0] !== leaderState.heir) return;
     const needed = quorumSize(electorate.size) - 1;
     const supports = needed === 0 ? [this.port.ownSupport] : covers.filter(({ voter }) => electorate.includes(voter));
-    const sleep = new Sleep(covers, supports, Math.max(1, needed));
+    const sleep = new Sleep(covers, supports, Math.max(1, needed), at);
     if (!this.isCurrent(sleep, at)) return;
     leaderState.sleep = sleep;
     deadlines.clear(DUE.heartbeat);

@@ -1,5 +1,5 @@
 import { type Instant, isPast } from '../../base/instants.js';
-import { type LeaseEnd, SentRounds } from '../../base/lease.js';
+import { type LeaseEnd, leaseLeftMs, SentRounds } from '../../base/lease.js';
 import type { HeartbeatResponse, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { Electorate } from '../membership/electorate.js';
@@ -88,7 +88,8 @@ export class LeaderState {
   isBackedBy(id: NodeId): boolean {
     const peer = this.#known(id);
     if (peer === undefined || peer.ackedRound < this.quorumRound) return false;
-    return this.rounds.sentAtMs(peer.ackedRound) + this.#leaseFrom(peer) >= this.leaseEndMs;
+    const { endMs, endWallMs } = this.#endOf(peer.ackedRound, this.#leaseFrom(peer));
+    return endMs >= this.leaseEndMs && endWallMs >= this.leaseEndWallMs;
   }
 
   /** Whether a member has acknowledged none of the heartbeats of the last `electionTimeoutMaxMs`. */
@@ -122,10 +123,10 @@ export class LeaderState {
 
   /** The end of the lease. While this leader sleeps, it advances without any input (rule G7, leases). */
   get leaseEnd(): LeaseEnd {
-    const fromBeats = this.sleep?.leaseEnd;
-    return fromBeats === undefined || fromBeats.endMs <= this.leaseEndMs
-      ? { endMs: this.leaseEndMs, endWallMs: this.leaseEndWallMs }
-      : fromBeats;
+    const fromHeartbeats = { endMs: this.leaseEndMs, endWallMs: this.leaseEndWallMs };
+    if (this.sleep === undefined) return fromHeartbeats;
+    const { leaseEnd: fromBeats, comparedAt: at } = this.sleep;
+    return leaseLeftMs(fromHeartbeats, at) > leaseLeftMs(fromBeats, at) ? fromHeartbeats : fromBeats;
   }
 
   /**
@@ -149,7 +150,7 @@ export class LeaderState {
       if (sent.nowMs <= quorumBeat.nowMs) quorumRound = rounds.newest;
     }
     this.sleep = undefined;
-    if (leaseEnd.endMs <= this.leaseEndMs) return;
+    if (leaseEnd.endMs === this.leaseEndMs && leaseEnd.endWallMs === this.leaseEndWallMs) return;
     this.quorumRound = quorumRound;
     this.leaseEndMs = leaseEnd.endMs;
     this.leaseEndWallMs = leaseEnd.endWallMs;
@@ -278,11 +279,15 @@ export class LeaderState {
   #countFrom(round: number): void {
     this.quorumRound = round;
     this.leaseMs = this.#shortestLeaseMs(round);
-    const endMs = this.rounds.sentAtMs(round) + this.leaseMs;
+    const { endMs, endWallMs } = this.#endOf(round, this.leaseMs);
     // Earlier, longer grants still hold, and callers may rely on the remaining time that they were told.
-    if (endMs < this.leaseEndMs) return;
+    if (endMs < this.leaseEndMs && endWallMs < this.leaseEndWallMs) return;
     this.leaseEndMs = endMs;
-    this.leaseEndWallMs = this.rounds.sentAtWallMs(round) + this.leaseMs;
+    this.leaseEndWallMs = endWallMs;
+  }
+
+  #endOf(round: number, leaseMs: number): LeaseEnd {
+    return { endMs: this.rounds.sentAtMs(round) + leaseMs, endWallMs: this.rounds.sentAtWallMs(round) + leaseMs };
   }
 
   /**
