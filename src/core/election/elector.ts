@@ -354,6 +354,7 @@ export class Elector {
     const { voterState, deadlines, settings } = election;
     if (settings.observer) return;
     const waitUntilMs = voterState.awaitFormerGrants(nowMs);
+    voterState.storeLongerGrant();
     if (voterState.isSettling) deadlines.set(DUE.settle, waitUntilMs);
     deadlines.set(DUE.presence, nowMs);
     // A pre-vote is harmless, so start one as soon as a live leader's heartbeat would have arrived; voting still waits

@@ -166,6 +166,14 @@ export class VoterState {
     return this.waitUntilMs;
   }
 
+  /**
+   * Stores longer timings at the start, and not only with the first grant. A host's catalogue records the duration for
+   * all its groups (rule G3, new groups), which may grant leases while the catalogue has no leader.
+   */
+  storeLongerGrant(): void {
+    if (this.#storedGrantMs !== undefined && this.#storedGrantMs < this.#longestGrantMs) this.#dirty = true;
+  }
+
   /** Waits out any lease that a duplicate process may have granted under this id (rule 4). */
   awaitDuplicateGrants(nowMs: number): void {
     this.duplicateUntilMs = nowMs + this.#timings.electionTimeoutMinMs;

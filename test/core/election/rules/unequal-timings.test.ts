@@ -63,8 +63,12 @@ describe('a leader whose heartbeat interval exceeds the timeout of its voters', 
 });
 
 describe('a restarted voter', () => {
-  test('stores a longer duration once, before its first grant', () => {
-    const subject = started({ storedGrantMs: 100 });
+  test('stores a longer duration when it starts', () => {
+    expect(started({ storedGrantMs: 100 }).elector.storedGrantMs).toBe(500);
+  });
+
+  test('replaces an unknown duration once, before its first grant', () => {
+    const subject = started({ storedGrantMs: Number.NaN });
     const response = (round, after) => ({ ...send('b', heartbeatResponse({ term: 4, round })), after });
     expect(subject.hears(heartbeat({ term: 4 }))).toEqual([persist(4), response(1, 1), leaderKnown('b', 4)]);
     expect(subject.hears(heartbeat({ term: 4, round: 2 }))).toEqual([response(2, 0)]);
