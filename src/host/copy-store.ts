@@ -45,9 +45,8 @@ export class CopyStore {
   create(number: GroupNumber, label: CopyLabel, founding: Listing | undefined): void {
     const { storageId } = this.#deps.log;
     if (this.#unwritten.size === 0) void this.#write();
-    // A removed group of this name may rely on a grant from before a restart with shorter timings (rule G3).
-    const grantMs = this.#deps.catalogue.control.longestGrantMs;
-    const first = founding && { storageId, records: firstRecords(founding, grantMs), raisesMark: true };
+    const records = founding && [this.#hardState(founding.firstTerm), firstVoters(founding)];
+    const first = records && { storageId, records, raisesMark: true };
     this.#unwritten.add({ ...this.emptyCopy(number, label), ...first });
   }
 
@@ -57,7 +56,7 @@ export class CopyStore {
       group,
       label: JSON.stringify(label),
       storageId: drawStorageId(this.#deps.rng),
-      records: [],
+      records: [this.#hardState(0)],
       raisesMark: false,
     };
   }
@@ -83,6 +82,11 @@ export class CopyStore {
   close(): void {
     this.#isClosed = true;
     this.#backoff?.cancel();
+  }
+
+  /** A removed or replaced group of this name may rely on a grant from before a restart with shorter timings (rule G3). */
+  #hardState(term: number): LogRecord {
+    return { kind: 'hardState', term, votedFor: undefined, grantMs: this.#deps.catalogue.control.longestGrantMs };
   }
 
   async #write(): Promise<void> {
@@ -113,14 +117,11 @@ export class CopyStore {
   }
 }
 
-/** The records with which every host begins a new group, instead of the first start of rule 22. */
-function firstRecords({ number, firstTerm, seats }: Listing, grantMs: number | undefined): readonly LogRecord[] {
+/** The configuration with which every host begins a new group, instead of the first start of rule 22. */
+function firstVoters({ number, seats }: Listing): LogRecord {
   const members = seats.map(
     ({ voter: id, storageId }) => ({ id, storageId, role: 'voter', address: undefined }) as const,
   );
   const roster = { clusterId: number, recoveredAtMs: 0, members, removed: [], isChanged: false };
-  return [
-    { kind: 'hardState', term: firstTerm, votedFor: undefined, grantMs },
-    { kind: 'voters', ...listOf(1, roster) },
-  ];
+  return { kind: 'voters', ...listOf(1, roster) };
 }
