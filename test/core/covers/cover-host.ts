@@ -33,6 +33,8 @@ export interface HostFlight {
 
 export interface CoverHostOptions {
   readonly settings: Settings;
+  /** Settings with other timings. Each restart of the host switches between the two. */
+  readonly otherSettings?: Settings | undefined;
   readonly rng: Rng;
   readonly parts: HostParts;
   /** The receivers of the group's broadcasts. */
@@ -54,6 +56,8 @@ export class CoverHost {
   /** The flights that the caller has not taken yet. */
   readonly outbox: HostFlight[] = [];
   readonly options: CoverHostOptions;
+  #settings: Settings;
+  #storedGrantMs: number;
   #incarnation: number;
   #beatsDueMs = Number.POSITIVE_INFINITY;
   #electorDueMs = Number.POSITIVE_INFINITY;
@@ -65,6 +69,8 @@ export class CoverHost {
   /** It starts in term 1, and its startup wait is over. Restarts count `incarnation` up. */
   constructor(options: CoverHostOptions, incarnation: number, nowMs = 0) {
     this.options = options;
+    this.#settings = options.settings;
+    this.#storedGrantMs = options.settings.timings.electionTimeoutMinMs;
     this.#incarnation = incarnation;
     this.beats = this.#createBeats();
     this.elector = this.#createElector(1, undefined, Number.NEGATIVE_INFINITY);
@@ -111,8 +117,10 @@ export class CoverHost {
     const { effects, nextDeadlineMs } = this.elector.handle({ ...input, nowMs, wallMs: nowMs });
     this.#electorDueMs = nextDeadlineMs;
     for (const effect of effects) {
-      if (effect.kind === 'persist') this.tell({ kind: 'persisted', write: effect.write }, nowMs);
-      else if (effect.kind === 'report') this.violation ??= `${this.id} reports ${effect.code}`;
+      if (effect.kind === 'persist') {
+        this.#storedGrantMs = effect.grantMs;
+        this.tell({ kind: 'persisted', write: effect.write }, nowMs);
+      } else if (effect.kind === 'report') this.violation ??= `${this.id} reports ${effect.code}`;
       else if ((effect.kind === 'send' || effect.kind === 'broadcast') && effect.message.kind !== 'presence') {
         const receivers = effect.kind === 'send' ? [effect.to] : this.options.others;
         for (const to of receivers) this.#send(to, { kind: 'election', message: effect.message });
@@ -120,11 +128,13 @@ export class CoverHost {
     }
   }
 
-  /** Restarts the whole process, or only the group's replica. Term and vote survive. */
+  /** Restarts the whole process, or only the group's replica. The hard state survives. */
   restart(what: 'host' | 'replica', nowMs: number): void {
     this.#incarnation += 1;
     if (what === 'replica') this.beats.detach(GROUP);
     else {
+      const { settings, otherSettings = settings } = this.options;
+      this.#settings = this.#settings === settings ? otherSettings : settings;
       this.beats = this.#createBeats();
       this.#startBeats(nowMs);
     }
@@ -133,13 +143,14 @@ export class CoverHost {
   }
 
   #createBeats(): Beats {
-    const { parts, settings } = this.options;
-    return new parts.Beats({ id: settings.id, incarnation: this.#incarnation, timings: settings.timings });
+    const { id, timings } = this.#settings;
+    return new this.options.parts.Beats({ id, incarnation: this.#incarnation, timings });
   }
 
   #createElector(term: Term, votedFor: string | undefined, stoppedAtMs: number): Elector {
-    const { settings, rng, parts } = this.options;
-    const recovered = { term, votedFor, isNew: false, stoppedAtMs };
+    const { rng, parts } = this.options;
+    const settings = this.#settings;
+    const recovered = { term, votedFor, isNew: false, grantMs: this.#storedGrantMs, stoppedAtMs };
     const covers = this.beats.attach(GROUP, 0);
     return new Elector({ settings, rng, incarnation: this.#incarnation, recovered, covers }, parts.elector);
   }

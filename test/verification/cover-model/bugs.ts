@@ -28,6 +28,8 @@ const ROWS = [
   ['wakes-without-lease', 'G8', 'covers-ends', SHRINKS, without.WAKES_WITHOUT_ITS_LEASE],
   ['stale-covers-kept', 'G6', 'covers-one-fault', STUCK, without.KEEPS_STALE_COVERS],
   ['unconfirmed-epoch', 'G6', 'covers-one-fault', STUCK, without.COVERS_IN_AN_UNCONFIRMED_EPOCH],
+  ['cover-duration-presumed', 'G7', 'covers-shorter-follower', UNBACKED, without.PRESUMES_THE_COVER_DURATION],
+  ['stored-cover-duration-ignored', '7', 'covers-mixed-followers', UNBACKED, without.IGNORES_THE_STORED_GRANT],
 ] as const;
 
 export const COVER_BUGS: readonly CoverBug[] = ROWS.map(([name, rule, configuration, breaks, parts]) => {

@@ -27,6 +27,8 @@ export interface CoverConfiguration {
   /** The most faults in one run. */
   readonly faults: number;
   readonly kinds: readonly FaultKind[];
+  /** The hosts that begin with a lease of five ticks. If set, every restart of a host switches between three and five. */
+  readonly longHosts?: readonly string[];
 }
 
 const ASLEEP = 5;
@@ -65,6 +67,18 @@ export const COVER_CONFIGURATIONS: readonly CoverConfiguration[] = [
     name: 'covers-one-fault',
     purpose: 'three hosts from the election to the first sleep, with one fault of any kind',
     ...{ hosts: 3, beating: 2, firstTick: 1, ticks: 4, faults: 1, kinds: EVERY_KIND },
+  },
+  {
+    name: 'covers-shorter-follower',
+    purpose: 'a sleeping leader has longer timings than its follower, and restarts change the timings of either',
+    ...{ hosts: 2, beating: 1, firstTick: ASLEEP, ticks: 3, faults: 2, kinds: ['delay', 'restartHost'] },
+    longHosts: ['a'],
+  },
+  {
+    name: 'covers-mixed-followers',
+    purpose: 'a leader sleeps on a long and a short cover; one fault of any kind, and a restart changes the timings',
+    ...{ hosts: 3, beating: 2, firstTick: ASLEEP, ticks: 2, faults: 1, kinds: EVERY_KIND },
+    longHosts: ['a', 'b'],
   },
 ];
 

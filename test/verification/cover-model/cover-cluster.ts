@@ -28,7 +28,7 @@ type Choice =
 /** Each is a list of links, as sender and receiver. All of them leave a connected quorum. */
 const CUTS: readonly (readonly string[])[] = [[], ['ab', 'ac'], ['ba', 'ca'], ['ab', 'ac', 'ba', 'ca'], ['ab', 'ba']];
 /** After the faults, a run goes on at least until every lease from that time is over, and at most this long. */
-const LEAST_CALM_TICKS = 4;
+const LEAST_CALM_TICKS = { equal: 4, unequal: 6 };
 const MOST_CALM_TICKS = 24;
 
 /**
@@ -177,7 +177,8 @@ export class CoverCluster implements Explorable {
   #next(world: World): string | undefined {
     const flight = world.queue.shift();
     if (flight !== undefined) return this.#deliver(world, flight);
-    world.isOver = world.tick >= this.#calmTick + LEAST_CALM_TICKS && this.#troubleIn(world) === undefined;
+    const calmTicks = LEAST_CALM_TICKS[this.#configuration.longHosts ? 'unequal' : 'equal'];
+    world.isOver = world.tick >= this.#calmTick + calmTicks && this.#troubleIn(world) === undefined;
     world.tick += 1;
     if (world.tick === this.#calmTick) {
       // Messages may be lost, but a host's notice to its own group is not.

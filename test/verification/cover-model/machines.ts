@@ -15,6 +15,7 @@ const TIMINGS = {
   electionTimeoutMaxMs: 7 * TICK_MS,
   maxClockDrift: 0,
 };
+const LONG_TIMINGS = { ...TIMINGS, electionTimeoutMinMs: 5 * TICK_MS };
 
 /** What can happen to a host, besides the arrival of a flight. */
 export const ACTIONS = [
@@ -45,10 +46,13 @@ export class HostMachines {
     return this.#hosts.length;
   }
 
-  first(index: number, { hosts, beating }: CoverConfiguration, parts: HostParts): number {
+  first(index: number, { hosts, beating, longHosts }: CoverConfiguration, parts: HostParts): number {
     const id = voterAt(index);
+    const settingsWith = (isLong: boolean) =>
+      settle(id, { cluster: { name: 'model', voters: VOTERS }, timings: isLong ? LONG_TIMINGS : TIMINGS });
     const options = Object.freeze({
-      settings: settle(id, { cluster: { name: 'model', voters: VOTERS }, timings: TIMINGS }),
+      settings: settingsWith(longHosts?.includes(id) === true),
+      otherSettings: longHosts && settingsWith(!longHosts.includes(id)),
       // Each host has a timeout of its own, so that no vote is split for ever.
       rng: Object.freeze({ next: () => index / 4 }),
       parts,

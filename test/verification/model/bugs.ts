@@ -26,6 +26,13 @@ import {
   WithVotesNotStoodBy,
   WithVotesTakenForPromises,
 } from '../../core/election/mutants/without.js';
+import {
+  WithGrantBeforeWrite,
+  WithGrantsPresumed,
+  WithStoredGrantIgnored,
+  WithStoredGrantLoweredEarly,
+  WithVoteGrantsPresumed,
+} from '../../core/election/mutants/without-grants.js';
 import type { MakeElector } from './opened-elector.js';
 
 /** A voter state that waits for its former self for ever. */
@@ -196,6 +203,36 @@ export const BUGS: readonly Bug[] = [
     rule: 6,
     make: (start) => new WithoutLearningFromRefusals(start),
     configuration: 'pre-votes',
+  },
+  {
+    name: 'own timings presumed for heartbeat grants',
+    rule: 8,
+    make: (start) => new WithGrantsPresumed(start),
+    configuration: 'shorter-voters',
+  },
+  {
+    name: 'own timings presumed for vote grants',
+    rule: 8,
+    make: (start) => new WithVoteGrantsPresumed(start),
+    configuration: 'longer-successor',
+  },
+  {
+    name: 'stored grant ignored',
+    rule: 7,
+    make: (start) => new WithStoredGrantIgnored(start),
+    configuration: 'shorter-restarts',
+  },
+  {
+    name: 'stored grant lowered during the wait',
+    rule: 7,
+    make: (start) => new WithStoredGrantLoweredEarly(start),
+    configuration: 'shorter-restarts',
+  },
+  {
+    name: 'longer grant given before it is stored',
+    rule: 7,
+    make: (start) => new WithGrantBeforeWrite(start),
+    configuration: 'longer-restarts',
   },
 ];
 

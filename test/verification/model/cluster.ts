@@ -59,6 +59,8 @@ export class Cluster implements Explorable {
       if (heirs || (voters > 3 && bounds.transfers > 0)) {
         throw new RangeError(`${configuration.name}: heirs are told apart by their ids, so it is not symmetric`);
       }
+      if (configuration.processTimings)
+        throw new RangeError(`${configuration.name}: unequal timings are not symmetric`);
       const kinds = this.machines.ids.map((_, voter) => `${clockRates?.[voter]} ${priorities?.[voter]}`);
       this.#symmetry = new Symmetry(this.machines, this.network, this.histories, kinds);
     }

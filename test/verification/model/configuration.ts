@@ -7,7 +7,10 @@ export interface Configuration {
   /** What this one is for, in one line. */
   readonly purpose: string;
   readonly voters: number;
+  /** The timings of all voters, or the longest of `processTimings`. */
   readonly timings: Timings;
+  /** For each voter, the timings of its processes in order. The last entry repeats. Needs `symmetric: false`. */
+  readonly processTimings?: readonly (readonly Timings[])[];
   /** How many milliseconds each voter's clock advances while a tick passes; by default 1. Clocks may differ in rate. */
   readonly clockRates?: readonly number[];
   /** The draws that the random generator may give, each tried wherever one is drawn. Default: 0 alone. */

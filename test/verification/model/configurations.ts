@@ -9,6 +9,10 @@ const TIMINGS = {
   maxClockDrift: 0,
 } as const;
 
+/** Twice as long. Its heartbeat interval is a whole lease of {@link TIMINGS}, so a leader has to shorten it. */
+const LONG = { ...TIMINGS, electionTimeoutMinMs: 4, electionTimeoutMaxMs: 4, heartbeatIntervalMs: 2 } as const;
+const UNEQUAL = { timings: LONG, symmetric: false } as const;
+
 /** One term, one heartbeat, nothing goes wrong but the network. */
 const LEAST: Bounds = { terms: 1, heartbeats: 1, restarts: 0, transfers: 0, failedWrites: 0 };
 
@@ -55,7 +59,7 @@ const B_STANDS_BY_A: readonly PreludeStep[] = [
   ...B_ELECTS_A,
   deliver('a', 'b', 'heartbeat'),
 ];
-/** The same, a's clock being slow and the others' fast. */
+/** The same, a having a slower clock or longer timings than c. */
 const B_STANDS_BY_SLOW_A: readonly PreludeStep[] = [
   TICK,
   TICK,
@@ -319,6 +323,52 @@ export const CI_CONFIGURATIONS: readonly Configuration[] = [
     symmetric: false,
     prelude: B_STANDS_BY_SLOW_A,
     bounds: { ...LEAST, terms: 2, heartbeats: 2, steps: 14 },
+  },
+  {
+    ...WITNESS,
+    ...UNEQUAL,
+    name: 'shorter-voters',
+    purpose: 'a is elected with longer timings than both other voters',
+    processTimings: [[LONG], [TIMINGS], [TIMINGS]],
+    prelude: B_STANDS_BY_SLOW_A,
+    bounds: { ...LEAST, terms: 2, heartbeats: 2, steps: 10 },
+  },
+  {
+    ...PLAIN,
+    ...UNEQUAL,
+    name: 'longer-successor',
+    purpose: 'a has transferred leadership to c, whose timings are longer than the grants that come with its votes',
+    processTimings: [[TIMINGS], [TIMINGS], [LONG]],
+    prelude: [
+      ...A_LEADS,
+      { kind: 'transfer', voter: 'a', to: 'c' },
+      deliver('a', 'c', 'timeoutNow'),
+      deliver('c', 'b', 'voteRequest'),
+    ],
+    bounds: { ...LEAST, terms: 3, transfers: 1, steps: 9 },
+  },
+  {
+    ...WITNESS,
+    ...UNEQUAL,
+    name: 'shorter-restarts',
+    purpose:
+      'b has granted a long lease to a; two restarts, which shorten the timings of a or b, or lengthen those of c',
+    processTimings: [
+      [LONG, TIMINGS],
+      [LONG, TIMINGS],
+      [TIMINGS, LONG],
+    ],
+    prelude: [...B_STANDS_BY_SLOW_A, deliver('b', 'a', 'heartbeatResponse')],
+    bounds: { ...LEAST, terms: 2, restarts: 2, steps: 9 },
+  },
+  {
+    ...WITNESS,
+    ...UNEQUAL,
+    name: 'longer-restarts',
+    purpose: 'b has elected a, restarted with longer timings and granted a lease; it may return to the short ones',
+    processTimings: [[LONG], [TIMINGS, LONG, TIMINGS], [TIMINGS]],
+    prelude: [...B_STANDS_BY_SLOW_A.slice(0, -1), { kind: 'restart', voter: 'b' }, deliver('a', 'b', 'heartbeat')],
+    bounds: { ...LEAST, terms: 2, restarts: 2, steps: 9 },
   },
   {
     ...PLAIN,

@@ -6,6 +6,8 @@ import { type Fields, type IsShared, visitGraph } from './object-graph.js';
  * that it keeps with `Ms`, or `WallMs` by the wall clock, so instants are found by name.
  */
 const INSTANT = /Ms$/;
+/** The lengths of leases and grants have the same unit, but do not change as time passes. */
+const DURATION = /(lease|grant)Ms$/i;
 
 /**
  * Lets time pass for the graph, and makes every instant that is over the same one: the core only ever asks whether an
@@ -25,7 +27,7 @@ function passFields(object: object, elapsedMs: number): void {
   const fields: Fields = Object.assign(object);
   for (const key in fields) {
     const value = fields[key];
-    if (!INSTANT.test(key)) continue;
+    if (!INSTANT.test(key) || DURATION.test(key)) continue;
     if (typeof value === 'number') fields[key] = left(value, elapsedMs, 0);
     else if (isListOfInstants(value)) pass(value, elapsedMs, 0);
   }

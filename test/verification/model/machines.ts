@@ -1,6 +1,7 @@
+import { leaseDurationMs } from '../../../src/base/lease.js';
 import type { Message } from '../../../src/base/messages.js';
 import type { NodeId } from '../../../src/base/names.js';
-import type { Effect, Persist } from '../../../src/core/election/effects.js';
+import type { Effect } from '../../../src/core/election/effects.js';
 import type { Elector } from '../../../src/core/election/elector.js';
 import type { Input } from '../../../src/core/election/inputs.js';
 import type { Settings } from '../../../src/core/election/options.js';
@@ -14,7 +15,7 @@ import { brokenBy, notesOf } from './observations.js';
 import { type MakeElector, opened } from './opened-elector.js';
 import { NOT_BEGUN, putToRest, type Rest } from './rest.js';
 import { ScriptedDraws } from './scripted-draws.js';
-import { settingsOf } from './settings.js';
+import { diskOf, firstDiskOf, settingsOf } from './settings.js';
 
 /** A voter's process and its disk, at an instant that is called 0. */
 export interface Machine {
@@ -95,7 +96,7 @@ export class Machines {
     this.ids = this.settings.map(({ id }) => id);
     // What is frozen, as settings are, is no state.
     this.isShared = (object) => object === this.#draws || Object.isFrozen(object);
-    const leaseMs = this.settings[0]?.leaseMs ?? 0;
+    const leaseMs = leaseDurationMs(configuration.timings.electionTimeoutMinMs, configuration.timings.maxClockDrift);
     this.#rest = { leaseMs, isShared: this.isShared, heirs: configuration.heirs };
   }
 
@@ -111,7 +112,7 @@ export class Machines {
 
   /** The machine that this voter starts as. */
   first(voter: number): number {
-    const disk = { term: 0, votedFor: undefined, isNew: this.#configuration.newLogs ?? false };
+    const disk = firstDiskOf(this.#configuration, voter);
     this.#draws.play([]);
     const machine = this.#started(voter, 1, disk);
     machine.elector.handle({ ...NOW, kind: 'start' });
@@ -267,7 +268,9 @@ export class Machines {
   }
 
   #started(voter: number, incarnation: number, recovered: Recovered): Machine {
-    const settings = this.settings[voter];
+    // Symmetry recognizes settings by their identity, so they are shared unless the timings can change.
+    const all = this.#configuration.processTimings ? settingsOf(this.#configuration, incarnation) : this.settings;
+    const settings = all[voter];
     if (settings === undefined) throw new RangeError(`no voter ${voter}`);
     const elector = this.#make({ settings, rng: this.#draws, incarnation, recovered });
     return { voter, elector, disk: recovered, writing: undefined, next: undefined };
@@ -334,8 +337,4 @@ export class Machines {
         return message;
     }
   }
-}
-
-function diskOf({ term, votedFor, isNew }: Persist): Recovered {
-  return { term, votedFor, isNew };
 }

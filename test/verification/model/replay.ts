@@ -11,7 +11,7 @@ import { Histories } from './history.js';
 import { brokenBy, notesOf, overlap } from './observations.js';
 import type { MakeElector } from './opened-elector.js';
 import { ScriptedDraws } from './scripted-draws.js';
-import { settingsOf } from './settings.js';
+import { diskOf, firstDiskOf, settingsOf } from './settings.js';
 import type { Story, StoryStep, VoterStep } from './story.js';
 import { effectInWords, stepInWords } from './words.js';
 
@@ -108,7 +108,7 @@ class Replay {
     const ids = settingsOf(configuration).map(({ id }) => id);
     this.#histories = new Histories(ids.length, (index) => ids[index] ?? 'nobody');
     this.#voters = ids.map((name, index) => {
-      const disk = { term: 0, votedFor: undefined, isNew: configuration.newLogs ?? false };
+      const disk = firstDiskOf(configuration, index);
       const elector = this.#started(index, 1, disk);
       const nothing = { writing: undefined, next: undefined, held: [] };
       return { name, index, elector, disk, elapsedMs: 0, nextDeadlineMs: 0, round: undefined, ...nothing };
@@ -178,7 +178,7 @@ class Replay {
   }
 
   #started(index: number, incarnation: number, recovered: Recovered): Elector {
-    const settings = settingsOf(this.#configuration)[index];
+    const settings = settingsOf(this.#configuration, incarnation)[index];
     if (settings === undefined) throw new RangeError(`no voter ${index}`);
     // Where a process's rounds begin is drawn, so no two processes have rounds in common.
     let beginsAt = incarnation / 1000;
@@ -363,8 +363,4 @@ export function shownOf(name: string, elector: Elector, disk: Recovered, at: Ins
 
 function isRequest(message: Message) {
   return message.kind === 'voteRequest' || message.kind === 'preVoteRequest';
-}
-
-function diskOf({ term, votedFor, isNew }: Extract<Effect, { kind: 'persist' }>): Recovered {
-  return { term, votedFor, isNew };
 }

@@ -1,17 +1,30 @@
 import { parseNodeId } from '../../../src/base/names.js';
+import type { Persist } from '../../../src/core/election/effects.js';
 import { type Settings, settle } from '../../../src/core/election/options.js';
+import type { Recovered } from '../../../src/core/election/voter-state.js';
 import type { Configuration } from './configuration.js';
 
-/** The settings of every voter, called a, b, c and so on. */
-export function settingsOf({ voters, timings, preVote, priorities, firstTerms }: Configuration): readonly Settings[] {
+/** The settings of every voter, called a, b, c and so on, in its process number `incarnation`. */
+export function settingsOf(configuration: Configuration, incarnation = 1): readonly Settings[] {
+  const { voters, timings, processTimings, preVote, priorities, firstTerms } = configuration;
   const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g'].slice(0, voters);
   return names.map((name, voter) =>
     settle(parseNodeId(name), {
       cluster: { name: 'model', voters: names },
-      timings,
+      timings: processTimings?.[voter]?.slice(0, incarnation).at(-1) ?? timings,
       preVote: preVote ?? true,
       priority: priorities?.[voter] ?? 1,
       firstTerm: firstTerms?.[voter] ?? 1,
     }),
   );
+}
+
+/** The disk with which a voter starts. It was written with the timings of the first process. */
+export function firstDiskOf({ newLogs = false, timings, processTimings }: Configuration, voter: number): Recovered {
+  const grantMs = (processTimings?.[voter]?.[0] ?? timings).electionTimeoutMinMs;
+  return { term: 0, votedFor: undefined, isNew: newLogs, grantMs };
+}
+
+export function diskOf({ term, votedFor, isNew, grantMs }: Persist): Recovered {
+  return { term, votedFor, isNew, grantMs };
 }

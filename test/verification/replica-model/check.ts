@@ -6,6 +6,7 @@ import { type Exploration, explore, type Found } from '../model/explorer.js';
 import type { ReplicaConfiguration } from './configurations.js';
 import { DiskCluster } from './disk-cluster.js';
 import { ExchangeCluster } from './exchange-cluster.js';
+import { LeaseCluster } from './lease-cluster.js';
 import { MemberCluster } from './member-cluster.js';
 import { RaftCluster } from './raft-cluster.js';
 import { RecoveryCluster } from './recovery-cluster.js';
@@ -45,6 +46,7 @@ function clusterFor(configuration: ReplicaConfiguration, options: CheckReplicasO
   const { members, releases, recovery, survivors, election } = configuration;
   if (members !== undefined) return new MemberCluster(configuration, members, Group);
   if (configuration.disks !== undefined) return new DiskCluster(configuration, configuration.disks, Group);
+  if (configuration.leases !== undefined) return new LeaseCluster(configuration, configuration.leases, Group);
   if (releases !== undefined) return new ReleaseCluster(configuration, releases, Group);
   if (recovery !== undefined) return new RecoveryCluster(configuration, recovery, { Group, recover });
   if (survivors !== undefined) return new SurvivorCluster(configuration, survivors, Copy);

@@ -15,6 +15,11 @@ export interface DiskBounds extends Pick<MemberBounds, 'roles' | 'changes'> {
   readonly failures: number;
 }
 
+export interface LeaseBounds {
+  /** The number of heartbeat intervals that pass. */
+  readonly ticks: number;
+}
+
 export interface ReleaseBounds {
   /** How often a machine is rolled back. Each may be upgraded again. */
   readonly rollbacks: number;
@@ -66,6 +71,8 @@ export interface ReplicaConfiguration {
   readonly members?: MemberBounds;
   /** The same for `DiskCluster`. */
   readonly disks?: DiskBounds;
+  /** The same for `LeaseCluster`. */
+  readonly leases?: LeaseBounds;
   /** The same for `ReleaseCluster`. */
   readonly releases?: ReleaseBounds;
   /** The same for `RecoveryCluster`. A recovered cluster may begin even if `terms` elections have been held. */
@@ -208,6 +215,16 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     snapshots: 0,
     step: 'exchange',
     disks: { roles: ['voter', 'voter', 'voter', 'learner'], changes: 3, failures: 2 },
+  },
+  {
+    name: 'raft-timings',
+    purpose: 'followers restart with shorter or longer timings, while their leader renews its lease and removes them',
+    terms: 1,
+    proposals: 0,
+    crashes: 2,
+    snapshots: 0,
+    step: 'exchange',
+    leases: { ticks: 4 },
   },
   {
     name: 'raft-releases',

@@ -311,17 +311,23 @@ export abstract class ExchangeCluster implements Explorable {
   protected start(at: number, disk: Disk, release: 'current' | 'previous' = 'current'): void {
     const id = this.ids[at] ?? parseNodeId('nobody');
     const cluster = { name: 'model', voters: release === 'current' ? [id] : this.ids };
-    const settings = settle(id, { cluster, timings: TIMINGS, preVote: false });
+    const { timings, incarnation } = this.processOf(at, disk);
+    const settings = settle(id, { cluster, timings, preVote: false });
     const { storageId, hardState, voters, entries, snapshotIndex } = disk;
     const positions = entries.slice(snapshotIndex);
     const votersInLog = positions.flatMap(({ index, voters }) => (voters === undefined ? [] : [{ index, voters }]));
     const opened = openLog({ snapshot: entries[snapshotIndex - 1], positions, nextIndex: entries.length + 1 });
     const log = { storageId, hardState, log: opened, snapshotIndex, voters, snapshotVoters: undefined, votersInLog };
     const membership = release === 'current' ? Object.freeze({ ...MEMBERSHIP, role: this.joinsAs }) : undefined;
-    const group = new this.#Group({ settings, rng: RNG, incarnation: storageId, log, membership });
+    const group = new this.#Group({ settings, rng: RNG, incarnation, log, membership });
     this.world.machines[at] = { group, disk: Object.freeze(disk), nowMs: 0 };
     this.#copied.add(at);
     this.handle(at, { kind: 'start' });
+  }
+
+  /** The process that is about to start on a machine. */
+  protected processOf(_at: number, { storageId }: Disk) {
+    return { timings: TIMINGS, incarnation: storageId };
   }
 
   protected handle(at: number, input: PostedRaftInput): void {

@@ -48,3 +48,12 @@ test.each(['UsesFormat2TooEarly', 'TrustsOldAcknowledgements'] as const)(
     expect(story?.lines.at(-1)).toMatch(/format 2 lists ., which runs the previous release/);
   },
 );
+
+test.each(['ChangesUnderALongerLease', 'IgnoresTheStoredGrant'] as const)(
+  'mutant: %s has a lease that outlasts its grants',
+  { timeout: 60_000 },
+  (mutant) => {
+    const { story } = checkReplicas(replicaConfigurationNamed('raft-timings'), { Group: mutants[mutant] });
+    expect(story?.lines.at(-1)).toMatch(/no quorum of .* backs a lease/);
+  },
+);

@@ -1,7 +1,7 @@
 import { type NodeId, parseNodeId } from '../../../src/base/names.js';
 import { Configuration } from '../../../src/core/membership/configuration.js';
 import { Electorate } from '../../../src/core/membership/electorate.js';
-import type { HardState, LogPosition, LogRecord } from '../../../src/core/replication/log.js';
+import { type HardState, hardStateOf, type LogPosition, type LogRecord } from '../../../src/core/replication/log.js';
 import { openLog } from '../../../src/core/replication/log-view.js';
 import type { LogMessage } from '../../../src/core/replication/messages.js';
 import type { ReplicatorEffect } from '../../../src/core/replication/replication-state.js';
@@ -159,7 +159,7 @@ export function flush(place: PlaceStorage, count = place.unfinished.length): num
 function withRecord(disk: PlaceDisk, record: LogRecord): PlaceDisk {
   switch (record.kind) {
     case 'hardState':
-      return { ...disk, hardState: { term: record.term, votedFor: record.votedFor } };
+      return { ...disk, hardState: hardStateOf(record) };
     case 'truncate':
       return { ...disk, positions: disk.positions.filter(({ index }) => index < record.from), nextIndex: record.from };
     case 'restart':

@@ -85,7 +85,9 @@ export class RaftMachines {
   }
 
   first(index: number): number {
-    return this.#idOf(this.#start(index, { ...EMPTY_DISK, hardState: { term: FIRST_TERM, votedFor: undefined } }));
+    const grantMs = this.#settings[index]?.timings.electionTimeoutMinMs;
+    const hardState = { term: FIRST_TERM, votedFor: undefined, grantMs };
+    return this.#idOf(this.#start(index, { ...EMPTY_DISK, hardState }));
   }
 
   at(id: number): RaftMachine {

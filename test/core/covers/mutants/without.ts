@@ -169,3 +169,15 @@ export const WAKES_WITH_OLD_ROUNDS = withLeader(
     }
   },
 );
+
+export const PRESUMES_THE_COVER_DURATION = withBeats(
+  class extends Beats {
+    protected override leaseFrom(): number {
+      return this.leaseMs;
+    }
+  },
+);
+
+export const IGNORES_THE_STORED_GRANT = withElector({
+  voterState: (settings, recovered) => new VoterState(settings, { ...recovered, grantMs: undefined }),
+});

@@ -106,3 +106,23 @@ export const TrustsOldAcknowledgements = groupWith(
     }
   },
 );
+
+class ComparesOnlyRounds extends MemberChanges {
+  protected override hasAnswered(id, { heartbeats }): boolean {
+    return heartbeats.roundOf(id) >= heartbeats.quorumRound;
+  }
+}
+
+/** Without a part of rule 35: a voter counts for the new configuration even if its grant ends before the lease. */
+export class ChangesUnderALongerLease extends RaftGroup {
+  constructor(options: RaftGroupOptions) {
+    super(options, Object.freeze({ ...RAFT_PARTS, changes: (term) => new ComparesOnlyRounds(term) }));
+  }
+}
+
+/** Without a part of rule 7: a restarted replica waits only for its new timeout. */
+export class IgnoresTheStoredGrant extends RaftGroup {
+  constructor({ log, ...options }: RaftGroupOptions) {
+    super({ ...options, log: { ...log, hardState: { ...log.hardState, grantMs: undefined } } });
+  }
+}
