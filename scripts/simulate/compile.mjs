@@ -23,6 +23,7 @@ const PARTS = [
   'test/verification/simulation/pools',
   'test/verification/simulation/cores',
   'test/verification/simulation/balance',
+  'test/verification/simulation/unequal-timings',
   'test/core/election/world',
   'test/core/pool/world',
   'test/core/pool/jetstream/world',

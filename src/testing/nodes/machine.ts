@@ -11,6 +11,7 @@ import { decodeLog, encodeLog } from '../../storage/vote-file/format.js';
 import { type DurableState, NEW_STATE, type TermLog } from '../../storage/vote-file/term-log.js';
 import type { WriteStep } from '../disk/simulated-disk.js';
 import { DiskMachine, type MachineDeps, type SimulatedProcess } from '../engine/machine.js';
+import { timingsOf } from '../engine/process-timings.js';
 import type { MemberView, WorldEvent } from './events.js';
 import type { MachinePlan, Plan } from './plan.js';
 
@@ -65,7 +66,9 @@ export class NodeMachine extends DiskMachine<Node, Plan, WorldEvent> implements 
     this.#service = service;
     this.#position = plan.position;
     if (plan.logTerm === undefined || plan.observer) return;
-    this.#durable = { term: plan.logTerm, votedFor: undefined, nodeId: parseNodeId(plan.id), isNew: false };
+    // The log was written with the same timings. Otherwise the first grant would need a write, and change what a seed means.
+    const grantMs = Math.floor(timingsOf(deps.plan, { id: plan.id, life: 1 }).electionTimeoutMinMs);
+    this.#durable = { term: plan.logTerm, votedFor: undefined, nodeId: parseNodeId(plan.id), isNew: false, grantMs };
     this.drive.install(LOG_PATH, encodeLog(this.#durable));
   }
 
@@ -144,7 +147,7 @@ export class NodeMachine extends DiskMachine<Node, Plan, WorldEvent> implements 
       preVote: plan.preVote,
       // As on a machine whose clock is right. The world begins at 0, so terms stay small.
       firstTerm: Math.max(1, Math.floor(this.deps.clock.nowMs())),
-      timings: plan.timings,
+      timings: timingsOf(plan, this),
       drainTimeoutMs: service.drainTimeoutMs,
     });
     if (!isAlive()) return;

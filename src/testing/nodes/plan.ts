@@ -23,7 +23,7 @@ export interface Plan {
   readonly seed: number;
   readonly cluster: Cluster;
   readonly machines: readonly MachinePlan[];
-  /** The complete timings. They are the same for all nodes (docs/operations/timings.md, "Changing"). */
+  /** The complete timings of all nodes. */
   readonly timings: Timings;
   readonly preVote: boolean;
   readonly network: NetworkPlan;

@@ -1,11 +1,14 @@
 import { leaseDurationMs } from '../../../base/lease.js';
 import type { Timings } from '../../../base/timings.js';
+import { shortestMs, timingsOf } from '../../engine/process-timings.js';
+import type { WorldView } from '../events.js';
 import type { MachinePlan, Plan } from '../plan.js';
 
 /** Facts about a world that its invariants need from the beginning. */
 export interface GroundRules {
+  /** The longest timings of any process. */
   readonly timings: Timings;
-  /** The length of a lease by the leader's clock (rule 8, lease). */
+  /** The length of the shortest lease by the leader's clock (rule 8, lease). */
   readonly leaseMs: number;
   /** The number of voters that the cluster claims to have. Quorums are computed from it. */
   readonly size: number;
@@ -15,17 +18,23 @@ export interface GroundRules {
   readonly hasSurplusVoters: boolean;
 }
 
-export function groundRulesOf({ cluster, machines, timings, preVote }: Plan): GroundRules {
+export function groundRulesOf(plan: Plan): GroundRules {
+  const { cluster, machines, timings, preVote } = plan;
   const voters = machines.filter(({ observer }) => !observer);
   const size = 'size' in cluster ? cluster.size : cluster.voters.length;
   return {
     timings,
-    leaseMs: leaseDurationMs(timings.electionTimeoutMinMs, timings.maxClockDrift),
+    leaseMs: leaseDurationMs(shortestMs(plan, 'electionTimeoutMinMs'), timings.maxClockDrift),
     size,
     voters,
     preVote,
     hasSurplusVoters: voters.length > size,
   };
+}
+
+/** The timings of the process that runs on a machine now. They come from the plan, not from what the process says. */
+export function timingsOn({ plan, members }: WorldView, id: string): Timings {
+  return timingsOf(plan, members.get(id));
 }
 
 /** Whether all clocks stay within the drift that leases allow for. */

@@ -1,137 +1,130 @@
-import type { Heartbeat, Message, VoteRequest, VoteResponse } from '../../../base/messages.js';
+import { leaseDurationMs } from '../../../base/lease.js';
+import type {
+  Heartbeat,
+  HeartbeatResponse,
+  Incarnation,
+  Message,
+  VoteRequest,
+  VoteResponse,
+} from '../../../base/messages.js';
 import { quorumSize } from '../../../base/quorum.js';
-import type { WorldEvent } from '../events.js';
+import type { WorldEvent, WorldView } from '../events.js';
+import { type GroundRules, timingsOn } from './ground-rules.js';
 
-/** The newest round whose acknowledgement by one voter has arrived. */
-interface Acks {
-  readonly voter: string;
-  ackedRound: number;
-}
-
-interface Leader {
-  incarnation: number;
-  term: number;
-  quorumRound: number;
-  quorumSentAtMs: number;
-  readonly acks: Acks[];
-}
-
-/** The lease grants that a candidate has received together with votes. */
-interface VoteGrants {
+/** The lease grants that one process has received in one term, with votes or with heartbeat responses. */
+interface Grants {
+  readonly incarnation: Incarnation;
   readonly term: number;
-  readonly sentAtMs: number;
-  readonly voters: Set<string>;
+  /** The process's own `electionTimeoutMinMs`, which limits what it may take from a grant. */
+  readonly ownMs: number;
+  /** The shortest of `ownMs` and all grants so far. */
+  shortestMs: number;
+  /** By voter, when the newest heartbeat was sent that it has acknowledged. */
+  readonly ackedSentAtMs: Map<string, number>;
+  /** By voter, the latest end of a lease that its heartbeat responses support, and that its vote supports. */
+  readonly byHeartbeat: Map<string, number>;
+  readonly byVote: Map<string, number>;
+  endMs: number;
 }
+
+const NEVER = Number.NEGATIVE_INFINITY;
 
 /**
- * Computes leases independently of the production code, in true time, and only from messages: the heartbeats and vote
- * requests that were sent, and the responses that have arrived.
+ * Computes leases independently of the production code, in true time: from the heartbeats and vote requests that were
+ * sent, the responses that have arrived, and the timings that the plan gives their senders.
  */
 export class LeaseModel {
   readonly #sent = new HeartbeatTimes();
-  readonly #leaders = new Map<string, Leader>();
+  readonly #campaigns = new CampaignTimes();
+  /** By leader or candidate. */
+  readonly #grants = new Map<string, Grants>();
   /**
    * Responses that were sent before the heartbeat that they seem to acknowledge. They notify a stale leader of a newer
    * term, and grant nothing.
    */
   readonly #unsolicited = new WeakSet<Message>();
-  readonly #campaigns = new CampaignTimes();
-  /** By candidate, the voters that granted it a lease with their vote. */
-  readonly #grants = new Map<string, VoteGrants>();
+  /** How long each process grants. Its responses may arrive after the next process has started. */
+  readonly #grantMs = new Map<Incarnation, number>();
+  /** By leader, the true duration of the lease that one millisecond of a grant supports. */
+  readonly #shares: ReadonlyMap<string, number>;
   readonly #others: number;
 
-  /** @param size the number of voters in the cluster. */
-  constructor(size: number) {
+  constructor({ size, voters, timings }: GroundRules) {
     this.#others = quorumSize(size) - 1;
+    // A monotonic clock that stopped while its machine slept does not make a lease longer. Wall time, which runs at the
+    // same rate, ends it.
+    this.#shares = new Map(voters.map(({ id, rate }) => [id, leaseDurationMs(1, timings.maxClockDrift) / rate]));
   }
 
-  observe(event: WorldEvent, nowMs: number): void {
-    if (event.kind === 'sent') {
-      const { message, to } = event;
-      if (message.kind === 'heartbeat') {
-        this.#sent.note(message, nowMs);
-        this.#begin(message);
-      } else if (message.kind === 'voteRequest') {
-        this.#campaigns.note(message, nowMs);
-      } else if (message.kind === 'heartbeatResponse') {
-        if (this.#sent.sentAtMs(to, message.term, message.round) === Number.NEGATIVE_INFINITY)
-          this.#unsolicited.add(message);
-      }
-    } else if (event.kind === 'delivered') {
-      const { message, to } = event;
-      if (message.kind === 'heartbeatResponse' && !this.#unsolicited.has(message))
-        this.#onAck(to, message.term, message.round, message.voter);
-      else if (message.kind === 'voteResponse') this.#onVote(to, message);
+  observe(event: WorldEvent, world: WorldView): void {
+    if (event.kind !== 'sent' && event.kind !== 'delivered') return;
+    const { message, from, to } = event;
+    if (message.kind === 'heartbeatResponse' || message.kind === 'voteResponse') {
+      if (event.kind === 'delivered') this.#onResponse(from, to, message);
+      else if (this.#requestedAtMs(to, message) === NEVER) this.#unsolicited.add(message);
+      else this.#grantMs.set(message.incarnation, timingsOn(world, from).electionTimeoutMinMs);
+    } else if (event.kind === 'sent' && (message.kind === 'heartbeat' || message.kind === 'voteRequest')) {
+      if (message.kind === 'heartbeat') this.#sent.note(message, world.nowMs);
+      else this.#campaigns.note(message, world.nowMs);
+      this.#begin(from, message, timingsOn(world, from).electionTimeoutMinMs);
     }
+  }
+
+  /** The end of the longest lease that a quorum's grants support. `-Infinity` before a quorum has answered. */
+  latestEndMs(id: string, term: number): number {
+    const grants = this.#grants.get(id);
+    return grants?.term === term ? grants.endMs : NEVER;
   }
 
   /**
-   * The time at which the newest heartbeat of `term` was sent that a quorum has acknowledged, or else the vote request
-   * that a quorum has answered with lease grants. `-Infinity` before that.
+   * The lease that a leader must take at least. It counts from the newest heartbeat that a quorum has acknowledged, and
+   * follows the shortest grant of the term, in the whole milliseconds that messages carry.
    */
-  quorumSentAtMs(id: string, term: number): number {
-    const leader = this.#leaders.get(id);
-    const ackedMs = leader === undefined || leader.term !== term ? Number.NEGATIVE_INFINITY : leader.quorumSentAtMs;
+  leastLease(id: string, term: number): { readonly sentAtMs: number; readonly leaseEndMs: number } {
     const grants = this.#grants.get(id);
-    const hasQuorum = grants?.term === term && grants.voters.size >= this.#others;
-    return hasQuorum ? Math.max(ackedMs, grants.sentAtMs) : ackedMs;
+    if (grants?.term !== term) return { sentAtMs: NEVER, leaseEndMs: NEVER };
+    const sentAtMs = this.#reachedByQuorum(grants.ackedSentAtMs);
+    return { sentAtMs, leaseEndMs: sentAtMs + this.#leaseMs(id, Math.floor(grants.shortestMs)) };
   }
 
-  #onVote(id: string, response: VoteResponse): void {
-    const sentAtMs = this.#campaigns.sentAtMs(id, response);
-    if (sentAtMs === Number.NEGATIVE_INFINITY || response.voter === undefined) return;
-    const { term } = response;
+  #onResponse(voter: string, id: string, response: HeartbeatResponse | VoteResponse): void {
+    const grants = this.#grants.get(id);
+    const sentAtMs = this.#requestedAtMs(id, response);
+    if (grants?.term !== response.term || sentAtMs === NEVER || this.#unsolicited.has(response)) return;
+    const grantMs = Math.min(grants.ownMs, this.#grantMs.get(response.incarnation) ?? 0);
+    const ends = response.kind === 'voteResponse' ? grants.byVote : grants.byHeartbeat;
+    raise(ends, voter, sentAtMs + this.#leaseMs(id, grantMs));
+    if (response.kind === 'heartbeatResponse') raise(grants.ackedSentAtMs, voter, sentAtMs);
+    grants.shortestMs = Math.min(grants.shortestMs, grantMs);
+    grants.endMs = Math.max(grants.endMs, this.#reachedByQuorum(ends));
+  }
+
+  #requestedAtMs(id: string, response: HeartbeatResponse | VoteResponse): number {
+    return response.kind === 'voteResponse'
+      ? this.#campaigns.sentAtMs(id, response)
+      : this.#sent.sentAtMs(id, response.term, response.round);
+  }
+
+  #leaseMs(id: string, grantMs: number): number {
+    return grantMs * (this.#shares.get(id) ?? 0);
+  }
+
+  /** The latest time that enough other voters have reached to form a quorum with the leader. */
+  #reachedByQuorum(times: ReadonlyMap<string, number>): number {
+    return [...times.values()].sort((one, other) => other - one)[this.#others - 1] ?? NEVER;
+  }
+
+  /** Begins a new record when a process campaigns in a term, or leads it, for the first time. */
+  #begin(id: string, { term, incarnation }: Heartbeat | VoteRequest, ownMs: number): void {
     const known = this.#grants.get(id);
-    const grants = known?.sentAtMs === sentAtMs ? known : { term, sentAtMs, voters: new Set<string>() };
-    this.#grants.set(id, grants);
-    grants.voters.add(response.voter);
-  }
-
-  #onAck(id: string, term: number, round: number, voter: string): void {
-    const sentAtMs = this.#sent.sentAtMs(id, term, round);
-    if (sentAtMs === Number.NEGATIVE_INFINITY) return;
-    const leader = this.#leaders.get(id);
-    if (leader === undefined) return;
-    let acks = leader.acks.find((known) => known.voter === voter);
-    if (acks === undefined) {
-      acks = { voter, ackedRound: 0 };
-      leader.acks.push(acks);
-    }
-    if (round <= acks.ackedRound) return;
-    acks.ackedRound = round;
-    const quorumRound = reachedBy(this.#others, leader.acks, leader.quorumRound);
-    if (quorumRound <= leader.quorumRound) return;
-    leader.quorumRound = quorumRound;
-    leader.quorumSentAtMs = this.#sent.sentAtMs(id, term, quorumRound);
-  }
-
-  /** Begins a new record when a process leads a term for the first time. */
-  #begin({ leader: id, term, incarnation }: Heartbeat): void {
-    const leader = this.#leaders.get(id);
-    if (leader?.term === term && leader.incarnation === incarnation) return;
-    const quorumSentAtMs = Number.NEGATIVE_INFINITY;
-    this.#leaders.set(id, { incarnation, term, quorumRound: 0, quorumSentAtMs, acks: [] });
+    if (known?.term === term && known.incarnation === incarnation) return;
+    const none = { ackedSentAtMs: new Map(), byHeartbeat: new Map(), byVote: new Map(), endMs: NEVER };
+    this.#grants.set(id, { incarnation, term, ownMs, shortestMs: ownMs, ...none });
   }
 }
 
-/**
- * Finds the newest round that at least `count` voters have acknowledged, if it is newer than `above`; otherwise returns
- * `above`. `Infinity` when `count` is 0.
- */
-function reachedBy(count: number, values: readonly { readonly ackedRound: number }[], above: number): number {
-  if (count <= 0) return Number.POSITIVE_INFINITY;
-  let best = above;
-  for (let index = 0; index < values.length; index++) {
-    const candidate = values[index]?.ackedRound ?? 0;
-    if (candidate > best && howManyReach(candidate, values) >= count) best = candidate;
-  }
-  return best;
-}
-
-function howManyReach(round: number, values: readonly { readonly ackedRound: number }[]): number {
-  let reached = 0;
-  for (let index = 0; index < values.length; index++) if ((values[index]?.ackedRound ?? 0) >= round) reached += 1;
-  return reached;
+function raise(times: Map<string, number>, voter: string, atMs: number): void {
+  times.set(voter, Math.max(atMs, times.get(voter) ?? NEVER));
 }
 
 /** The number of rounds that are remembered for each leader. It sends fewer in any lease. */

@@ -1,9 +1,8 @@
 import type { Message, VoteResponse } from '../../../base/messages.js';
-import type { Timings } from '../../../base/timings.js';
 import { instant } from '../../engine/report.js';
 import type { Invariant, MemberView, WorldEvent, WorldView } from '../events.js';
 import type { Plan } from '../plan.js';
-import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
+import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS, timingsOn } from './ground-rules.js';
 import { CampaignTimes, HeartbeatTimes, LeaseModel } from './lease-model.js';
 
 /**
@@ -70,9 +69,9 @@ export class TokensRise implements Invariant {
 /**
  * A node that reports LEADER holds a lease that a quorum has granted.
  *
- * The lease ends one lease duration, by the leader's clock, after the newest heartbeat that a quorum has acknowledged
- * was *sent*. A vote request that a quorum has answered with lease grants counts as well. The lease is computed from
- * the messages alone, independently of the leader's own arithmetic.
+ * Each acknowledgement supports a lease from when its heartbeat was *sent*, by the shorter of the voter's and the leader's
+ * timings. A vote request that a quorum has answered with lease grants counts as well. The lease is computed
+ * independently of the leader's own arithmetic.
  *
  * Source: rule 8; diss. 6.4.1.
  */
@@ -83,25 +82,22 @@ export class LeaseWasGranted implements Invariant {
   readonly hears = ['sent', 'delivered', 'stateChange', 'step'] as const;
   readonly messages = ['voteRequest', 'voteResponse', 'heartbeat', 'heartbeatResponse'] as const;
   readonly #model: LeaseModel;
-  readonly #leaseMs = new Map<string, number>();
+  /** A single voter needs no acknowledgements, and sends no heartbeats. */
+  readonly #isAlone: boolean;
 
-  constructor({ size, voters, leaseMs }: GroundRules) {
-    this.#model = new LeaseModel(size);
-    // A single voter needs no acknowledgements, and sends no heartbeats.
-    if (size === 1) return;
-    // A monotonic clock that stopped while its machine slept does not make a lease longer. Wall time, which runs at the
-    // same rate, ends it.
-    for (const { id, rate } of voters) this.#leaseMs.set(id, leaseMs / rate);
+  constructor(rules: GroundRules) {
+    this.#model = new LeaseModel(rules);
+    this.#isAlone = rules.size === 1;
   }
 
   observe(event: WorldEvent, world: WorldView): string | undefined {
     switch (event.kind) {
       case 'sent':
       case 'delivered':
-        this.#model.observe(event, world.nowMs);
+        this.#model.observe(event, world);
         return undefined;
       case 'step':
-        return this.#checkLeaders(world);
+        return this.#isAlone ? undefined : this.#checkLeaders(world);
       case 'stateChange':
         return event.to === 'LEADER' && world.members.get(event.by)?.isLeader() !== true
           ? `${event.by} shows LEADER of term ${event.term} at ${instant(world.nowMs)} and holds no lease by its own clock`
@@ -115,9 +111,7 @@ export class LeaseWasGranted implements Invariant {
     for (const member of members.values()) {
       if (!member.isLeader()) continue;
       const { id, term } = member;
-      const leaseMs = this.#leaseMs.get(id);
-      if (leaseMs === undefined) continue;
-      const endMs = this.#model.quorumSentAtMs(id, term) + leaseMs;
+      const endMs = this.#model.latestEndMs(id, term);
       if (nowMs < endMs + ROUNDING_MS) continue;
       const since =
         endMs === Number.NEGATIVE_INFINITY ? 'no quorum ever answered it' : `its lease ended at ${instant(endMs)}`;
@@ -190,10 +184,8 @@ export class LeaseGrantsAreKept implements Invariant {
   readonly #records = new Map<string, GrantRecord>();
   /** The terms of outgoing leaders, by the candidate and term of the transfer's campaign. */
   readonly #transfers = new Map<string, number>();
-  readonly #timings: Timings;
 
-  constructor({ timings, voters }: GroundRules) {
-    this.#timings = timings;
+  constructor({ voters }: GroundRules) {
     for (const { id, rate, logTerm } of voters) this.#records.set(id, newRecord(rate, logTerm));
   }
 
@@ -212,11 +204,12 @@ export class LeaseGrantsAreKept implements Invariant {
         record.durableTerm = 0;
         return undefined;
       case 'started':
-        record.waitsUntilMs = nowMs + this.#timings.electionTimeoutMinMs / record.rate;
-        // The wait of a new log begins once. After the disk has been written, the log is no longer new.
-        if (record.settlesAtMs === Number.POSITIVE_INFINITY) {
-          record.settlesAtMs = nowMs + this.#timings.electionTimeoutMaxMs / record.rate;
-        }
+        record.waitsUntilMs = nowMs + timingsOn(world, event.by).electionTimeoutMinMs / record.rate;
+        // A log is new until one process has waited for its own timeout. The grants of a lost log are checked separately.
+        record.settlesAtMs = Math.min(
+          record.settlesAtMs,
+          nowMs + timingsOn(world, event.by).electionTimeoutMaxMs / record.rate,
+        );
         return undefined;
       case 'durable':
         return this.#onDurable(event, record, nowMs);
@@ -256,12 +249,9 @@ export class LeaseGrantsAreKept implements Invariant {
       case 'heartbeat':
         this.#sent.note(message, world.nowMs);
         return undefined;
-      case 'heartbeatResponse': {
-        const record = this.#records.get(from);
-        if (record === undefined) return undefined;
-        this.#recordGrant(record, to, message.term, this.#sent.sentAtMs(to, message.term, message.round));
+      case 'heartbeatResponse':
+        this.#recordGrant(from, to, message.term, this.#sent.sentAtMs(to, message.term, message.round), world);
         return undefined;
-      }
       case 'voteRequest':
         this.#campaigns.note(message, world.nowMs);
         if (message.transferTerm > 0) this.#transfers.set(`${from} ${message.term}`, message.transferTerm);
@@ -281,13 +271,14 @@ export class LeaseGrantsAreKept implements Invariant {
   #onGranted(response: VoteResponse, from: string, to: string, world: WorldView): string | undefined {
     const { term, preVote, round } = response;
     const violation = this.#vote({ voter: from, candidate: to, term, preVote, round }, world);
-    const record = this.#records.get(from);
-    if (record !== undefined) this.#recordGrant(record, to, term, this.#campaigns.sentAtMs(to, response));
+    this.#recordGrant(from, to, term, this.#campaigns.sentAtMs(to, response), world);
     return violation;
   }
 
-  #recordGrant(record: GrantRecord, to: string, term: number, sentAtMs: number): void {
-    const untilMs = sentAtMs + this.#timings.electionTimeoutMinMs / record.rate;
+  #recordGrant(from: string, to: string, term: number, sentAtMs: number, world: WorldView): void {
+    const record = this.#records.get(from);
+    if (record === undefined) return;
+    const untilMs = sentAtMs + timingsOn(world, from).electionTimeoutMinMs / record.rate;
     if (untilMs <= record.grantedUntilMs || term <= record.releasedTerm) return;
     record.grantedUntilMs = untilMs;
     record.grantedTo = to;

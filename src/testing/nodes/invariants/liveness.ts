@@ -4,7 +4,7 @@ import { WRITE_STEPS } from '../../engine/plan.js';
 import { instant } from '../../engine/report.js';
 import type { Invariant, WorldEvent, WorldView } from '../events.js';
 import type { Plan } from '../plan.js';
-import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
+import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS, timingsOn } from './ground-rules.js';
 import { LeaseModel } from './lease-model.js';
 
 /** The maximum number of elections that a healed world may need to agree on a leader. */
@@ -87,6 +87,8 @@ export class ALeaderAfterHealing implements Invariant {
 
 /** A voter that acknowledges a leader's heartbeats. */
 interface Follower {
+  /** The least true duration of its lease grants. */
+  readonly grantMs: number;
   lastResponseMs: number;
   /** The time since which it has responded without a gap as long as its lease grant. `Infinity` if it has not. */
   steadySinceMs: number;
@@ -138,14 +140,13 @@ export class NoChangeWithoutCause implements Invariant {
   readonly messages = ['heartbeat', 'heartbeatResponse'] as const;
   readonly #leaderships = new Map<string, LeadershipRecord>();
   readonly #model: LeaseModel;
-  readonly #leaseMs = new Map<string, number>();
   /** The time at which each term was first seen anywhere. */
   readonly #bornAtMs = new Map<number, number>();
   /** The process of each voter that was the last to respond to a leader, by leader and voter. */
   readonly #responders = new Map<string, Incarnation>();
   readonly #others: number;
   readonly #preVote: boolean;
-  readonly #steadyGapMs: number;
+  readonly #fastestRate: number;
   readonly #preVoteRoundMs: number;
   #newestTerm = 0;
   /**
@@ -154,14 +155,14 @@ export class NoChangeWithoutCause implements Invariant {
    */
   #disturbedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ size, preVote, voters, leaseMs, timings }: GroundRules) {
+  constructor(rules: GroundRules) {
+    const { size, preVote, voters, timings } = rules;
     const rates = voters.map(({ rate }) => rate);
     this.#others = quorumSize(size) - 1;
     this.#preVote = preVote;
-    this.#model = new LeaseModel(size);
-    this.#steadyGapMs = timings.electionTimeoutMinMs / Math.max(...rates);
+    this.#model = new LeaseModel(rules);
+    this.#fastestRate = Math.max(...rates);
     this.#preVoteRoundMs = timings.electionTimeoutMinMs / Math.min(...rates);
-    for (const { id, rate } of voters) this.#leaseMs.set(id, leaseMs / rate);
   }
 
   holdsIn(plan: Plan): boolean {
@@ -176,13 +177,13 @@ export class NoChangeWithoutCause implements Invariant {
         return undefined;
       case 'sent':
       case 'delivered':
-        this.#model.observe(event, nowMs);
+        this.#model.observe(event, world);
         if (event.kind === 'delivered' && event.message.kind === 'heartbeatResponse') {
           this.#onProcess(event.to, event.message, nowMs);
           this.#extendLease(event.to, nowMs);
         }
         if (event.kind === 'sent' && event.message.kind === 'heartbeatResponse' && event.message.round > 0) {
-          this.#onResponse(event.to, event.message.term, event.from, nowMs);
+          this.#onResponse(event.to, event.message.term, event.from, world);
         }
         return undefined;
       case 'stopped':
@@ -219,16 +220,18 @@ export class NoChangeWithoutCause implements Invariant {
     }
   }
 
-  #onResponse(leader: string, term: number, voter: string, nowMs: number): void {
+  #onResponse(leader: string, term: number, voter: string, world: WorldView): void {
+    const { nowMs } = world;
     const leadership = this.#leaderships.get(leader);
     if (leadership === undefined || leadership.term !== term) return;
     const follower = leadership.followers.get(voter);
     if (follower === undefined) {
+      const grantMs = timingsOn(world, voter).electionTimeoutMinMs / this.#fastestRate;
       // The first response of a term may have waited for the disk. Steady responses are counted from the second one.
-      leadership.followers.set(voter, { lastResponseMs: nowMs, steadySinceMs: Number.POSITIVE_INFINITY });
+      leadership.followers.set(voter, { grantMs, lastResponseMs: nowMs, steadySinceMs: Number.POSITIVE_INFINITY });
       return;
     }
-    if (nowMs - follower.lastResponseMs >= this.#steadyGapMs) follower.steadySinceMs = Number.POSITIVE_INFINITY;
+    if (nowMs - follower.lastResponseMs >= follower.grantMs) follower.steadySinceMs = Number.POSITIVE_INFINITY;
     else if (follower.steadySinceMs === Number.POSITIVE_INFINITY) follower.steadySinceMs = nowMs;
     follower.lastResponseMs = nowMs;
   }
@@ -246,15 +249,7 @@ export class NoChangeWithoutCause implements Invariant {
   }
 
   #begin({ by, term }: { readonly by: string; readonly term: number }, sinceMs: number): LeadershipRecord {
-    const sentAtMs = this.#model.quorumSentAtMs(by, term);
-    return {
-      term,
-      sinceMs,
-      followers: new Map(),
-      sentAtMs,
-      leaseEndMs: sentAtMs + (this.#leaseMs.get(by) ?? 0),
-      isSure: true,
-    };
+    return { term, sinceMs, followers: new Map(), ...this.#model.leastLease(by, term), isSure: true };
   }
 
   /** Extends the lease when a response arrives. An expired lease stays expired (rule 8, lease). */
@@ -263,8 +258,7 @@ export class NoChangeWithoutCause implements Invariant {
     if (leadership === undefined || nowMs >= leadership.leaseEndMs) return;
     // A clock that was set may have ended the last lease. In that case the leader reports it right after this event.
     leadership.isSure = leadership.sentAtMs > this.#disturbedAtMs;
-    leadership.sentAtMs = this.#model.quorumSentAtMs(leader, leadership.term);
-    leadership.leaseEndMs = leadership.sentAtMs + (this.#leaseMs.get(leader) ?? 0);
+    Object.assign(leadership, this.#model.leastLease(leader, leadership.term));
   }
 
   #checkLoss(loss: Loss, leadership: LeadershipRecord, world: WorldView): string | undefined {
@@ -290,8 +284,8 @@ export class NoChangeWithoutCause implements Invariant {
   /** The time since which a quorum, with the leader in it, has responded without a gap. `Infinity` if none has. */
   #steadySinceMs({ followers, sinceMs }: LeadershipRecord, nowMs: number): number {
     const steady: number[] = [sinceMs];
-    for (const { lastResponseMs, steadySinceMs } of followers.values()) {
-      if (nowMs - lastResponseMs < this.#steadyGapMs) steady.push(steadySinceMs);
+    for (const { grantMs, lastResponseMs, steadySinceMs } of followers.values()) {
+      if (nowMs - lastResponseMs < grantMs) steady.push(steadySinceMs);
     }
     steady.sort((a, b) => a - b);
     return Math.max(sinceMs, steady[this.#others] ?? Number.POSITIVE_INFINITY);
@@ -324,10 +318,10 @@ export class NoElectionWhileLeaderIsAlive implements Invariant {
   readonly #transferred = new Map<string, number>();
   /** The time at which the last write of each disk has ended. */
   readonly #writtenAtMs = new Map<string, number>();
-  readonly #silenceMs = new Map<string, number>();
+  readonly #rates = new Map<string, number>();
 
-  constructor({ voters, timings }: GroundRules) {
-    for (const { id, rate } of voters) this.#silenceMs.set(id, timings.electionTimeoutMinMs / rate);
+  constructor({ voters }: GroundRules) {
+    for (const { id, rate } of voters) this.#rates.set(id, rate);
   }
 
   /** Waived where a term may have two leaders: neither is followed then (rule 14, impossible things). */
@@ -356,8 +350,9 @@ export class NoElectionWhileLeaderIsAlive implements Invariant {
         const { by, from, to, reason } = event;
         if (from !== 'FOLLOWER' || reason !== 'electionTimeout') return undefined;
         const last = this.#heartbeats.get(by);
-        const silenceMs = this.#silenceMs.get(by);
-        if (last === undefined || silenceMs === undefined) return undefined;
+        const rate = this.#rates.get(by);
+        if (last === undefined || rate === undefined) return undefined;
+        const silenceMs = timingsOn(world, by).electionTimeoutMinMs / rate;
         if (last.term <= (this.#transferred.get(by) ?? 0)) return undefined;
         const { nowMs } = world;
         // If a write had to end first, the node may have decided to campaign long before.

@@ -1,5 +1,6 @@
 import type { GraftErrorCode } from '../../../base/errors.js';
 import type { State } from '../../../base/states.js';
+import { shortestMs } from '../../engine/process-timings.js';
 import { instant } from '../../engine/report.js';
 import type { Invariant, WorldEvent, WorldView } from '../events.js';
 import type { Fault, Plan } from '../plan.js';
@@ -243,9 +244,10 @@ export class MemoryIsBounded implements Invariant {
   #heldMs = 0;
   #faults = 0;
 
-  constructor({ machines, timings, network }: Plan) {
+  constructor(plan: Plan) {
+    const { machines, network } = plan;
     this.#machines = machines.length;
-    this.#requestIntervalMs = timings.requestIntervalMs;
+    this.#requestIntervalMs = shortestMs(plan, 'requestIntervalMs');
     this.#slowestMs = network.delayMs[1];
   }
 

@@ -12,6 +12,7 @@ import { everyInvariant } from '../../../../src/testing/nodes/invariants/index.j
 import { everyPoolInvariant } from '../../../../src/testing/pools/invariants.js';
 import { calmPoolPlan } from '../../../../src/testing/pools/plan.js';
 import * as electors from '../../../core/election/mutants/without.js';
+import * as grants from '../../../core/election/mutants/without-grants.js';
 import * as pools from '../../../core/pool/mutants/without.js';
 import { BUGS } from './bugs.js';
 import * as nodes from './nodes.js';
@@ -25,6 +26,7 @@ const MODULES: Readonly<Record<string, Readonly<Record<string, object>>>> = {
   'src/node/log-writer': writer,
   'src/node/status': view,
   'test/core/election/mutants/without': electors,
+  'test/core/election/mutants/without-grants': grants,
   'test/verification/simulation/bugs/nodes': nodes,
   'src/core/pool/voter/voter-rules': { VoterRules },
   'src/core/pool/member/member-rules': { MemberRules },

@@ -1,3 +1,5 @@
+import { hasUnequalTimings } from '../unequal-timings/plan.js';
+
 /**
  * Names the class of src that is replaced, and the class that replaces it. Modules are paths from the project's root,
  * without their endings.
@@ -37,6 +39,12 @@ type Caught = Pick<Bug, 'breaks' | 'firstSeed' | 'withinSeeds'>;
 function elector(className: string, name: string, rule: string, caught: Caught): Bug {
   const replaces = { module: 'src/core/election/elector', className: 'Elector' };
   return { name, rule, replaces, by: { module: 'test/core/election/mutants/without', className }, ...caught };
+}
+
+/** An elector of without-grants.ts, which does harm only among unequal timings. */
+function unequal(className: string, name: string, rule: string, caught: Caught): Bug & SoughtBug {
+  const by = { module: 'test/core/election/mutants/without-grants', className };
+  return { ...elector(className, name, rule, caught), by, isSoughtIn: hasUnequalTimings };
 }
 
 /** A part of a node, of nodes.ts. */
@@ -194,5 +202,30 @@ export const BUGS: readonly Bug[] = [
     breaks: ['a shown LEADER holds a lease', 'leases never overlap'],
     firstSeed: 4,
     withinSeeds: 200,
+  }),
+  unequal('WithGrantsPresumed', 'own timings presumed for heartbeat grants', '8', {
+    breaks: ['a shown LEADER holds a lease'],
+    firstSeed: 5,
+    withinSeeds: 20,
+  }),
+  unequal('WithVoteGrantsPresumed', 'own timings presumed for vote grants', '8', {
+    breaks: ['a shown LEADER holds a lease'],
+    firstSeed: 174,
+    withinSeeds: 300,
+  }),
+  unequal('WithStoredGrantIgnored', 'stored grant ignored', '7', {
+    breaks: ['promises are kept'],
+    firstSeed: 5,
+    withinSeeds: 50,
+  }),
+  unequal('WithStoredGrantLoweredEarly', 'stored grant lowered during the wait', '7', {
+    breaks: ['promises are kept'],
+    firstSeed: 109,
+    withinSeeds: 300,
+  }),
+  unequal('WithGrantBeforeWrite', 'longer grant given before it is stored', '7', {
+    breaks: ['promises are kept'],
+    firstSeed: 1812,
+    withinSeeds: 3000,
   }),
 ];

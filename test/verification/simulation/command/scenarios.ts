@@ -8,7 +8,6 @@ import {
   type ScenarioOptions,
   type ScheduledPlan,
 } from '../../../../src/testing/engine/runner.js';
-import { nodeScenario } from '../../../../src/testing/nodes/scenario.js';
 import { ELECTOR_COVERAGE, World as ElectorWorld } from '../../../core/election/world/world.js';
 import { BUCKET_COVERAGE, BucketWorld } from '../../../core/pool/jetstream/world/bucket-world.js';
 import { POOL_CORE_COVERAGE, PoolWorld as PoolCoreWorld } from '../../../core/pool/world/world.js';
@@ -25,6 +24,7 @@ import { MAP_BUGS } from '../replica-bugs/map-bugs.js';
 import { REPLICA_BUGS } from '../replica-bugs/replica-bugs.js';
 import { OPERATOR_SCENARIO } from '../replicas/operator/scenario.js';
 import { MAP_SCENARIO } from '../replicas/scenario.js';
+import { NODE_SCENARIO } from '../unequal-timings/nodes.js';
 
 type CommandPlan = ScheduledPlan & { readonly harm?: string };
 
@@ -74,7 +74,7 @@ const poolCore = coreScenario((options) => new PoolCoreWorld(options), POOL_CORE
 
 /** The scenarios of pure cores have no mutants here: the tests in test/core pass theirs to the worlds directly. */
 export const SCENARIOS = {
-  nodes: entry('', nodeScenario(), 50, BUGS),
+  nodes: entry('', NODE_SCENARIO, 50, BUGS),
   pools: entry('--pools', POOL_SCENARIO, 50, POOL_BUGS),
   replicas: entry('--replicas', MAP_SCENARIO, 10, [...REPLICA_BUGS, ...MAP_BUGS]),
   operator: { ...entry('--operator', OPERATOR_SCENARIO, 15), ciSeeds: [{ from: 1, count: 500 }], comparedSeeds: 10 },

@@ -1,8 +1,10 @@
 // The mutants of whole replicas. Each file beside this one has the subclasses of one class. If they shared a file, a
 // replaced module would import the modules that import it.
+
 import type { ClassAt, SoughtBug } from '../bugs/bugs.js';
 import { drawMemberPlan, type MemberPlan, type Story, storyOf } from '../replicas/member-plan.js';
 import type { ReplicaInvariant } from '../replicas/replica-invariants.js';
+import { hasUnequalTimings } from '../unequal-timings/plan.js';
 
 const REPLICATOR: ClassAt = { module: 'src/core/replication/replicator', className: 'Replicator' };
 const SENDER: ClassAt = { module: 'src/core/replication/entry-sender', className: 'EntrySender' };
@@ -299,5 +301,25 @@ export const REPLICA_BUGS: readonly ReplicaBug[] = [
     by: { module: `${HERE}/changes`, className: 'UsesFormat2TooEarly' },
     breaks: ['format 2 waits for all'],
     ...within('upgrade', 500),
+  },
+  {
+    name: 'own timings presumed for grants',
+    rule: '8',
+    replaces: { module: 'src/core/election/leader-state', className: 'LeaderState' },
+    by: { module: `${HERE}/leader-states`, className: 'PresumesItsOwnTimings' },
+    breaks: ['a quorum backs every lease'],
+    isSoughtIn: hasUnequalTimings,
+    likelySeed: 22,
+    withinSeeds: 100,
+  },
+  {
+    name: 'stored grant ignored',
+    rule: '7',
+    replaces: { module: 'src/core/election/voter-state', className: 'VoterState' },
+    by: { module: `${HERE}/voter-states`, className: 'IgnoresTheStoredGrant' },
+    breaks: ['grants are kept'],
+    isSoughtIn: hasUnequalTimings,
+    likelySeed: 70,
+    withinSeeds: 100,
   },
 ];

@@ -1,4 +1,5 @@
 import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
+import { drawProcessTimings, hasUnequalTimings, restartsBehind, scaled, withItems } from '../unequal-timings/plan.js';
 import type { MemberPlan } from './member-plan.js';
 
 /** How the clients of a world use expiry, transactions, listing and watchers. */
@@ -49,6 +50,24 @@ export function withSlowLink(plan: MemberPlan): MemberPlan {
 export function withShortMessages(plan: MemberPlan): MemberPlan {
   const isChosen = plan.seed % 11 < 5 && plan.story !== 'upgrade' && plan.features === undefined;
   return isChosen ? { ...plan, longestPayload: 1_024 + 128 } : plan;
+}
+
+/** Gives the processes of some worlds different timings. Release 0.2 neither announces nor stores its grants. */
+export function withUnequalTimings(plan: MemberPlan): MemberPlan {
+  if (!hasUnequalTimings(plan.seed) || plan.story === 'upgrade') return plan;
+  const random = new PlanRandom(derivedRng(plan.seed, 'timings'));
+  const [short, long] = [scaled({}, 1), scaled({}, random.pick([2, 3, 4]))];
+  const ids = plan.machines.map(({ id }) => id);
+  // In format 2, a new directory votes only after a change of members, which waits for the lease (rule 35).
+  const losses = plan.format === 1 ? plan.schedule.filter(({ kind }) => kind === 'loseDisk') : [];
+  const [leader, longMs] = [random.pick(plan.founders), long.electionTimeoutMinMs];
+  const atMs = long.electionTimeoutMaxMs + random.between(1_000, 7_000);
+  const transfer = { kind: 'transfer', to: leader, atMs: atMs - 700, forMs: 500 } as const;
+  return {
+    ...plan,
+    ...drawProcessTimings(random, ids, { short, long, forgetful: losses.map(({ whom }) => whom) }),
+    ...withItems(plan, [transfer, ...restartsBehind(random, ids, { leader, atMs, longMs })], atMs + longMs),
+  };
 }
 
 /** Clocks jump only forward: a lease needs a wall clock that is not set back during a suspension. */

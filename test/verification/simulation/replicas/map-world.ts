@@ -3,11 +3,13 @@ import type { AppendRequest, SnapshotPart } from '../../../../src/core/replicati
 import { ReplicatedMap } from '../../../../src/replica/map/replicated-map.js';
 import type { ReplicationOptions } from '../../../../src/replica/options.js';
 import type { LogStorage } from '../../../../src/storage/segments/log-storage.js';
+import { timingsOf } from '../../../../src/testing/engine/process-timings.js';
 import { checkRegisters, type RegisterOperation } from '../../../../src/testing/index.js';
 import { REPLICA_CLUSTER_NAME, type ReplicaEvent } from '../../../../src/testing/replicas/machine.js';
 import type { ReplicaPlan } from '../../../../src/testing/replicas/plan.js';
 import { MAX_RECOVERY_MS, type ReplicaObservers, ReplicaWorld } from '../../../../src/testing/replicas/world.js';
 import { decodeCommandBatch, decodeReplicaMessage, machineVersionIn } from '../../../../src/wire/replica/codec.js';
+import { GrantWatch } from '../unequal-timings/grant-watch.js';
 import { FeatureClients, type FeatureWorld } from './feature-clients.js';
 import { LogWatch } from './log-watch.js';
 import type { MemberPlan } from './member-plan.js';
@@ -30,7 +32,8 @@ export type StringMap = ReplicatedMap<string>;
  * writes and messages, which finds most bugs long before a client would.
  */
 export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
-  declare readonly plan: ReplicaPlan & Pick<MemberPlan, 'features' | 'slowLink' | 'longestPayload'>;
+  declare readonly plan: ReplicaPlan &
+    Pick<MemberPlan, 'features' | 'slowLink' | 'longestPayload' | 'timings' | 'processTimings'>;
   protected readonly features = this.plan.features && new FeatureClients(this);
   protected readonly logs = new LogWatch((invariant, text) => this.violate(invariant, text));
   /** The keys that all clients share. */
@@ -44,6 +47,7 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
   readonly #history: RegisterOperation[] = [];
   /** The last part with data of each snapshot, by its term and index. */
   readonly #lastParts = new Map<string, { part: SnapshotPart; atMs: number }>();
+  readonly #grants = this.plan.processTimings && new GrantWatch(this);
   #values = 0;
   #hasSeenBatch = false;
 
@@ -54,7 +58,9 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
     for (const { id: from } of slowLink === undefined ? [] : plan.machines) {
       this.network.setLinkConditions({ from, to: slowLink.to }, { bytesPerSecond: slowLink.bytesPerSecond });
     }
-    this.network.tap(({ kind, bytes, cluster }) => {
+    this.network.tap(({ kind, bytes, cluster, from, to, message }) => {
+      if (kind === 'sent' && message !== undefined) this.#grants?.onSent(0, from, to, message);
+      if (kind === 'sent' && message?.kind === 'heartbeat') this.#checkLease(from);
       // Election frames carry the cluster's name. Log messages travel on a channel.
       if (cluster === REPLICA_CLUSTER_NAME || kind === 'dropped') return;
       this.#inspect(bytes, kind === 'sent' ? WATCHED_WHEN_SENT : WATCHED_WHEN_DELIVERED);
@@ -71,7 +77,8 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
     const storage = this.logs.watching(options.id, options.storage);
     const release = this.releaseOf(options.id);
     const limits = release === ReplicatedMap ? this.plan.features?.limits : undefined;
-    const map = await release.start<string>({ ...options, ...limits, storage });
+    const timings = timingsOf(this.plan, this.machine(options.id));
+    const map = await release.start<string>({ ...options, ...limits, storage, timings });
     map.replica.election.on('stateChange', ({ to, term }) => to === 'LEADER' && this.#onLeader(options.id, term));
     this.#watchChanges(map).catch((cause) => this.abort(cause));
     return map;
@@ -154,6 +161,10 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
     this.emit({ kind: 'note', text });
   }
 
+  machine(id: string) {
+    return this.machines.find((machine) => machine.id === id);
+  }
+
   onFeatureUsed(): void {}
 
   protected mayUseFeatures(_map: StringMap): boolean {
@@ -174,6 +185,13 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
     if (term < latest) this.violate('tokens rise', `${id} leads with token ${term}, after token ${latest}`);
     const other = this.machines.find((each) => each.id !== id && each.program?.replica.election.isLeader());
     if (other !== undefined) this.violate('leases never overlap', `${id} begins to lead while ${other.id} does`);
+  }
+
+  #checkLease(leader: string): void {
+    if (this.#grants === undefined || this.plan.reads !== 'lease') return;
+    const { term, voters, leaseLeftMs = 0 } = this.machine(leader).program?.replica.election.status() ?? {};
+    const untilMs = this.nowMs + leaseLeftMs / this.plan.machines.find(({ id }) => id === leader).rate;
+    if (leaseLeftMs > 0) this.#grants.checkLease(0, { leader, term, voters, untilMs });
   }
 
   /** Every value is proposed once, so no process may see it twice. */

@@ -1,4 +1,5 @@
 import { formatMs, type Whom } from '../../../../src/testing/engine/plan.js';
+import type { PlanTimings } from '../../../../src/testing/engine/process-timings.js';
 import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
 import {
   describeReplicaFault,
@@ -57,7 +58,7 @@ export interface Operation {
   readonly forMs: number;
 }
 
-export interface MemberPlan extends Omit<ReplicaPlan, 'schedule'> {
+export interface MemberPlan extends Omit<ReplicaPlan, 'schedule'>, Partial<PlanTimings> {
   readonly story: Story;
   readonly founders: readonly string[];
   readonly features?: FeaturePlan;

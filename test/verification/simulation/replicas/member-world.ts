@@ -91,7 +91,7 @@ export class MemberWorld extends MapWorld {
   override async startReplica(given: ReplicationOptions & { readonly storage: LogStorage }): Promise<StringMap> {
     const { id, rpc } = given;
     const setup = this.#setupOf(id);
-    const machine = this.#machineOf(id);
+    const machine = this.machine(id);
     const { process } = machine;
     const openChannel = rpc.openChannel.bind(rpc);
     rpc.openChannel = (context, signal) =>
@@ -190,14 +190,14 @@ export class MemberWorld extends MapWorld {
     // Format 1 replaces one directory at a time (rule 22).
     const isSettled =
       current.every(({ roster }) => roster !== undefined) ||
-      this.plan.founders.every((each) => this.#machineOf(each).isVoter);
+      this.plan.founders.every((each) => this.machine(each).isVoter);
     const hasBegun = this.leaders.size > 0 && current.length > 0;
     return hasBegun && isSettled && this.#lists.hasMajorityWithout(this.logs.logOf(id)?.log.storageId);
   }
 
   protected override inject(fault: ReplicaFault | Operation): EndOfFault {
     if (fault.kind !== 'operation') return super.inject(fault);
-    const machine = this.#machineOf(this.find(fault.whom).id);
+    const machine = this.machine(this.find(fault.whom).id);
     const setup = this.#setupOf(machine.id);
     switch (fault.action) {
       case 'deafen':
@@ -297,7 +297,7 @@ export class MemberWorld extends MapWorld {
   #call(via: string, request: (map: StringMap) => Promise<void>): undefined {
     const isFit = ({ id, program }: Machine): boolean =>
       program !== undefined && !this.#setupOf(id).isOld && !this.#setupOf(id).isSurvivor;
-    const { process, program } = [this.#machineOf(via), ...this.machines].find(isFit) ?? {};
+    const { process, program } = [this.machine(via), ...this.machines].find(isFit) ?? {};
     process?.clock.admit(() => {
       request(program).catch((error) => {
         if (error?.name === 'GraftError' && error.code !== 'INTERNAL') this.note(`a request fails with ${error.code}`);
@@ -318,7 +318,7 @@ export class MemberWorld extends MapWorld {
     this.#lastOldIndex = Math.max(...this.machines.map(applied));
     // A survivor that is a majority of the old cluster would keep the new one from beginning.
     const maySurvive =
-      via !== id && applied(this.#machineOf(via)) > 0 && this.#lists.current.every(({ seats }) => seats.length > 1);
+      via !== id && applied(this.machine(via)) > 0 && this.#lists.current.every(({ seats }) => seats.length > 1);
     await this.#startNewCluster(first, { survivor: maySurvive ? via : undefined, file: backup?.bytes });
   }
 
@@ -327,7 +327,7 @@ export class MemberWorld extends MapWorld {
    * docs/operations/recovery.md, "A recovered node is held". Any other hold stays, and fails the liveness check.
    */
   #forceIfHeld(id: string): void {
-    const machine = this.#machineOf(id);
+    const machine = this.machine(id);
     if (machine.program?.replica.election.status().replica?.isHeld !== true) return;
     this.note('a replica that is held for a late heartbeat is forced again');
     this.features?.onRecovery();
@@ -428,10 +428,6 @@ export class MemberWorld extends MapWorld {
 
   #setupOf(id: string): Setup {
     return this.#setups.get(id);
-  }
-
-  #machineOf(id: string): Machine {
-    return this.machines.find((machine) => machine.id === id);
   }
 }
 

@@ -1,4 +1,5 @@
 import { NO_IMPOSSIBLE_ERROR, RECOVERS } from '../../../../src/testing/replicas/world.js';
+import { GRANT_INVARIANTS } from '../unequal-timings/grant-watch.js';
 
 /** Everything that has to hold in a world of replicas. docs/internals/verification.md says what each means. */
 export const REPLICA_INVARIANTS = {
@@ -8,6 +9,7 @@ export const REPLICA_INVARIANTS = {
   'committed by a quorum': { kind: 'safety', source: 'rules 20 and 22' },
   'one leader per term': { kind: 'safety', source: 'rules 1 and 34' },
   'leases never overlap': { kind: 'safety', source: 'rules 8 and 35' },
+  ...GRANT_INVARIANTS,
   'tokens rise': { kind: 'safety', source: 'rules 7 and 43' },
   'versions rise': { kind: 'safety', source: 'rule 43' },
   'one change at a time': { kind: 'safety', source: 'rules 22 and 34' },

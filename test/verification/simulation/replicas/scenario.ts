@@ -1,6 +1,8 @@
 import { noted } from '../../../../src/testing/engine/coverage.js';
 import { replicaScenario } from '../../../../src/testing/replicas/world.js';
-import { describeFeatures, withFeatures, withShortMessages, withSlowLink } from './feature-plan.js';
+import { GRANT_COVERAGE } from '../unequal-timings/grant-watch.js';
+import { describeProcessTimings } from '../unequal-timings/plan.js';
+import { describeFeatures, withFeatures, withShortMessages, withSlowLink, withUnequalTimings } from './feature-plan.js';
 import { MapWorld } from './map-world.js';
 import { describeMemberFault, describeMemberPlan, drawMemberPlan, type MemberPlan } from './member-plan.js';
 import { MemberWorld, PREVIOUS_RELEASE_PATH } from './member-world.js';
@@ -82,16 +84,22 @@ function describePlan(plan: MemberPlan): string {
   const features = plan.features === undefined ? '' : `; ${describeFeatures(plan.features)}`;
   const link = plan.slowLink ? `; ${plan.slowLink.bytesPerSecond} bytes/s to ${plan.slowLink.to}` : '';
   const limit = plan.longestPayload ? `; messages of up to ${plan.longestPayload} bytes` : '';
-  return describeMemberPlan(plan) + features + link + limit + (plan.story === 'upgrade' ? `; with ${release}` : '');
+  return (
+    describeMemberPlan(plan) +
+    features +
+    link +
+    limit +
+    (plan.story === 'upgrade' ? `; with ${release}` : describeProcessTimings(plan))
+  );
 }
 
 /** Replicas of a map. The seed decides the story: see `storyOf`. */
 export const MAP_SCENARIO = {
   ...replicaScenario(
     (plan: MemberPlan, observers) => new (plan.story === 'fixed' ? MapWorld : MemberWorld)(plan, observers),
-    [...COMMON_COVERAGE, ...RARE_COVERAGE],
+    [...COMMON_COVERAGE, ...RARE_COVERAGE, ...GRANT_COVERAGE],
   ),
-  drawPlan: (seed: number) => withShortMessages(withSlowLink(withFeatures(drawMemberPlan(seed)))),
+  drawPlan: (seed: number) => withUnequalTimings(withShortMessages(withSlowLink(withFeatures(drawMemberPlan(seed))))),
   describePlan,
   describeFault: describeMemberFault,
 };

@@ -1,0 +1,8 @@
+import { LeaderState } from '../../../../src/core/election/leader-state.js';
+
+/** Without a part of rule 8: the leader assumes that every voter has its timings. */
+export class PresumesItsOwnTimings extends LeaderState {
+  override recordResponse(response, at) {
+    return super.recordResponse({ ...response, grantMs: undefined }, at);
+  }
+}

@@ -1,0 +1,8 @@
+import { VoterState } from '../../../../src/core/election/voter-state.js';
+
+/** Without a part of rule 7: a restarted replica waits only for its new timeout. */
+export class IgnoresTheStoredGrant extends VoterState {
+  constructor(settings, recovered) {
+    super(settings, { ...recovered, grantMs: undefined });
+  }
+}
