@@ -1,8 +1,10 @@
 // The mutants of whole hosts. Each file beside this one has the subclasses of one class. Rules that random worlds rarely
 // need have their mutants in test/host/mutants.test.ts.
+
 import type { SoughtBug } from '../bugs/bugs.js';
 import type { HostInvariant } from '../hosts/invariants.js';
 import { drawHostPlan, type HostFault } from '../hosts/plan.js';
+import { hasUnequalTimings } from '../unequal-timings/plan.js';
 
 const HERE = 'test/verification/simulation/host-bugs';
 
@@ -47,5 +49,25 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
     isSoughtIn: has('removeHost'),
     likelySeed: 154,
     withinSeeds: 200,
+  },
+  {
+    name: 'own timings presumed for covers',
+    rule: 'G7',
+    replaces: { module: 'src/core/covers/beats', className: 'Beats' },
+    by: { module: `${HERE}/beats`, className: 'PresumesTheCoverDuration' },
+    breaks: ['a quorum backs every lease'],
+    isSoughtIn: hasUnequalTimings,
+    likelySeed: 70,
+    withinSeeds: 100,
+  },
+  {
+    name: 'stored grant ignored',
+    rule: '7',
+    replaces: { module: 'src/core/election/voter-state', className: 'VoterState' },
+    by: { module: 'test/verification/simulation/replica-bugs/voter-states', className: 'IgnoresTheStoredGrant' },
+    breaks: ['grants are kept'],
+    isSoughtIn: hasUnequalTimings,
+    likelySeed: 57,
+    withinSeeds: 100,
   },
 ];

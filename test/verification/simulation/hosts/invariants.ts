@@ -1,3 +1,4 @@
+import { GRANT_INVARIANTS } from '../unequal-timings/grant-watch.js';
 import type { Handle } from './machine.js';
 
 /** Everything that has to hold in a world of hosts. docs/internals/verification.md says what each means. */
@@ -5,6 +6,7 @@ export const HOST_INVARIANTS = {
   'leases never overlap': { kind: 'safety', source: 'rules G3 and G5 to G7' },
   'a promised lease is kept': { kind: 'safety', source: 'rule G7' },
   'a lapsed lease never returns': { kind: 'safety', source: 'rule G7' },
+  ...GRANT_INVARIANTS,
   'tokens rise': { kind: 'safety', source: 'rule G3' },
   linearizable: { kind: 'safety', source: 'rules G1 and G9' },
   'no group is lost': { kind: 'safety', source: 'rules G2 and G10' },

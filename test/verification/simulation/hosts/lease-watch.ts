@@ -1,5 +1,6 @@
 import type { GroupNumber } from '../../../../src/base/names.js';
 import { instantOf } from '../../../../src/runtime/clock.js';
+import type { GrantWatch } from '../unequal-timings/grant-watch.js';
 import type { HostReports } from './invariants.js';
 import type { Handle, HostMachine } from './machine.js';
 import { EVERYWHERE, type HostPlan } from './plan.js';
@@ -25,11 +26,13 @@ const EPSILON_MS = 0.01;
 export class LeaseWatch {
   readonly #world: HostReports;
   readonly #plan: HostPlan;
+  readonly #grants: GrantWatch | undefined;
   readonly #leaderships = new Set<Leadership>();
   /** By name, and then by number: the first and the last token. */
   readonly #tokens = new Map<string, Map<GroupNumber, { readonly first: number; last: number }>>();
 
-  constructor(world: HostReports, plan: HostPlan) {
+  constructor(world: HostReports, plan: HostPlan, grants?: GrantWatch) {
+    this.#grants = grants;
     this.#world = world;
     this.#plan = plan;
   }
@@ -74,6 +77,8 @@ export class LeaseWatch {
     if (!leadership.wasAsleep && handle.replica.elector.heartbeats?.sleep !== undefined) {
       leadership.wasAsleep = true;
       this.#world.note('a leader sleeps');
+      const durations = new Set(handle.replica.elector.heartbeats.sleep.covers.map(({ leaseMs }) => leaseMs));
+      if (durations.size > 1) this.#world.note('a leader sleeps on covers of different durations');
     }
     if (untilMs < promisedMs - EPSILON_MS) {
       const text = `${describe(handle)} has promised term ${term} until ${promisedMs} ms, and now until ${untilMs} ms`;
@@ -86,6 +91,7 @@ export class LeaseWatch {
     }
     leadership.untilMs = untilMs;
     this.#checkAlone(leadership);
+    this.#checkBacked(leadership);
   }
 
   #promiseOf({ handle: { replica, process, machine } }: Leadership): number {
@@ -97,6 +103,7 @@ export class LeaseWatch {
     leadership.untilMs = this.#promiseOf(leadership);
     this.#leaderships.add(leadership);
     this.#checkAlone(leadership);
+    this.#checkBacked(leadership);
     this.#checkToken(leadership);
     return leadership;
   }
@@ -126,6 +133,11 @@ export class LeaseWatch {
       const text = `${describe(handle)} leads term ${term}, and ${describe(other.handle)} term ${other.term}`;
       this.#world.violate('leases never overlap', `${text} until ${other.untilMs} ms`);
     }
+  }
+
+  #checkBacked({ handle: { number, machine, replica }, term, untilMs, wasAsleep }: Leadership): void {
+    const { voters } = replica.elector.electorate;
+    this.#grants?.checkLease(number, { leader: machine.id, term, voters, untilMs, hasSlept: wasAsleep });
   }
 
   /** A removed group that is cut off may elect a leader after its namesake has. Its tokens must still be the lower ones. */

@@ -14,6 +14,7 @@ import {
   ServiceClock,
   type SimulatedProcess,
 } from '../../../../src/testing/engine/machine.js';
+import { timingsOf } from '../../../../src/testing/engine/process-timings.js';
 import type { EngineEvent } from '../../../../src/testing/engine/simulation.js';
 import { SimulatedHostStorage } from '../../../../src/testing/index.js';
 import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
@@ -149,7 +150,8 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
     const clock = new ServiceClock(process.clock);
     this.#passage = this.passageOf(process);
     const { host, facts } = await startHost({
-      ...{ id: this.id, rpc: process.driver, clock, rng: process.rng, timings, reads, balance, snapshotAfterBytes },
+      ...{ id: this.id, rpc: process.driver, clock, rng: process.rng, reads, balance, snapshotAfterBytes },
+      timings: timingsOf(this.deps.plan, this),
       cluster: isFounder ? { name: HOSTS_CLUSTER_NAME, voters: founders } : { name: HOSTS_CLUSTER_NAME },
       join: !isFounder,
       zone: this.zone,

@@ -9,7 +9,16 @@ import {
   type PlanOf,
   type Whom,
 } from '../../../../src/testing/engine/plan.js';
-import { PlanRandom, seededRng } from '../../../../src/testing/random.js';
+import type { PlanTimings } from '../../../../src/testing/engine/process-timings.js';
+import { derivedRng, PlanRandom, seededRng } from '../../../../src/testing/random.js';
+import {
+  describeProcessTimings,
+  drawProcessTimings,
+  hasUnequalTimings,
+  restartsBehind,
+  scaled,
+  withItems,
+} from '../unequal-timings/plan.js';
 
 /** A call that an application or an operator makes on host `whom`. It is skipped if that host is down. */
 export type GroupCall = { readonly whom: Whom; readonly name: string } & (
@@ -28,7 +37,7 @@ export type HostFault =
   | { readonly kind: 'addHost'; readonly whom: Whom }
   | { readonly kind: 'removeHost'; readonly whom: Whom; readonly by: Whom };
 
-export interface HostPlan<Fault = HostFault> extends PlanOf<Fault> {
+export interface HostPlan<Fault = HostFault> extends PlanOf<Fault>, Pick<PlanTimings, 'processTimings'> {
   readonly machines: readonly { readonly id: string; readonly rate: number; readonly zone?: string | undefined }[];
   /** The other machines are spares, which join at `addHost`. */
   readonly founders: readonly string[];
@@ -102,6 +111,34 @@ export function drawHostPlan(seed: number): HostPlan {
     snapshotAfterBytes: random.pick([2_000, 8_000, 1_000_000]),
     schedule,
     quietAtMs: (schedule.at(-1)?.atMs ?? 0) + random.upTo(2 * timings.electionTimeoutMinMs),
+  };
+}
+
+/** Gives some processes of some worlds shorter timings, and restarts hosts while a cut-off leader's group is re-created. */
+export function withUnequalTimings(plan: HostPlan): HostPlan {
+  if (!hasUnequalTimings(plan.seed) || plan.timings !== SPARSE_TIMINGS) return plan;
+  const random = new PlanRandom(derivedRng(plan.seed, 'timings'));
+  // From a third on, the long heartbeat interval exceeds the short election timeout.
+  const [short, long] = [scaled(plan.timings, 1 / random.pick([2, 3, 4])), scaled(plan.timings, 1)];
+  const ids = plan.machines.map(({ id }) => id);
+  const forgetful = plan.schedule.filter(({ kind }) => kind === 'loseDisk').map(({ whom }) => whom);
+  const [leader, longMs] = [random.pick(plan.founders), long.electionTimeoutMinMs];
+  const atMs = 4 * longMs + random.upTo(plan.quietAtMs / 2);
+  const recreation = {
+    kind: 'recreate',
+    whom: random.pick(plan.founders),
+    name: 'g0',
+    atMs: atMs + random.upTo(longMs / 2),
+  } as const;
+  const items = [
+    { kind: 'transfer', whom: leader, name: 'g0', atMs: atMs - random.upTo(2 * longMs) } as const,
+    ...restartsBehind(random, plan.founders, { leader, atMs, longMs }),
+    ...(random.chance(0.5) ? [recreation] : []),
+  ];
+  return {
+    ...plan,
+    ...drawProcessTimings(random, ids, { short, long, forgetful }),
+    ...withItems(plan, items, atMs + longMs),
   };
 }
 
@@ -203,7 +240,7 @@ export function describeHostPlan(plan: HostPlan): string {
   const { founders, timings, network, disk, reads, balance, fragile } = plan;
   return [
     `${founders.length} hosts`,
-    `election timeout ${timings.electionTimeoutMinMs} ms`,
+    `election timeout ${timings.electionTimeoutMinMs} ms${describeProcessTimings(plan)}`,
     describeNetwork(network),
     ...describeDisk(disk),
     `reads by ${reads}`,

@@ -5,8 +5,9 @@ import { publishedIn } from '../../../../src/testing/network/memory-channel.js';
 import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
 import { decodeFrame } from '../../../../src/wire/election/codec.js';
 import { decodeReplicaMessage } from '../../../../src/wire/replica/codec.js';
+import { GRANT_COVERAGE } from '../unequal-timings/grant-watch.js';
 import type { HostEvent } from './machine.js';
-import { describeHostFault, describeHostPlan, drawHostPlan, type HostPlan } from './plan.js';
+import { describeHostFault, describeHostPlan, drawHostPlan, type HostPlan, withUnequalTimings } from './plan.js';
 import { bundleIn, type HostView, HostWorld } from './world.js';
 
 const COVERAGE = [
@@ -14,6 +15,8 @@ const COVERAGE = [
   noted('a read returns'),
   noted('a leader sleeps', 'rule G8'),
   noted('a leader that has slept loses its lease', 'rule G7'),
+  ...GRANT_COVERAGE,
+  noted('a leader sleeps on covers of different durations', 'rule G7'),
   noted('a namesake elects a leader', 'rule G3'),
   noted('a copy is deleted', 'rule G2'),
   noted('cleaning asks for a snapshot', 'rule G10'),
@@ -52,7 +55,7 @@ function describeFrame(frame: FrameFacts): string {
 /** Hosts with a few groups of maps. */
 export const HOST_SCENARIO: Scenario<HostPlan, HostEvent, HostView> = {
   coverage: COVERAGE,
-  drawPlan: drawHostPlan,
+  drawPlan: (seed) => withUnequalTimings(drawHostPlan(seed)),
   describePlan: describeHostPlan,
   describeFault: (fault) => describeHostFault(fault),
   describeEvent(event) {

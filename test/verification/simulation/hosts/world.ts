@@ -6,7 +6,9 @@ import { Simulation } from '../../../../src/testing/engine/simulation.js';
 import { publishedIn } from '../../../../src/testing/network/memory-channel.js';
 import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
 import { NO_IMPOSSIBLE_ERROR } from '../../../../src/testing/replicas/world.js';
+import { decodeFrame } from '../../../../src/wire/election/codec.js';
 import { type Bundle, decodeBundle } from '../../../../src/wire/host/codec.js';
+import { GrantWatch } from '../unequal-timings/grant-watch.js';
 import { HostClients } from './clients.js';
 import { HOST_INVARIANTS, type HostInvariant } from './invariants.js';
 import { LeaseWatch } from './lease-watch.js';
@@ -32,7 +34,8 @@ const MAX_RECOVERY = 60;
 export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostView> implements MachineListener {
   readonly #machines: readonly HostMachine[];
   protected readonly names = [...new Set(this.plan.schedule.flatMap((item) => ('name' in item ? [item.name] : [])))];
-  readonly #leases = new LeaseWatch(this, this.plan);
+  readonly #grants = this.plan.processTimings && new GrantWatch(this);
+  readonly #leases = new LeaseWatch(this, this.plan, this.#grants);
   readonly clients = new HostClients(this, this.plan);
   /** The hosts whose removal was asked for. */
   readonly leaving = new Set<HostMachine>();
@@ -45,6 +48,7 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
     super(plan, { invariants: [NO_IMPOSSIBLE_ERROR, ...invariants], hearers });
     this.#machines = plan.machines.map((spec) => new HostMachine(spec, this, this.deps));
     for (const machine of this.#machines) this.addMachine(machine);
+    if (this.#grants !== undefined) this.network.tap((frame) => frame.kind === 'sent' && this.#watchGrants(frame));
   }
 
   /**
@@ -124,6 +128,17 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
     await playback.wait(forMs, () => traffic !== undefined);
     untap();
     return traffic ?? (commits() === before ? undefined : 'the catalogue is still being written');
+  }
+
+  #watchGrants(frame: FrameFacts): void {
+    const { from, to, message } = frame;
+    if (message !== undefined) this.#grants.onSent(0, from, to, message);
+    const { lane, bundle } = bundleIn(frame) ?? {};
+    if (lane !== 'beats') return;
+    if (bundle.answer !== undefined) this.#grants.onBeatAnswer(from, to);
+    for (const { group, payload } of bundle.frames) {
+      if (payload.length > 0) this.#grants.onSent(group, from, to, decodeFrame(payload));
+    }
   }
 
   // ---------------------------------------------------------------- MachineListener
