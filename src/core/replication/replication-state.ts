@@ -162,7 +162,9 @@ export class ReplicationState {
 
   get #isHardStateSaved(): boolean {
     const { term, votedFor, grantMs } = this.election;
-    return this.#saved.term === term && this.#saved.votedFor === votedFor && this.#saved.grantMs === grantMs;
+    // Nobody leads term 0, so the duration is written with the first term. That saves a sync before the first election.
+    const isGrantSaved = term === 0 || this.#saved.grantMs === grantMs;
+    return this.#saved.term === term && this.#saved.votedFor === votedFor && isGrantSaved;
   }
 
   /**
