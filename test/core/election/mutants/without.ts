@@ -251,8 +251,10 @@ export const WithPromisesAskedByAll = electorWith({
 
 /** Rule 8: the lease allows for no drift of the clocks. */
 export const WithLeaseThatTrustsClocks = electorWith({
-  leaderState: (settings, electorate) =>
-    new LeaderState(Object.freeze({ ...settings, leaseMs: settings.timings.electionTimeoutMinMs }), electorate),
+  leaderState: (settings, electorate) => {
+    const timings = { ...settings.timings, maxClockDrift: 0 };
+    return new LeaderState(Object.freeze({ ...settings, timings, leaseMs: timings.electionTimeoutMinMs }), electorate);
+  },
 });
 
 /** A leadership that looks at the monotonic clock alone. */
