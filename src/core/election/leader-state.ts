@@ -10,6 +10,12 @@ import { heartbeatIntervalFor, leaseFromGrantMs } from './grants.js';
 import type { Settings } from './options.js';
 import type { Sleep } from './sleep.js';
 
+/** A lease of `leaseMs`, counted from the sending of the heartbeat `round`. */
+interface Renewal {
+  readonly round: number;
+  readonly leaseMs: number;
+}
+
 /** A leader's state for one term: heartbeats sent, responses received, its lease and its designated successor. */
 export class LeaderState {
   /** End of the lease by the monotonic clock (rule 8, lease); `-Infinity` before the first. */
@@ -257,7 +263,7 @@ export class LeaderState {
   protected extendLease({ nowMs }: Instant): void {
     if (!isPast(this.#pausedUntilMs, nowMs)) return;
     const round = this.#newestQuorumRound();
-    if (round > this.quorumRound) this.#countFrom(round);
+    if (round > this.quorumRound) this.#countFrom(round, nowMs);
   }
 
   #newestQuorumRound(): number {
@@ -276,14 +282,32 @@ export class LeaderState {
     return this.#electorate.isQuorum(ids);
   }
 
-  #countFrom(round: number): void {
-    this.quorumRound = round;
-    this.leaseMs = this.#shortestLeaseMs(round);
-    const { endMs, endWallMs } = this.#endOf(round, this.leaseMs);
+  #countFrom(quorumRound: number, nowMs: number): void {
+    this.quorumRound = quorumRound;
+    const { round, leaseMs } = this.#chooseRenewal(quorumRound, nowMs);
+    const { endMs, endWallMs } = this.#endOf(round, leaseMs);
+    if (endMs > nowMs) this.leaseMs = leaseMs;
     // Earlier, longer grants still hold, and callers may rely on the remaining time that they were told.
     if (endMs < this.leaseEndMs && endWallMs < this.leaseEndWallMs) return;
     this.leaseEndMs = endMs;
     this.leaseEndWallMs = endWallMs;
+  }
+
+  /**
+   * Follows the shortest grant, unless the round trip has used up half of it. One member whose timings are too short for
+   * the network must not end a leadership that a quorum of longer grants supports.
+   */
+  #chooseRenewal(quorumRound: number, nowMs: number): Renewal {
+    const isUsable = ({ round, leaseMs }: Renewal): boolean => nowMs - this.rounds.sentAtMs(round) <= leaseMs / 2;
+    const shortest = { round: quorumRound, leaseMs: this.#shortestLeaseMs(quorumRound) };
+    if (isUsable(shortest)) return shortest;
+    const granted = this.peers.map((peer) => ({ round: peer.ackedRound, leaseMs: this.#leaseFrom(peer) }));
+    return granted.find((each) => isUsable(each) && this.isGrantedByQuorum(each)) ?? shortest;
+  }
+
+  protected isGrantedByQuorum({ round, leaseMs }: Renewal): boolean {
+    const grantors = this.peers.filter((peer) => peer.ackedRound >= round && this.#leaseFrom(peer) >= leaseMs);
+    return this.#electorate.isQuorum([this.#settings.id, ...grantors.map(({ id }) => id)]);
   }
 
   #endOf(round: number, leaseMs: number): LeaseEnd {

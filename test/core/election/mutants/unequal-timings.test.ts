@@ -5,6 +5,7 @@ import { Cluster } from '../cluster.js';
 import {
   WithGrantBeforeWrite,
   WithGrantsPresumed,
+  WithLongGrantOfMinority,
   WithStoredGrantIgnored,
   WithStoredGrantLoweredEarly,
   WithVoteGrantsPresumed,
@@ -66,6 +67,18 @@ describe.each([
         .isolate('a')
         .kill('b')
         .start('b', { ...SHORT, isNew: true });
+    },
+  },
+  {
+    story: 'a distant leader has a long grant from only one of four other voters',
+    Mutant: WithLongGrantOfMinority,
+    play: (make) => {
+      const witness = { priority: 0 };
+      const nodes = { a: LONG, b: {}, c: {}, d: witness, e: { ...LONG, ...witness } };
+      const cluster = new Cluster({ nodes, all: { make } }).startAll().runTo(4_000);
+      cluster.command(cluster.leaders[0], { kind: 'transfer', to: 'a' }).runTo(5_000);
+      for (const id of 'bcd') cluster.delay(id, 'a', 250);
+      return cluster.runTo(6_000).isolate('a');
     },
   },
 ])('$story', ({ Mutant, play }) => {

@@ -51,3 +51,14 @@ class HastyVoterState extends VoterState {
 export const WithStoredGrantLoweredEarly = electorWith({
   voterState: (settings, recovered) => new HastyVoterState(settings, recovered),
 });
+
+class TrustingLeadership extends LeaderState {
+  override isGrantedByQuorum() {
+    return true;
+  }
+}
+
+/** On a slow network, the leader relies on a longer grant that only a minority has given. */
+export const WithLongGrantOfMinority = electorWith({
+  leaderState: (settings, electorate) => new TrustingLeadership(settings, electorate),
+});

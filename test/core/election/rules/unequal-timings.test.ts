@@ -9,10 +9,12 @@ import {
   leader,
   leaderKnown,
   persist,
+  preVoteGrant,
   preVoteRefusal,
   preVoteRequest,
   send,
   started,
+  voteGrant,
 } from '../electors.js';
 
 const leftMs = ({ elector, instant }) => elector.leaseLeftMs(instant);
@@ -60,6 +62,26 @@ describe('a leader whose heartbeat interval exceeds the timeout of its voters', 
     const { leaseMs, intervalMs } = cluster.elector('a').heartbeats;
     expect([leaseMs, intervalMs]).toEqual([expect.closeTo(20 * LEASE_MS), 2_000]);
   });
+});
+
+test.each([
+  ['far from the leader', 250],
+  ['nearer than the others', 200],
+])('a voter whose timings are too short for the network, %s, does not cost the leadership', (_where, delayMs) => {
+  const cluster = new Cluster({ nodes: { a: {}, b: {}, c: {} }, all: { timings: 'relaxed' } }).startAll().runTo(4_000);
+  const { term } = cluster.elector('a');
+  cluster.delay('a', 'b', 250).delay('b', 'a', 250).delay('a', 'c', delayMs).delay('c', 'a', delayMs);
+  cluster.kill('c').start('c', { timings: 'default' }).runTo(30_000);
+  expect([cluster.leaders, cluster.elector('a').term]).toEqual([['a'], term]);
+});
+
+test('on a slow network, a longer grant counts only if a quorum has given it', () => {
+  const subject = elected({ cluster: { name: 'test', voters: ['a', 'b', 'c', 'd'] } });
+  subject.hears(preVoteGrant({ term: 5, voter: 'c', round: 1 }));
+  for (const voter of 'bc') subject.hears(voteGrant({ term: 5, voter, round: 2 }));
+  subject.at(650).hears(heartbeatResponse({ term: 5, voter: 'b' }));
+  subject.hears(heartbeatResponse({ term: 5, voter: 'c', grantMs: 250 }));
+  expect(leftMs(subject)).toBeCloseTo(LEASE_MS / 2 - 150);
 });
 
 describe('a restarted voter', () => {
