@@ -128,7 +128,8 @@ export class LocalGroups<Group> implements CopyStoreListener {
 
   /** When all lease grants of the stopped replicas of this name have expired, including those of a former process. */
   grantsEndMs(name: string): number {
-    return this.lastStopMs(name) + this.#context.grantMs;
+    const { grantMs, catalogue } = this.#context;
+    return Math.max(this.lastStopMs(name) + grantMs, this.#openedAtMs + (catalogue.control.longestGrantMs ?? 0));
   }
 
   /** Undefined unless that group's replica has stopped recently. */

@@ -79,6 +79,10 @@ describe.each([
   // The catalogue keeps its leader on d. An election there would wait out the old grants by itself.
   test.each([
     ['re-created', recreate],
+    [
+      're-created elsewhere',
+      (host) => host.remove('g0').then(() => host.open('g0', { voters: ['d'] }).catch(() => undefined)),
+    ],
     ['restored', (host, backup) => host.restore('g0', backup, { replace: true, voters: ['a', 'b', 'c'] })],
   ])('when a group is %s after its hosts have restarted with shorter timings', async (_how, replace) => {
     const hosts = await start({ a: LONG, b: LONG, c: LONG, d: LONG }, ['a', 'b', 'c']);
