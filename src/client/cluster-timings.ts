@@ -1,6 +1,12 @@
 import type { Timings } from '../base/timings.js';
 import { adviseTimings, ENOUGH_ROUND_TRIPS, type TimingsAdvice } from '../core/tuning/advise-timings.js';
-import { type Measured, NOTHING_MEASURED, type Spread, worstOf } from '../core/tuning/measured.js';
+import {
+  type Measured,
+  type MeasuredWithLosses,
+  NOTHING_MEASURED,
+  type Spread,
+  worstOf,
+} from '../core/tuning/measured.js';
 import type { NodeReport } from '../transport/control/node-report.js';
 import type { ClusterStatus } from './cluster-status.js';
 
@@ -22,11 +28,11 @@ export function adviseCluster({ nodes }: ClusterStatus): ClusterTimings | undefi
     .flatMap((voter) => voter.timings ?? [])
     .sort((one, other) => one.electionTimeoutMinMs - other.electionTimeoutMinMs);
   if (timings === undefined) return undefined;
-  const of = (quantity: keyof Measured): readonly Spread[] =>
+  const of = (quantity: keyof MeasuredWithLosses): readonly Spread[] =>
     voters.flatMap((node) => measuredBy(node)[quantity] ?? []);
   // A short-lived leader has too few round trips for useful percentiles, so use them only if there are no others.
   const roundTrips = of('roundTrip').filter(({ count }) => count >= ENOUGH_ROUND_TRIPS);
-  const measured: Measured = {
+  const measured: MeasuredWithLosses = {
     roundTrip: worstOf(roundTrips.length === 0 ? of('roundTrip') : roundTrips),
     eventLoopDelay: worstOf(of('eventLoopDelay')),
     persist: worstOf(of('persist')),
@@ -40,6 +46,6 @@ function totalOf(spreads: readonly Spread[]): Spread {
   return { ...worstOf(spreads), count: spreads.reduce((sum, { count }) => sum + count, 0) };
 }
 
-function measuredBy({ measured = NOTHING_MEASURED }: NodeReport): Measured {
+function measuredBy({ measured = NOTHING_MEASURED }: NodeReport): MeasuredWithLosses {
   return measured;
 }

@@ -3,7 +3,7 @@ import type { NodeId } from '../base/names.js';
 import { quorumSize } from '../base/quorum.js';
 import type { Elector } from '../core/election/elector.js';
 import type { Input } from '../core/election/inputs.js';
-import { type Measured, OUTAGE_MS, SlidingHistogram } from '../core/tuning/measured.js';
+import { type MeasuredWithLosses, OUTAGE_MS, SlidingHistogram } from '../core/tuning/measured.js';
 
 export type LeaseSource = Pick<Elector, 'lease' | 'leader' | 'electorate' | 'settings'>;
 
@@ -28,7 +28,7 @@ export class LeaseLosses {
     this.#windowMs = windowMs;
   }
 
-  measured(nowMs: number): Pick<Measured, 'leaseGap' | 'outage'> | undefined {
+  measured(nowMs: number): Pick<MeasuredWithLosses, 'leaseGap' | 'outage'> | undefined {
     return this.#gaps && { leaseGap: this.#gaps.leaseGap.spread(nowMs), outage: this.#gaps.outage.spread(nowMs) };
   }
 

@@ -6,12 +6,12 @@ import {
   adviseCluster,
   type ClusterStatus,
   type ClusterTimings,
-  type Measured,
   type Spread,
   type TimingsVerdict,
 } from '../../client/index.js';
 import { leaderText } from '../../client/silent-leader.js';
 import { timingsSetting } from '../../core/tuning/advise-timings.js';
+import type { MeasuredWithLosses } from '../../core/tuning/measured.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
@@ -83,7 +83,7 @@ const SETTINGS = [
   ['heartbeatIntervalMs', '--heartbeat-interval'],
 ] as const;
 
-const QUANTITIES: readonly (readonly [quantity: keyof Measured, text: string])[] = [
+const QUANTITIES: readonly (readonly [quantity: keyof MeasuredWithLosses, text: string])[] = [
   ['roundTrip', 'round trip'],
   ['eventLoopDelay', 'event loop delay'],
   ['persist', 'write'],
@@ -142,10 +142,15 @@ function rolloutAdvice({ nodes }: ClusterStatus): string {
 }
 
 /** Makes one row for each node that has measured `quantity`. */
-function spreadRows({ nodes }: ClusterStatus, quantity: keyof Measured, name: string): readonly (readonly string[])[] {
-  const spreads = nodes.flatMap(({ id, measured }): readonly (readonly [string, Spread])[] =>
-    measured?.[quantity]?.count ? [[id, measured[quantity]]] : [],
-  );
+function spreadRows(
+  { nodes }: ClusterStatus,
+  quantity: keyof MeasuredWithLosses,
+  name: string,
+): readonly (readonly string[])[] {
+  const spreads = nodes.flatMap((node): readonly (readonly [string, Spread])[] => {
+    const measured: MeasuredWithLosses | undefined = node.measured;
+    return measured?.[quantity]?.count ? [[node.id, measured[quantity]]] : [];
+  });
   return spreads.map(([id, { count, p50Ms, p99Ms, recurringMs, longestMs }], row) => [
     row === 0 ? name : '',
     id,

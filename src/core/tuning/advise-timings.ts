@@ -1,6 +1,6 @@
 import { leaseDurationMs } from '../../base/lease.js';
 import { DEFAULT_TIMINGS, MAX_TIMING_MS, type Timings } from '../../base/timings.js';
-import { type Measured, NO_SPREAD, RECURRING } from './measured.js';
+import { type Measured, type MeasuredWithLosses, NO_SPREAD, RECURRING } from './measured.js';
 
 /** How well the timings suit the measurements. */
 export type TimingsVerdict =
@@ -178,7 +178,10 @@ function checkLease({ roundTripMs, stallMs }: Costs, timings: Timings): Check {
  * Judges the leases that have actually expired. A gap is compared with the lease of `timings`, because it may have been
  * measured while a voter still had shorter ones.
  */
-function checkLosses({ leaseGap = NO_SPREAD, outage = NO_SPREAD }: Measured, timings: Timings): readonly Check[] {
+function checkLosses(
+  { leaseGap = NO_SPREAD, outage = NO_SPREAD }: MeasuredWithLosses,
+  timings: Timings,
+): readonly Check[] {
   const leaseMs = leaseDurationMs(timings.electionTimeoutMinMs, timings.maxClockDrift);
   const isSurvived = leaseGap.longestMs + timings.heartbeatIntervalMs <= leaseMs;
   const holds = isSurvived || leaseGap.count < RECURRING;
@@ -215,7 +218,7 @@ function electionMs({ roundTripMs, writeMs }: Pick<Costs, 'roundTripMs' | 'write
 }
 
 function recommend(
-  measured: Measured,
+  measured: MeasuredWithLosses,
   { maxClockDrift, electionTimeoutMinMs: currentMs, heartbeatIntervalMs: currentIntervalMs }: Timings,
 ): { readonly recommended: RecommendedTimings; readonly steps: readonly Step[] } {
   const costs = costsOf(measured);

@@ -23,6 +23,10 @@ export interface Measured {
   readonly eventLoopDelay: Spread;
   /** Latency of writes of term and vote, including failed ones, since the node started. */
   readonly persist: Spread;
+}
+
+/** What nodes report besides. These are not keys of the public type, whose users expect a value for every key. */
+export interface MeasuredWithLosses extends Measured {
   /**
    * One sample for each lease that a stall has cost in the past hour: the time from its last renewal until the node had
    * contact with a quorum or a leader again. Absent until a lease has expired.

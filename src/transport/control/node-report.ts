@@ -28,7 +28,7 @@ import {
   type WorkState,
 } from '../../base/states.js';
 import type { Timings } from '../../base/timings.js';
-import type { Measured, Spread } from '../../core/tuning/measured.js';
+import type { Measured, MeasuredWithLosses, Spread } from '../../core/tuning/measured.js';
 import { type ListedSchedules, readListedSchedules } from '../../wire/schedule-json.js';
 import type { Arrival } from './inquirer.js';
 import { CONTROL_ERRORS, CONTROL_VERSION, type ControlError } from './protocol.js';
@@ -145,7 +145,7 @@ const spread = objectWith<Spread>({
   recurringMs: finite,
   longestMs: finite,
 });
-const readMeasured = objectWith<Measured>({
+const readMeasured = objectWith<MeasuredWithLosses>({
   roundTrip: spread,
   eventLoopDelay: spread,
   persist: spread,
