@@ -1,6 +1,7 @@
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import type { GroupsStatus } from '../base/states.js';
+import { grantDurationMs } from '../core/election/grants.js';
 import type { HostRequest } from '../core/host/host-io.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/environment.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
@@ -231,8 +232,8 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       options: { ...forGroups, clock: clock.watchDelay === undefined ? clock : groupClock },
       reconciler,
       timeoutMs,
-      waitMs: electionTimeoutMaxMs,
-      grantMs: electionTimeoutMinMs,
+      waitMs: Math.ceil(electionTimeoutMaxMs),
+      grantMs: grantDurationMs(timings),
       awaitedForMs: electionTimeoutMaxMs,
       headStartMs: electionTimeoutMinMs,
       isReachable: (host) => this.facts.isReachable(host),

@@ -4,7 +4,7 @@ import type { Incarnation } from '../../base/messages.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import type { Timings } from '../../base/timings.js';
 import type { BeatSupport, ReceivedCover } from '../election/cover-port.js';
-import { heartbeatIntervalFor, leaseFromGrantMs } from '../election/grants.js';
+import { grantDurationMs, heartbeatIntervalFor, leaseFromGrantMs } from '../election/grants.js';
 import { MAX_MEMBERS } from '../membership/roster.js';
 import { CoverEpoch, type EpochOptions } from './epoch.js';
 import { BeatRecord, type CoverHolders, EpochRecord } from './epoch-record.js';
@@ -213,7 +213,7 @@ export class Beats implements BeatState, CoverHolders {
     if (!this.#epochs.has(from) && this.#epochs.size < MAX_EPOCHS) {
       this.#epochCount += 1;
       const name = { incarnation: this.incarnation, number: this.#epochCount };
-      const promiseMs = this.#timings.electionTimeoutMinMs;
+      const promiseMs = grantDurationMs(this.#timings);
       const options = { name, leader: beat.incarnation, promiseMs, maxNotices: this.#maxNotices };
       this.#epochs.set(from, this.createEpoch(options));
     }

@@ -68,7 +68,7 @@ export class CoverEpoch {
       epoch: name,
       acknowledged: this.#acknowledged,
       notices,
-      grantMs: Math.floor(promiseMs),
+      grantMs: promiseMs,
     };
   }
 

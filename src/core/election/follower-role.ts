@@ -4,7 +4,7 @@ import { describe, type NodeId } from '../../base/names.js';
 import type { CandidateRole } from './candidate-role.js';
 import { DUE } from './effects.js';
 import type { ElectionState } from './election-state.js';
-import { announcedGrantMs } from './grants.js';
+import { grantDurationMs } from './grants.js';
 import type { InputContext } from './inputs.js';
 
 /** A follower tracks the leader, responds to heartbeats, and takes over on request (rules 7 to 11). */
@@ -120,7 +120,7 @@ export class FollowerRole {
       priority,
       newLog: isLearner || voterState.leastTerm > 0,
       storageId: seats?.storageId,
-      grantMs: announcedGrantMs(settings.timings),
+      grantMs: grantDurationMs(settings.timings),
     });
   }
 }

@@ -5,9 +5,9 @@ import type { Timings } from '../../base/timings.js';
 /** Enough heartbeats in a shortened lease to survive the loss of three in a row. */
 const HEARTBEATS_PER_LEASE = 5;
 
-/** The duration that a voter announces with its lease grants. It is rounded down, because messages carry integers. */
-export function announcedGrantMs({ electionTimeoutMinMs }: Timings): number {
-  return Math.floor(electionTimeoutMinMs);
+/** How long the lease grants of a voter last. It is rounded up, because messages carry integers. */
+export function grantDurationMs({ electionTimeoutMinMs }: Timings): number {
+  return Math.ceil(electionTimeoutMinMs);
 }
 
 /**

@@ -2,7 +2,7 @@ import type { Instant } from '../../base/instants.js';
 import type { PreVoteRequest, VoteRefusal, VoteRequest, VoteResponse } from '../../base/messages.js';
 import { DUE } from './effects.js';
 import type { ElectionState } from './election-state.js';
-import { announcedGrantMs } from './grants.js';
+import { grantDurationMs } from './grants.js';
 import type { LeaderRole } from './leader-role.js';
 
 /** The decision on a vote or pre-vote request. */
@@ -132,7 +132,7 @@ export class VoterRole {
       term: granted ? request.term : voterState.term,
       granted,
       standsBy,
-      ...(standsBy && { grantMs: announcedGrantMs(settings.timings) }),
+      ...(standsBy && { grantMs: grantDurationMs(settings.timings) }),
       voter: settings.id,
       incarnation,
       round: request.round,

@@ -3,7 +3,7 @@ import type { Incarnation, PreVoteRequest, Term, VoteRequest, WriteNumber } from
 import type { Timings } from '../../base/timings.js';
 import type { GivenCover } from './cover-port.js';
 import type { Persist } from './effects.js';
-import { announcedGrantMs } from './grants.js';
+import { grantDurationMs } from './grants.js';
 import type { Settings } from './options.js';
 
 /** The hard state read from the vote file. */
@@ -73,7 +73,7 @@ export class VoterState {
     this.#isNew = isNew;
     this.#storedGrantMs = recovered.grantMs;
     // A user's storage may return NaN for a column that is still empty, which must not cancel the startup wait.
-    this.#longestGrantMs = Math.max(announcedGrantMs(timings), Number(recovered.grantMs) || 0);
+    this.#longestGrantMs = Math.max(grantDurationMs(timings), Number(recovered.grantMs) || 0);
     this.#leastTerm = isNew && firstTerm > Math.max(term, 1) ? firstTerm : 0;
   }
 
@@ -105,7 +105,7 @@ export class VoterState {
 
   /** Whether the hard state changes when the startup wait is over. See {@link VoterState.settle}. */
   get isSettling(): boolean {
-    return this.#isNew || this.#longestGrantMs > this.#timings.electionTimeoutMinMs;
+    return this.#isNew || this.#longestGrantMs > grantDurationMs(this.#timings);
   }
 
   /** The grant duration in the last requested write, or the recovered one before the first. */
@@ -176,7 +176,7 @@ export class VoterState {
 
   /** Waits out any lease that a duplicate process may have granted under this id (rule 4). */
   awaitDuplicateGrants(nowMs: number): void {
-    this.duplicateUntilMs = nowMs + this.#timings.electionTimeoutMinMs;
+    this.duplicateUntilMs = nowMs + grantDurationMs(this.#timings);
   }
 
   /**
@@ -184,7 +184,7 @@ export class VoterState {
    * durable before the leader learns of the grant, because the next process may have shorter timings.
    */
   grantLease(nowMs: number): void {
-    this.stickyUntilMs = nowMs + this.#timings.electionTimeoutMinMs;
+    this.stickyUntilMs = nowMs + grantDurationMs(this.#timings);
     if (this.#storedGrantMs !== this.#longestGrantMs) this.#dirty = true;
   }
 
@@ -200,7 +200,7 @@ export class VoterState {
    */
   settle(): void {
     this.#isNew = false;
-    this.#longestGrantMs = announcedGrantMs(this.#timings);
+    this.#longestGrantMs = grantDurationMs(this.#timings);
     if (this.#leastTerm === 0) this.#dirty = true;
   }
 

@@ -84,6 +84,12 @@ test('on a slow network, a longer grant counts only if a quorum has given it', (
   expect(leftMs(subject)).toBeCloseTo(LEASE_MS / 2 - 150);
 });
 
+test('equal timings with fractions of a millisecond give the whole lease', () => {
+  const all = { timings: { electionTimeoutMinMs: 500.5 } };
+  const { heartbeats, settings } = new Cluster({ nodes: { a: {}, b: {} }, all }).startAll().runTo(2_000).elector('a');
+  expect(heartbeats.leaseMs).toBe(settings.leaseMs);
+});
+
 describe('a restarted voter', () => {
   test('stores a longer duration when it starts', () => {
     expect(started({ storedGrantMs: 100 }).elector.storedGrantMs).toBe(500);
