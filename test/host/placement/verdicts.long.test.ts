@@ -17,13 +17,15 @@ function statusOf(hosts) {
   return round.end(0);
 }
 
-test('a lost host is an outage at once, and its return ends that', async () => {
+test('a lost host is reported at once, is an outage once the others miss it, and its return ends that', async () => {
   const hosts = await ZonedHosts.start('a b c');
   await hosts.fill(3);
   await hosts.untilQuiet();
   const lost = hosts.ids.find((id) => id !== hosts.any.election.leader);
   hosts.kill(lost);
-  expect(clusterVerdict(statusOf(hosts)).severity).toBe('outage');
+  // So far it looks like a host that leads its groups and answers the client late.
+  expect(clusterVerdict(statusOf(hosts)).severity).toBe('degraded');
+  await hosts.until(() => clusterVerdict(statusOf(hosts)).severity === 'outage');
   await hosts.expectData();
   await hosts.start(lost);
   await hosts.until(() => clusterVerdict(statusOf(hosts)).severity === 'healthy');

@@ -80,6 +80,7 @@ const responseFields = {
   Pid: 0,
   LeastTerm: '0',
   Presence: false,
+  GrantMs: 0,
   ClusterId: '0',
 };
 
@@ -101,8 +102,9 @@ const NODE_SAMPLES: readonly Sample[] = [
       standsBy: false,
       retryAfterMs: 0,
       leastTerm: 0,
+      grantMs: 500,
     },
-    fields: { ...responseFields, PreVote: true, Granted: true },
+    fields: { ...responseFields, PreVote: true, Granted: true, GrantMs: 500 },
   },
   {
     message: {
@@ -125,7 +127,16 @@ const NODE_SAMPLES: readonly Sample[] = [
     fields: { Term: '7', Leader: 'a', Round: '9', Heir: 'b', Incarnation: '5', ClusterId: '0', Format: 0 },
   },
   {
-    message: { kind: 'heartbeatResponse', term: 7, voter: b, round: 9, incarnation: 5, priority: 255, newLog: true },
+    message: {
+      kind: 'heartbeatResponse',
+      term: 7,
+      voter: b,
+      round: 9,
+      incarnation: 5,
+      priority: 255,
+      newLog: true,
+      grantMs: 3_000,
+    },
     fields: {
       Term: '7',
       Voter: 'b',
@@ -134,6 +145,7 @@ const NODE_SAMPLES: readonly Sample[] = [
       Priority: 255,
       NewLog: true,
       StorageId: '0',
+      GrantMs: 3_000,
       ClusterId: '0',
     },
   },

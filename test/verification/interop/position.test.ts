@@ -71,7 +71,9 @@ test('a Node node that is behind is refused by a plain voter; once it is level, 
   const ahead = await cluster.startPlain({ position: 7 });
   // Quicker than a plain peer, so that it is the one that asks.
   const timings = { electionTimeoutMinMs: 250, electionTimeoutMaxMs: 300, heartbeatIntervalMs: 50 };
-  const behind = await startJudge(cluster.server.url, 5, { timings });
+  // It grants nothing, or the plain peer would be elected during the pause after the first rejection.
+  const handler = { currentState: () => encoded(5), grantVote: () => false };
+  const behind = await startJudge(cluster.server.url, 5, { timings, handler });
   await vi.waitUntil(() => granted.length >= 3, LIMIT);
   expect(new Set(granted)).toEqual(new Set([false]));
   expect(behind.node.isLeader()).toBe(false);
