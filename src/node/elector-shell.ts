@@ -12,11 +12,13 @@ import type { DurableState } from '../storage/vote-file/term-log.js';
 import { LogWriter, type WriteEnd } from './log-writer.js';
 import { firstTermOf, type NodeOptions, type NodeSettings, ownId, parseNodeOptions } from './options.js';
 import { closeSafely, type ElectionInput, Shell, type StatusPublisher } from './shell.js';
+import { TermSaver } from './term-saver.js';
 
 /** The shell of a `Node`: runs an {@link Elector}, keeps term and vote in a `TermLog`, and asks the user's hooks. */
 export class ElectorShell extends Shell<Effect, WriteEnd> {
   readonly #options: NodeSettings;
   readonly #writer: LogWriter;
+  readonly #saver: TermSaver;
 
   /** See `Node.start`. */
   static async start(options: NodeOptions, publisher?: StatusPublisher): Promise<ElectorShell> {
@@ -51,6 +53,7 @@ export class ElectorShell extends Shell<Effect, WriteEnd> {
       publisher,
     );
     this.#options = options;
+    this.#saver = new TermSaver(options.log, recovered);
     this.#writer = new LogWriter({
       persist: (state) => this.#persist(state),
       send: (sending) => this.send(sending),
@@ -115,7 +118,7 @@ export class ElectorShell extends Shell<Effect, WriteEnd> {
   async #save({ term, votedFor, isNew, grantMs }: HardState): Promise<void> {
     const ended = this.observeWrite({ term, votedFor });
     try {
-      await this.#options.log.save({ term, votedFor, isNew, nodeId: this.settings.id, ...(grantMs && { grantMs }) });
+      await this.#saver.save({ term, votedFor, isNew, nodeId: this.settings.id, grantMs });
       ended(undefined);
     } catch (cause) {
       ended(cause);

@@ -1,5 +1,6 @@
 // A TermLog may be the user's code, so what it returns is checked before the node votes by it.
 import { expect, test, vi } from 'vitest';
+import { NEW_STATE } from '../../src/storage/vote-file/term-log.js';
 import { processWarnings, Sim } from './sim.js';
 
 const logWith = (state: unknown) => ({ open: async () => state, save: async () => undefined, close: vi.fn() });
@@ -19,4 +20,33 @@ test.each(['5', 5n])('the term %o, as a database client returns it, is converted
   const { node } = await new Sim().start('a', { log: logWith({ term, nodeId: 'a', isNew: false }) });
   expect(node.term).toBe(5);
   await vi.waitFor(() => expect(warnings.map(({ code }) => code)).toEqual(['LOG_READ_FAILED']));
+});
+
+test('a log that rejects grantMs, as a table without that column does, works with one warning', async () => {
+  const warnings = processWarnings();
+  const rows = [];
+  const save = async (state) => {
+    if ('grantMs' in state) throw new Error('no such column: grantMs');
+    rows.push(state);
+  };
+  const { leader } = await new Sim(['a']).elect(() => ({ log: { ...logWith(NEW_STATE), save } }));
+  expect(rows.at(-1)).toEqual({ term: leader.node.term, votedFor: 'a', nodeId: 'a', isNew: false });
+  expect(leader.told.codes).toEqual([]);
+  await vi.waitFor(() => expect(warnings).toMatchObject([{ message: expect.stringContaining('no such column') }]));
+});
+
+test.each([
+  ['has not stored grantMs yet', undefined, [1]],
+  ['has stored grantMs', 500, [1, 3]],
+])('a log that %s keeps getting it after temporary failures', async (_, grantMs, failingSaves) => {
+  const rows = [];
+  let saves = 0;
+  const save = async (state) => {
+    saves += 1;
+    if (failingSaves.includes(saves)) throw new Error('connection reset');
+    rows.push(state);
+  };
+  const log = { ...logWith({ term: 1, nodeId: 'a', isNew: false, grantMs }), save };
+  await new Sim(['a']).elect(() => ({ log }));
+  expect(rows.at(-1)).toMatchObject({ votedFor: 'a', grantMs: 500 });
 });
