@@ -71,6 +71,8 @@ export interface PoolBackend<Event, Message> extends TriggerLink {
   };
   /** How long others wait for a silent leader. */
   readonly promiseMs: number;
+  /** Set if voters grant the leases, since they may differ in `promiseMs`. */
+  readonly shortestPromiseMs?: number;
   /** The remedy for a blocked event loop, which depends on where `promiseMs` is set. */
   readonly blockRemedy: Remedy;
   /** Where schedules are recorded, if the backend has a place for that. */
@@ -161,7 +163,13 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
     return this.#leaders;
   }
 
-  /** How long a lease lasts from the sending of its heartbeat. */
+  /** The lease that any quorum grants. It is less than {@link leaseMs} while voters differ in `promiseMs`. */
+  get shortestLeaseMs(): number {
+    const { promiseMs, shortestPromiseMs = promiseMs } = this.#backend;
+    return leaseDurationMs(shortestPromiseMs, this.#settings.member.maxClockDrift);
+  }
+
+  /** How long a lease lasts at most from the sending of its heartbeat. */
   get leaseMs(): number {
     return leaseDurationMs(this.#backend.promiseMs, this.#settings.member.maxClockDrift);
   }

@@ -68,7 +68,7 @@ const LEADER_OF_OPTIONS = {
 export interface MembershipStatus extends MemberStatus {
   readonly pool: PoolName;
   readonly elections: readonly LedElectionStatus[];
-  /** How long a lease lasts from the sending of its heartbeat. It derives from `promiseMs`. */
+  /** How long a lease lasts from the sending of its heartbeat. It derives from the shortest `promiseMs`. */
   readonly leaseMs: number;
   /** The pending calls of `schedule()`. Absent if there are none. */
   readonly schedules?: readonly ScheduleStatus[];
@@ -242,7 +242,7 @@ export class Pool implements AsyncDisposable {
         work: this.#works.all.get(each.election)?.state ?? 'none',
       };
     });
-    const { leaseMs } = this.#member;
+    const leaseMs = this.#member.shortestLeaseMs;
     return {
       ...status,
       ...this.#schedules.status(),

@@ -62,6 +62,10 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
     return durations.length > 0 ? Math.max(...durations) : DEFAULT_VOTER_OPTIONS.promiseMs;
   }
 
+  get shortestPromiseMs(): number {
+    return Math.min(this.promiseMs, ...this.rules.links.flatMap(({ pace }) => pace?.promiseMs ?? []));
+  }
+
   async open(owner: BackendOwner<FromVoter>): Promise<void> {
     const { pool, member, signal } = this.#settings;
     const { listener } = owner;

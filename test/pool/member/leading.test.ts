@@ -235,3 +235,14 @@ test('two elections of one pool have separate leaders and tokens', async () => {
     errors: {},
   });
 });
+
+// `graft run` derives its margins from `leaseMs`, and stops its program if they exceed the time that is left.
+test('while one voter has a longer promiseMs, leaseMs is a lease that the member really gets', async () => {
+  const sim = new PoolSim();
+  for (const id of VOTERS) await sim.startVoter(id, { promiseMs: id === 'v1' ? 8_000 : 1_000 });
+  const { pool } = await sim.join('m1');
+  void pool.lead('nightly', ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', resolve)));
+  await sim.clock.advance(20_000);
+  const { leaseMs, elections } = pool.status();
+  expect(elections[0].leaseLeftMs).toBeGreaterThan(leaseMs / 2);
+});
