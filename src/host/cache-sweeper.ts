@@ -42,6 +42,16 @@ export class CacheSweeper implements CacheBudget {
     return bytes;
   }
 
+  /** Makes {@link heapBytes} rest on snapshots instead of logs. It skips groups above `maxBytes`, or whose snapshot hangs. */
+  async refineEstimate(maxBytes: number): Promise<void> {
+    for (const group of this.#all) {
+      if (!group.isEstimatedByLog || group.heapBytes > maxBytes || this.#compacting.has(group)) continue;
+      this.#compacting.add(group);
+      await group.compact();
+      this.#compacting.delete(group);
+    }
+  }
+
   applied(group: Reclaimable, bytes: number): void {
     this.#all.add(group);
     this.#active.set(group, undefined);

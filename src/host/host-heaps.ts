@@ -18,6 +18,8 @@ const USAGE = { tight: 0.6, full: 0.68, exhausted: 0.76, max: 0.9 } as const;
 const SMALL_GROUPS_SHARE = 1 / 4;
 /** The groups may take this many times their estimate, as when short commands create many objects. */
 const MAX_UNDERESTIMATE = 4;
+/** A snapshot may copy the whole state, so a group above this share of the free heap is not asked for an extra one. */
+const SNAPSHOT_SHARE = 1 / 2;
 /** A host with a full heap may pause for several beats, but a dead one must not block growth for good. */
 const FORGET_AFTER_MS = 10_000;
 
@@ -27,15 +29,16 @@ const FORGET_AFTER_MS = 10_000;
  */
 export class HostHeaps implements Heaps {
   readonly #clock: Clock;
-  readonly #groups: Pick<CacheSweeper, 'heapBytes'>;
+  readonly #groups: Pick<CacheSweeper, 'heapBytes' | 'refineEstimate'>;
   /** At most one entry for each other host. */
   readonly #ofPeers = new Map<NodeId, HeapShortage & { readonly atMs: number }>();
   #own: HeapShortage | undefined;
   /** The usage that is attributed to the rest of the program. It rises only by what the groups cannot account for. */
   #baseUsage = 0;
+  #reading: HeapReading | undefined;
   #gauge: HeapGauge | undefined;
 
-  constructor(clock: Clock, groups: Pick<CacheSweeper, 'heapBytes'>) {
+  constructor(clock: Clock, groups: Pick<CacheSweeper, 'heapBytes' | 'refineEstimate'>) {
     this.#groups = groups;
     this.#clock = clock;
   }
@@ -67,23 +70,37 @@ export class HostHeaps implements Heaps {
 
   /** Records the live part of this host's own heap. */
   measured(host: NodeId, reading: HeapReading): void {
-    const { usage, limitBytes } = reading;
-    const unexplained = usage - (MAX_UNDERESTIMATE * this.#groups.heapBytes.all) / limitBytes;
-    this.#baseUsage = Math.max(unexplained, Math.min(this.#baseUsage, usage));
+    this.#reading = reading;
+    this.#updateBase();
     const level = this.#levelOf(reading);
     this.#own = level === HEAP_SHORTAGE.none ? undefined : { host, level };
+    if (reading.usage < USAGE.tight || !this.#hasGrown(reading)) return;
+    const freeBytes = (1 - reading.usage) * reading.limitBytes;
+    // Other data may have grown while the logs were long. A group that is refused would never take the snapshot that shows it.
+    void this.#groups.refineEstimate(SNAPSHOT_SHARE * freeBytes).then(() => this.#updateBase());
+  }
+
+  #updateBase(): void {
+    if (this.#reading === undefined) return;
+    const { usage, limitBytes } = this.#reading;
+    const unexplained = usage - (MAX_UNDERESTIMATE * this.#groups.heapBytes.all) / limitBytes;
+    this.#baseUsage = Math.max(unexplained, Math.min(this.#baseUsage, usage));
+  }
+
+  /** A counter with a long log has a large estimate too, so the heap must really have grown. */
+  #hasGrown(reading: HeapReading): boolean {
+    const { usage } = reading;
+    return !isSmall(this.#groups.heapBytes.all, reading) && usage - this.#baseUsage >= (1 - usage) / 2;
   }
 
   #levelOf(reading: HeapReading): number {
     const { usage } = reading;
     if (usage < USAGE.tight) return HEAP_SHORTAGE.none;
     if (usage >= USAGE.max) return HEAP_SHORTAGE.exhausted;
-    const { all, defaultMaps } = this.#groups.heapBytes;
-    // A counter with a long log has a large estimate too, so the heap must really have grown.
-    const hasGrown = !isSmall(all, reading) && usage - this.#baseUsage >= (1 - usage) / 2;
+    const hasGrown = this.#hasGrown(reading);
     if (hasGrown && usage >= USAGE.exhausted) return HEAP_SHORTAGE.exhausted;
     if (hasGrown && usage >= USAGE.full) return HEAP_SHORTAGE.full;
-    return isSmall(defaultMaps, reading) ? HEAP_SHORTAGE.none : HEAP_SHORTAGE.tight;
+    return isSmall(this.#groups.heapBytes.defaultMaps, reading) ? HEAP_SHORTAGE.none : HEAP_SHORTAGE.tight;
   }
 
   /** Records the shortage in a beat of another host. */

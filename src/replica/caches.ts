@@ -51,6 +51,11 @@ export class ReplicaCaches implements Reclaimable {
     return REPLICA_BYTES + HEAP_PER_BYTE.snapshot * (log.snapshot?.bytes ?? 0) + recentBytes;
   }
 
+  get isEstimatedByLog(): boolean {
+    const { guard, taker } = this.#deps;
+    return guard.sizedState === undefined && HEAP_PER_BYTE.entries * taker.grownBytes > this.heapBytes / 2;
+  }
+
   get isDefaultMap(): boolean {
     return this.#deps.guard.sizedState?.isDefaultMap === true;
   }
@@ -73,10 +78,14 @@ export class ReplicaCaches implements Reclaimable {
   }
 
   async compactBeyond(entries: number): Promise<void> {
-    const { comparison, log, queue, taker } = this.#deps;
+    const { log, queue, taker } = this.#deps;
     await taker.settled();
     if (queue.applied - (log.snapshot?.index ?? 0) < Math.max(entries, this.#worthwhileEntries)) return;
-    await this.#takeIf(() => comparison?.status.divergedAtIndex === undefined, { keepsEntries: true });
+    await this.compact();
+  }
+
+  async compact(): Promise<void> {
+    await this.#takeIf(() => this.#deps.comparison?.status.divergedAtIndex === undefined, { keepsEntries: true });
   }
 
   async #takeIf(isSafe: () => boolean, compaction: Compaction): Promise<void> {

@@ -61,6 +61,10 @@ export interface Reclaimable {
   readonly heapBytes: number;
   /** Whether it is a map whose size the user has not limited. */
   readonly isDefaultMap: boolean;
+  /** Whether most of `heapBytes` is a guess from the size of the log. */
+  readonly isEstimatedByLog: boolean;
+  /** Takes a snapshot, and keeps the entries since the previous one. */
+  compact(): Promise<void>;
   /** Empties the caches. */
   release(): void;
   /** Replaces the whole log by a snapshot, if it is long enough to be worth one. */

@@ -47,6 +47,7 @@ async function withHeaps() {
     const chunks = [];
     const apply = (text) => void chunks.push(Buffer.from(text));
     const machine = { apply, snapshot: () => chunks, restore: (all) => void chunks.splice(0, Infinity, ...all) };
+    if (name === 'steady') return Replica.start({ ...options, machine: { ...machine, apply: () => undefined } });
     if (name === 'bounded') return ReplicatedMap.start({ ...options, maxBytes: 10_000_000 });
     return name === 'own' ? Replica.start({ ...options, machine }) : ReplicatedMap.start(options);
   };
@@ -148,6 +149,26 @@ test('a long log causes no refusal until the heap has really grown by half of wh
   for (let count = 0; count < 8; count++) expect(await writeAt(0.76)).toBe('ok');
   expect(await outcome(host.open('new'))).toBe('ok');
   expect([await writeAt(0.79), await writeAt(0.85)]).toEqual(['ok', 'BUSY']);
+});
+
+test.each([
+  ['steady', 'ok'],
+  ['own', 'BUSY'],
+])('if the heap fills while the %s group has a long log, its snapshot decides: %s', async (name, expected) => {
+  const { hosts, host, fill, outcome } = await withHeaps();
+  vi.spyOn(HostDisk.prototype, 'compact').mockReturnValue();
+  const group = await hosts.settle(host.open(name));
+  for (let count = 0; count < 8; count++) await hosts.settle(group.propose('x'.repeat(100_000)));
+  for (let count = 0; count < 2; count++) await fill('a', 0.78, 16 * 1_048_576);
+  expect(await outcome(group.propose('small'))).toBe(expected);
+});
+
+test('a full heap causes no snapshot of a group that may be too large to serialize in what is left', async () => {
+  const { hosts, own, fill } = await withHeaps();
+  vi.spyOn(HostDisk.prototype, 'compact').mockReturnValue();
+  for (let count = 0; count < 16; count++) await hosts.settle(own.propose('x'.repeat(100_000)));
+  await fill('a', 0.78, 16 * 1_048_576);
+  expect(await hosts.snapshotsOf('a')).toEqual([]);
 });
 
 test('beside other data, a machine that takes three times its estimate is stopped before V8 would abort', async () => {
