@@ -27,6 +27,8 @@ type GroupCallParts<Group> = HostParts<Group> & { readonly removals: RemovalConf
 export class GroupCalls<Group> {
   /** Each call of `restoreAll` on this host says here which names it needs, as long as the catalogue does not protect them. */
   readonly creationBlocks = new Set<(name: string) => boolean>();
+  /** The calls of `remove` that are in progress. */
+  readonly removing = new Set<Promise<boolean>>();
   readonly #host: GroupCallParts<Group>;
   #hasAwaitedHosts = false;
 
@@ -158,6 +160,12 @@ export class GroupCalls<Group> {
 
   /** See `ReplicaHost.remove`. */
   async remove(name: string, options: RemoveOptions): Promise<boolean> {
+    const call = this.#remove(name, options);
+    this.removing.add(call);
+    return await call.finally(() => this.removing.delete(call));
+  }
+
+  async #remove(name: string, options: RemoveOptions): Promise<boolean> {
     const { catalogue, groups, reconciler } = this.#host;
     const { signal } = options;
     // Hosts register before the first group with `copies` is created.

@@ -25,6 +25,7 @@ import { HostDisk } from './host-disk.js';
 import { HostLimits } from './host-limits.js';
 import { HostLinks, type LinkListener } from './host-links.js';
 import { HostMembers } from './host-members.js';
+import { settlingMs } from './host-parts.js';
 import type { HostRequests } from './host-requests.js';
 import { summarizeGroups } from './host-status.js';
 import { HostVersions } from './host-versions.js';
@@ -392,13 +393,16 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close({ drainsCalls: this.router.isInUse && this.catalogue.control.isOpen });
+    this.#closing ??= this.#close({ drainsCalls: this.catalogue.control.isOpen });
     return this.#closing;
   }
 
   async #close({ drainsCalls }: { readonly drainsCalls: boolean }): Promise<void> {
     const { groups, catalogue, clock, settings } = this;
-    if (drainsCalls) await this.router.drain();
+    const { removing } = this.calls;
+    // Removals collect their confirmations through the sessions that the router ends.
+    if (drainsCalls && removing.size > 0) await within(clock, settlingMs(settings), Promise.allSettled(removing));
+    if (drainsCalls && this.router.isInUse) await this.router.drain();
     this.limits.heaps.close();
     this.reconciler.stop();
     this.#work.close();

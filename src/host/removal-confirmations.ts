@@ -5,7 +5,7 @@ import type { Listing } from '../core/host/catalogue-records.js';
 import { hasEnded, leavesNoQuorum, type StopConfirmation, voterSetsOf } from '../core/host/stop-confirmations.js';
 import { Permits } from '../runtime/concurrency.js';
 import { onAbort, sleepUnlessAborted, untilAborted } from '../runtime/timeouts.js';
-import { type HostParts, settlingMs } from './host-parts.js';
+import { closedDuring, type HostParts, settlingMs } from './host-parts.js';
 import { type HostRequests, notRun, UNKNOWN_KIND } from './host-requests.js';
 import type { RemoveOptions } from './options.js';
 import type { RequestOutcome, SessionRequest } from './request-sessions.js';
@@ -35,7 +35,7 @@ export class RemovalConfirmations<Group> {
    */
   async untilEnded(removed: Listing, { force, signal }: RemoveOptions): Promise<void> {
     const { clock, facts, reconciler, requests, settings } = this.#host;
-    const { timeoutMs } = settings.catalogue;
+    const { timeoutMs, drainTimeoutMs } = settings.catalogue;
     const sets = voterSetsOf(facts, removed);
     const hosts = [...new Set(sets.flat())];
     const request = { kind: REMOVED_KIND, group: removed.number, payload: Buffer.from(removed.name) };
@@ -47,7 +47,9 @@ export class RemovalConfirmations<Group> {
     const isOver = (): boolean =>
       hasEnded(sets, confirmations) || !leavesNoQuorum(sets, (id) => confirmations.has(id) || !isExcused(id));
     const done = new AbortController();
-    const endsAtMs = clock.nowMs() + timeoutMs;
+    const sinceMs = clock.nowMs();
+    // A healthy host confirms only after the group's work has drained.
+    const endsAtMs = (id: NodeId): number => sinceMs + timeoutMs + (requests.hasSession(id) ? drainTimeoutMs : 0);
     const ask = async (id: NodeId): Promise<void> => {
       do {
         const outcome = await requests.send(id, request, { signal: done.signal, timeoutMs });
@@ -57,13 +59,14 @@ export class RemovalConfirmations<Group> {
         if (isOver()) done.abort('done');
         if (isExcused(id) || confirmation?.hasGrants === false) return;
         await sleepUnlessAborted(clock, RETRY_AFTER_MS, done.signal);
-      } while (!done.signal.aborted && !reconciler.isStopped && clock.nowMs() < endsAtMs);
+      } while (!done.signal.aborted && !reconciler.isStopped && clock.nowMs() < endsAtMs(id));
     };
     signal?.throwIfAborted();
     const stopListening = onAbort(signal, () => done.abort('aborted'));
     const asking = this.#permits.acquire().then((release) => Promise.all(hosts.map(ask)).finally(release));
     await untilAborted(asking, signal).finally(stopListening);
     if (!isRequired() || hasEnded(sets, confirmations)) return;
+    if (!this.#host.isOpen) throw closedDuring(this.#host.id, `the removal of group ${describe(removed.name)}`);
     throw unconfirmed(
       removed.name,
       hosts.filter((id) => confirmations.get(id)?.hasGrants !== false),

@@ -128,7 +128,7 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
    * afterwards: the call waits until the group has no leader and cannot elect one, provided that a majority of its hosts responds.
    * @returns whether there was such a group, or the name awaited a restore.
    * @throws GraftError `UNSAFE_CHANGE` if it needs `force`; `OUTCOME_UNKNOWN` if a group with `copies` was removed without
-   *   `force`, but its hosts have not confirmed that within `timeoutMs`; as `Replica.propose`.
+   *   `force`, but its hosts have not confirmed that in time; as `Replica.propose`.
    */
   async remove(name: string, options: RemoveOptions = {}): Promise<boolean> {
     this.#check('remove', options, REMOVE_OPTIONS);

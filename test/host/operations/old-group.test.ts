@@ -103,6 +103,27 @@ test('remove() outlasts a short partition', async () => {
   expect([await hosts.settle(caller.remove('g0')), hosts.leadersOf('g0')]).toEqual([true, []]);
 });
 
+test('remove() outlasts work that drains for longer than timeoutMs on another host', async () => {
+  const { hosts, leader, caller } = await startWithGroup('a b c', { copies: 1, drainTimeoutMs: 10_000 });
+  const { replica } = hosts.host(leader).peek('g0');
+  void replica.lead(() => new Promise((resolve) => hosts.clock.setTimer(8_000, resolve)));
+  expect(await hosts.settle(caller.remove('g0'))).toBe(true);
+});
+
+test.each([
+  ['lets a removal finish', false, true],
+  ['is named as the cause if a removal stays unconfirmed', true, expect.stringContaining('has closed during')],
+])('close() %s', async (_claim, isCutOff, expected) => {
+  const { hosts, leader, caller } = await startWithGroup('a b c', { copies: 1 });
+  beforeCommand('remove', () => {
+    if (isCutOff) hosts.network.isolate(leader);
+    hosts.clock.setTimer(100, () => void caller.close());
+  });
+  vi.spyOn(CopyStore.prototype, 'delete').mockResolvedValue(undefined);
+  expect(await hosts.settle(caller.remove('g0').catch(({ message }) => message))).toEqual(expected);
+  await hosts.settle(caller.close());
+});
+
 describe('remove() waits for no lease', () => {
   const LESS_THAN_A_LEASE_MS = 300;
 
