@@ -15,7 +15,7 @@ import {
 } from './election-problems.js';
 import { omittedSchedulesOf, relayedSchedulesOf, schedulesOf } from './schedule-overview.js';
 import { isShardOf, type SpreadOverview, shardsOf, spreadsOf, spreadsOfMembers } from './spread-overview.js';
-import { missingOf, notInStepOf, poolTroublesOf, type VoterLag, votersOf } from './voter-health.js';
+import { hasVoterSet, missingOf, notInStepOf, poolTroublesOf, type VoterLag, votersOf } from './voter-health.js';
 
 /** The state of a pool, merged from the reports of all voters or, on JetStream, of all members. */
 export interface PoolOverview {
@@ -94,7 +94,7 @@ export function overviewOf(pool: string, reports: readonly Report[], wanted?: El
     voters: reports.map(({ kind: _kind, asker: _asker, pools: _pools, ...voter }) => voter),
     notInStep: notInStepOf(reports, spreads, quorum),
     missing: missingOf(reports),
-    troubles: [...(memberCount === 0 && reports.length > 0 ? [noMembers] : []), ...poolTroublesOf(reports)],
+    troubles: [...(memberCount === 0 && hasVoterSet(reports) ? [noMembers] : []), ...poolTroublesOf(reports)],
   };
 }
 

@@ -11,6 +11,7 @@ import {
 import type { ElectionProblem } from './election-problems.js';
 import type { PoolOverview } from './pool-overview.js';
 import { isShardOf, type SpreadOverview } from './spread-overview.js';
+import { hasVoterSet } from './voter-health.js';
 
 /** The worst finding decides the headline. */
 const HEADLINES = {
@@ -60,9 +61,10 @@ export function poolVerdict(
     ...schedules.flatMap((schedule) => scheduleFinding(schedule) ?? []),
     ...backendVerdict({ ...overview, troubles }).findings,
   ]);
+  const lacksVoterSet = overview.voters.length > 0 && !hasVoterSet(overview.voters);
   const [worst] = verdict.findings;
   const healthy = spreads.length > 0 ? 'All shards are led, evenly' : 'All elections are led';
-  return { ...verdict, headline: worst === undefined ? healthy : HEADLINES[worst.code] };
+  return { ...verdict, headline: worst === undefined ? healthy : HEADLINES[lacksVoterSet ? 'noQuorum' : worst.code] };
 }
 
 /** The part of the verdict that concerns one election or shard, from an overview that was queried for it. */

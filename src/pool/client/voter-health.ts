@@ -15,6 +15,11 @@ export function missingOf(reports: readonly Report[]): readonly string[] {
   return votersOf(reports).filter((voter) => !reports.some((report) => report.voter === voter));
 }
 
+/** Voters that belong to no set yet ignore members, so they cannot tell whether a service runs. */
+export function hasVoterSet(reports: readonly Pick<Report, 'membership'>[]): boolean {
+  return reports.some(({ membership }) => membership !== 'meeting');
+}
+
 /** The problems that need an operator. */
 export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
   const voters = votersOf(reports);
