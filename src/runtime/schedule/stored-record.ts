@@ -109,10 +109,18 @@ export class StoredRecord {
   async #probeWidth(record: ScheduleRecord, expected: string, stop: AbortSignal): Promise<string> {
     const bytes = Buffer.byteLength(textOf(record));
     if (bytes <= this.#width) return expected;
-    const pad = (waiting: Waiting) => this.#store.replace(this.#name, expected, expected.padEnd(bytes), waiting);
-    // A narrow column may reject it. If the store is down instead, the next calls fail too.
-    await this.#call(pad, stop).catch(() => undefined);
+    const padded = expected.padEnd(bytes);
+    // A narrow column may reject a probe. If the store is down instead, the next calls fail too.
+    const tryReplace = (from: string, to: string): Promise<boolean> =>
+      this.#call((waiting) => this.#store.replace(this.#name, from, to, waiting), stop).catch(() => false);
+    const isPadded = await tryReplace(expected, padded);
     const stored = await this.#readText(stop);
+    if (isPadded && stored?.endsWith(' ') === false) {
+      // Only a column that compares values, like `jsonb`, ignores a leading blank. It has no width.
+      if (await tryReplace(` ${expected}`, expected)) this.#width = Number.POSITIVE_INFINITY;
+      // A `json` column keeps the blanks that its client hides, and would never equal `expected` again.
+      else await tryReplace(padded, expected);
+    }
     // Any other record may be a successor's, so the write must fail on it.
     if (stored?.trimEnd() !== expected.trimEnd()) return expected;
     const isTruncated = stored.length === SHORT_COLUMN && stored.endsWith(' ');

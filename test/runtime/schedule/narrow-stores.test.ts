@@ -15,6 +15,7 @@ const COLUMNS = {
   'cuts at 255 characters': (text) => text.slice(0, 255),
   'cuts at 300 characters': (text) => text.slice(0, 300),
   'cuts at 255 bytes': (text) => Buffer.from(text).subarray(0, 255).toString(),
+  'cuts at 255 characters and trims, like CHAR in MySQL': (text) => text.slice(0, 255).trimEnd(),
   'rejects more than 255 characters': (text) => (text.length > 255 ? tooLong() : text),
   'cuts only blanks, as in standard SQL': (text) => (text.trimEnd().length > 255 ? tooLong() : text.slice(0, 255)),
 };
@@ -69,8 +70,28 @@ test('a request for a manual run does not corrupt the record in a column that cu
   expect(stage.started).toEqual([100]);
 });
 
-test('a wide column passes the whole error to a successor', async () => {
+const reparsed = (text) => text && JSON.stringify(JSON.parse(text));
+
+function stageWithJsonb(): Stage {
   const stage = new Stage();
+  const replace = stage.store.replace.bind(stage.store);
+  stage.store.replace = async (name, expected, text) => replace(name, reparsed(expected), reparsed(text));
+  return stage;
+}
+
+test('a failed run does not block the schedule if the store compares blanks but hides them, like json', async () => {
+  const stage = new Stage();
+  stage.store.read = async () => reparsed(stage.store.text);
+  stage.start({ pattern: every(10), job: fail }).elect();
+  await stage.until(35);
+  expect(stage.started).toEqual([10, 20, 30]);
+});
+
+test.each([
+  ['keeps blanks', () => new Stage()],
+  ['ignores blanks, like jsonb,', stageWithJsonb],
+])('a wide column that %s passes the whole error to a successor', async (_what, createStage) => {
+  const stage = createStage();
   const one = stage.start({ pattern: every(10), job: fail }).elect();
   await stage.until(15);
   one.kill();
