@@ -18,7 +18,7 @@ const USAGE = { tight: 0.6, full: 0.68, exhausted: 0.76, max: 0.9 } as const;
 const SMALL_GROUPS_SHARE = 1 / 4;
 /** The groups may take this many times their estimate, as when short commands create many objects. */
 const MAX_UNDERESTIMATE = 4;
-/** A snapshot may copy the whole state, so a group above this share of the free heap is not asked for an extra one. */
+/** A snapshot may copy the whole state, which may not fit if the group takes more than this share of the free heap. */
 const SNAPSHOT_SHARE = 1 / 2;
 /** A host with a full heap may pause for several beats, but a dead one must not block growth for good. */
 const FORGET_AFTER_MS = 10_000;
@@ -99,8 +99,10 @@ export class HostHeaps implements Heaps {
     if (usage >= USAGE.max) return HEAP_SHORTAGE.exhausted;
     const hasGrown = this.#hasGrown(reading);
     if (hasGrown && usage >= USAGE.exhausted) return HEAP_SHORTAGE.exhausted;
-    if (hasGrown && usage >= USAGE.full) return HEAP_SHORTAGE.full;
-    return isSmall(this.#groups.heapBytes.defaultMaps, reading) ? HEAP_SHORTAGE.none : HEAP_SHORTAGE.tight;
+    const { defaultMaps, largestGrowing } = this.#groups.heapBytes;
+    const mayOutgrowSnapshot = largestGrowing > SNAPSHOT_SHARE * (1 - usage) * reading.limitBytes;
+    if (hasGrown && (usage >= USAGE.full || mayOutgrowSnapshot)) return HEAP_SHORTAGE.full;
+    return isSmall(defaultMaps, reading) ? HEAP_SHORTAGE.none : HEAP_SHORTAGE.tight;
   }
 
   /** Records the shortage in a beat of another host. */

@@ -14,7 +14,7 @@ interface CacheDeps {
   readonly queue: Pick<ApplyQueue, 'applied'>;
   readonly checksums: Pick<Checksums, 'shrink'>;
   readonly proposals: Pick<Proposals<unknown>, 'forgetAccepted'>;
-  readonly taker: Pick<SnapshotTaker, 'takeSoon' | 'settled' | 'grownBytes'>;
+  readonly taker: Pick<SnapshotTaker, 'takeSoon' | 'settled' | 'grownBytes' | 'growthRatio'>;
   readonly guard: Pick<Guard, 'ifRoom' | 'sizedState'>;
   /** Undefined if checksums are not compared. */
   readonly comparison: Pick<ReplicaComparison, 'status'> | undefined;
@@ -28,6 +28,8 @@ const SNAPSHOT_BYTES_PER_ENTRY = 4_096;
 const REPLICA_BYTES = 65_536;
 /** The assumed ratio of a machine's heap to its snapshot, and to the entries after that, many of which overwrite. */
 const HEAP_PER_BYTE = { snapshot: 4, entries: 2 } as const;
+/** A machine that keeps all its commands doubles between two snapshots. A steady one varies by less than this. */
+const MIN_GROWTH_RATIO = 1.25;
 
 /** Frees the memory that a replica holds besides its state (docs/internals/groups.md, rule G12, bounds). */
 export class ReplicaCaches implements Reclaimable {
@@ -54,6 +56,11 @@ export class ReplicaCaches implements Reclaimable {
   get isEstimatedByLog(): boolean {
     const { guard, taker } = this.#deps;
     return guard.sizedState === undefined && HEAP_PER_BYTE.entries * taker.grownBytes > this.heapBytes / 2;
+  }
+
+  get isGrowingMachine(): boolean {
+    const { guard, taker } = this.#deps;
+    return guard.sizedState === undefined && taker.growthRatio >= MIN_GROWTH_RATIO;
   }
 
   get isDefaultMap(): boolean {

@@ -61,6 +61,8 @@ export interface Reclaimable {
   readonly heapBytes: number;
   /** Whether it is a map whose size the user has not limited. */
   readonly isDefaultMap: boolean;
+  /** Whether it is a user's machine whose snapshots are getting larger. */
+  readonly isGrowingMachine: boolean;
   /** Whether most of `heapBytes` is a guess from the size of the log. */
   readonly isEstimatedByLog: boolean;
   /** Takes a snapshot, and keeps the entries since the previous one. */

@@ -71,6 +71,8 @@ const RETAINED = { intervals: 8, snapshots: 4 } as const;
 export class SnapshotTaker {
   /** A command index that the snapshot on disk is known to include. 0 until this process has taken one. */
   savedCommandIndex = 0;
+  /** The size of the last snapshot that this process took, divided by that of the one before. */
+  growthRatio = 1;
   readonly #deps: SnapshotDeps;
   readonly #afterBytes: number;
   readonly #catchingUp: CatchingUp;
@@ -184,7 +186,9 @@ export class SnapshotTaker {
       const mustWrite = captured.index > previous || mustReplace;
       if (mustWrite) {
         if (log.volume !== undefined && persistence === undefined) this.#catchingUp.releaseReplaced(previous);
+        const previousBytes = log.snapshot?.bytes;
         await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
+        this.growthRatio = (log.snapshot?.bytes ?? 0) / (previousBytes || 1);
         if (persistence !== undefined) persistence.checkpointIndex = captured.index;
       }
       this.savedCommandIndex = commandIndex;

@@ -171,6 +171,20 @@ test('a full heap causes no snapshot of a group that may be too large to seriali
   expect(await hosts.snapshotsOf('a')).toEqual([]);
 });
 
+test.each([
+  ['still grows', 500_000, 'BUSY'],
+  ['has stopped growing', 1, 'ok'],
+])('below the usual limit, a machine whose next snapshot may not fit and that %s', async (_what, addedBytes, expected) => {
+  const { hosts, own, fill, outcome } = await withHeaps();
+  vi.spyOn(HostDisk.prototype, 'compact').mockReturnValue();
+  for (const bytes of [500_000, addedBytes]) {
+    await hosts.settle(own.propose('x'.repeat(bytes)));
+    await hosts.settle(own.takeSnapshot());
+  }
+  await fill('a', 0.62, 4 * 1_048_576);
+  expect(await outcome(own.propose('x'.repeat(300)))).toBe(expected);
+});
+
 test('beside other data, a machine that takes three times its estimate is stopped before V8 would abort', async () => {
   const { own, fill, outcome } = await withHeaps();
   for (const usage of [0.6, 0.636, 0.672, 0.708, 0.744]) {
