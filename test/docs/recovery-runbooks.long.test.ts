@@ -136,6 +136,12 @@ class Site {
     await this.#running.get(id)?.logs(/CLUSTER_MISMATCH: this recovered replica is held/);
   }
 
+  /** Status shows a hold at once, but it survives a kill only when it has been written. */
+  async untilHoldIsStored(id: string): Promise<void> {
+    const readLog = async () => JSON.parse((await graftHere(['log', join(this.#folder, id), '--json'])).stdout);
+    await expect.poll(readLog, EVENTUALLY).toMatchObject({ isHeld: true });
+  }
+
   get #env(): Record<string, string> {
     return { GRAFT_CLUSTER: 'flags', ...(this.#founding === 'NATS' && { NATS_URL: nats.url }) };
   }
@@ -247,6 +253,7 @@ test.each(['http', 'grpc'])(
       EVENTUALLY,
     );
 
+    await site.untilHoldIsStored('a');
     await site.stop(VOTERS);
     await site.startAsUsual(['a']);
     await site.expectHeld('a');

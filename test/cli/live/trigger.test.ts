@@ -135,7 +135,8 @@ test.each([
     if (transport === 'nats') return new NatsRpcDriver(login('all'), options);
     return new (transport === 'http' ? HttpRpcDriver : GrpcRpcDriver)({ peers, ...options });
   };
-  const timings = { electionTimeoutMinMs: 2_000, electionTimeoutMaxMs: 2_500 };
+  // The command runs on the node's event loop, and a busy machine can stall that for seconds.
+  const timings = { electionTimeoutMinMs: 8_000, electionTimeoutMaxMs: 8_500 };
   const common = { id: 'a', cluster: { name, voters: ['a'] }, timings };
   const start = async () => {
     if (kind === 'replica') return await ReplicatedMap.start({ ...common, rpc: driver(), directory });
