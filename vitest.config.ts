@@ -57,7 +57,6 @@ const expensive = [
   'test/cli/live/{exclusive,first-process,trigger}.test.ts',
   'test/cli/commands/{hosts,members}.test.ts',
   'test/client/{accounts,nats}.test.ts',
-  'test/compatibility/api.test.ts',
   'test/demo/demo.test.ts',
   'test/deploy/kubernetes/pools.test.ts',
   'test/docs/{cli,client,dashboard,examples,pools,programs,replica}.test.ts',
@@ -88,7 +87,7 @@ const expensive = [
   'test/support/wall-clock.test.ts',
   'test/thread/{end,grpc,hooks,node,renewed-credentials}.test.ts',
 ];
-/** These run only with `--all` too. Most of their time is waiting, so three files run at a time. */
+/** These run only with `--all` too. The processes of one file can keep a core busy, so two files run at a time. */
 const long = 'test/**/*.long.test.ts';
 /** Long tests with leases so short that another test's load would end them. They run one at a time. */
 const longAlone = [
@@ -105,7 +104,6 @@ const excluded = [withGo, long, ...(mode === 'quick' ? expensive : [])];
 const slow = [
   'test/client/nats.test.ts',
   'test/cli/live/run.test.ts',
-  'test/compatibility/api.test.ts',
   'test/compatibility/programs.test.ts',
   'test/docs/examples.test.ts',
   'test/docs/programs.test.ts',
@@ -182,7 +180,8 @@ export default defineConfig({
           // They compute all the time. The default would leave one processor idle.
           maxWorkers: '100%',
           // Simulations allocate many short-lived objects, and a larger young generation is collected less often.
-          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64'],
+          // Events have two dozen shapes, and by default V8 gives up fast property access at five.
+          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--max-valid-polymorphic-map-count=24'],
           // With all their seeds, some take minutes on a busy machine.
           testTimeout: 300_000,
           isolate: false,
@@ -219,7 +218,7 @@ export default defineConfig({
           include: [long],
           exclude: [withGo, ...longAlone],
           sequence: { groupOrder: 3 },
-          maxWorkers: 3,
+          maxWorkers: 2,
         },
       },
       {

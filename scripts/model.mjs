@@ -6,7 +6,13 @@ import { ensureDependencies } from './ensure-dependencies.mjs';
 
 const IN_LARGE_HEAP = 'GRAFT_MODEL_IN_LARGE_HEAP';
 /** Large configurations need more memory than Node allows by default. The jobs leave no core for parallel collection. */
-const V8_SETTINGS = ['--max-old-space-size=12000', '--min-semi-space-size=32', '--single-threaded-gc'];
+const V8_SETTINGS = [
+  '--max-old-space-size=12000',
+  '--min-semi-space-size=32',
+  '--single-threaded-gc',
+  // Events have two dozen shapes, and by default V8 gives up fast property access at five.
+  '--max-valid-polymorphic-map-count=24',
+];
 /** The tables of states are large and read at random, so glibc is asked for huge pages. */
 const GLIBC_TUNABLES = 'glibc.malloc.hugetlb=1';
 

@@ -7,7 +7,9 @@ import { runVitest } from './run-vitest.mjs';
 const given = process.argv.slice(2);
 const runsAll = given.includes('--all');
 // `long` and `long, alone` are projects in vitest.config.ts.
-const args = runsAll ? given.filter((one) => one !== '--all') : ['--project=!long*', ...given];
+// vitest runs the projects that match any filter, so ours would undo the caller's.
+const choosesProjects = runsAll || given.some((one) => one.startsWith('--project'));
+const args = [...(choosesProjects ? [] : ['--project=!long*']), ...given.filter((one) => one !== '--all')];
 // Files or folders that are named run even if they are expensive.
 const namesFiles = given.some((one) => /^(\.\/)?test\//.test(one));
 const mode = runsAll ? 'all' : namesFiles ? 'named' : 'quick';

@@ -174,7 +174,7 @@ test('a full heap causes no snapshot of a group that may be too large to seriali
 test.each([
   ['still grows', 500_000, 'BUSY'],
   ['has stopped growing', 1, 'ok'],
-])('below the usual limit, a machine whose next snapshot may not fit and that %s', async (_what, addedBytes, expected) => {
+])('a large machine in a tight heap that %s', async (_what, addedBytes, expected) => {
   const { hosts, own, fill, outcome } = await withHeaps();
   vi.spyOn(HostDisk.prototype, 'compact').mockReturnValue();
   for (const bytes of [500_000, addedBytes]) {

@@ -4,14 +4,9 @@ import { captures, type Surface } from './surface.js';
 /** A line such as `  -c, --cluster NAME  the cluster's name`. The description may start on the next line. */
 const FLAG_LINE = /^ {2}(?:(-\w), | {4})(--[a-z-]+)( \S+)?(?: {2}|$)/gm;
 
-/** Tells whether a subject of the surface belongs to a variant, such as `graft run --pool` or `graft voters remove`. */
-export function isOfVariant(subject: string): boolean {
-  return /^(command|route) graft [a-z-]+ (--pool|[a-z])/.test(subject);
-}
-
 /**
  * Reads the flags, environment variables and exit codes of every command from its `--help`.
- * @param hints text that names the variants to try. If it is empty, no variant is read.
+ * @param hints text that names the variants to try.
  */
 export async function readCommands(project: ConsumerProject, hints: string): Promise<Surface> {
   const overview = await project.outputOf('graft', ['--help']);
@@ -20,7 +15,7 @@ export async function readCommands(project: ConsumerProject, hints: string): Pro
   const variant = new RegExp(`(?:\`|^command )graft ((?:${commands.join('|')}) (?:--pool|[a-z][a-z-]*))[ \`,]`, 'gm');
   const withPool = captures(/^.* with --pool:/m.exec(overview)?.[0] ?? '', /([a-z-]+)/g);
   const poolForms = commands.filter((name) => withPool.includes(name)).map((name) => `${name} --pool`);
-  const variants = hints === '' ? [] : new Set([...captures(hints, variant), ...poolForms]);
+  const variants = new Set([...captures(hints, variant), ...poolForms]);
   const surface = new Map([['command graft, flags', ['--help', ...captures(overview, /\bgraft (--[a-z-]+)/g)]]]);
 
   for (const command of [...commands, ...variants].sort()) {

@@ -34,8 +34,6 @@ export interface SurfaceSearch {
   readonly natsUrl: string;
   /** The text of the checked-in report. */
   readonly known: string;
-  /** Leaves out subcommands and the `--pool` forms of commands, which take half of the processes. */
-  readonly withoutVariants?: boolean;
 }
 
 /**
@@ -45,11 +43,11 @@ export interface SurfaceSearch {
  * package's docs and from `known`, and only those that the product answers to become part of the result.
  */
 export async function readSurface(project: ConsumerProject, search: SurfaceSearch): Promise<Surface> {
-  const { natsUrl, known, withoutVariants = false } = search;
+  const { natsUrl, known } = search;
   const hints = `${await readDocs(project)}\n${known}`;
   const inspect = ['--input-type=module', '--eval', INSPECT_MODULES, ...[...project.entryPoints].sort()];
   const modules: [string, string[]][] = JSON.parse(await project.outputOf('node', inspect));
-  const commands = await readCommands(project, withoutVariants ? '' : hints);
+  const commands = await readCommands(project, hints);
   const routes = await readRoutes({ project, natsUrl, commands, hints });
   return new Map([...modules, ['error codes', readErrorCodes(project)], ...commands, ...routes]);
 }

@@ -4,8 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { UserProject } from '../../docs/user-project.js';
-import { compiledSourceDir } from '../../support/compiled.js';
+import { builtPackage } from '../../../scripts/built-package.mjs';
 
 const PROGRAMS = fileURLToPath(new URL('.', import.meta.url));
 const BUILD_SCRIPT = fileURLToPath(new URL('../../../scripts/built-release.mjs', import.meta.url));
@@ -19,27 +18,23 @@ export interface Installation extends AsyncDisposable {
 }
 
 export async function installCurrentCode(): Promise<Installation> {
-  const project = await UserProject.create();
-  await copyPrograms(project.folder);
-  return {
-    name: 'current',
-    folder: project.folder,
-    build: await realpath(await compiledSourceDir()),
-    [Symbol.asyncDispose]: () => project[Symbol.asyncDispose](),
-  };
+  return await install('current', await builtPackage());
 }
 
 /** Takes minutes on a slow machine if the release has not been built in this checkout yet. */
 export async function installRelease(commit: string): Promise<Installation> {
   // In a process of its own: the build is synchronous, and would keep the time limit of the test from firing.
   const { stdout } = await promisify(execFile)(process.execPath, [BUILD_SCRIPT, commit]);
-  const release = stdout.trim();
-  const folder = await mkdtemp(join(tmpdir(), `graft-${commit}-`));
+  return await install(commit, stdout.trim());
+}
+
+async function install(name: string, release: string): Promise<Installation> {
+  const folder = await mkdtemp(join(tmpdir(), `graft-${name}-`));
   await mkdir(join(folder, 'node_modules'));
   await symlink(release, join(folder, 'node_modules/graft-election'));
   await copyPrograms(folder);
   return {
-    name: commit,
+    name,
     folder,
     build: await realpath(join(release, 'dist')),
     [Symbol.asyncDispose]: () => rm(folder, { recursive: true }),

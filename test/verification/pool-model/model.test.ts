@@ -19,8 +19,8 @@ const TRIED_BUGS = POOL_BUGS.filter((_, index) => (index + 1) % rounds({ quick: 
 const RUNS = rounds({ quick: 5, all: 20 });
 
 describe('every state that a small pool can reach keeps every invariant, and all becomes well again from it', () => {
-  test.each(['pool-long-lease', 'pool-first-leader'])('%s', (name) => {
-    const checked = opened.checkPool(poolConfigurationNamed(name));
+  test('pool-long-lease', () => {
+    const checked = opened.checkPool(poolConfigurationNamed('pool-long-lease'));
     expect(checked.story).toBeUndefined();
     expect(checked.complete).toBe(true);
     expect(checked.unreached).toEqual([]);

@@ -239,6 +239,11 @@ export class PoolCluster implements Explorable {
     if (isLost) this.cutShort += 1;
     else for (const flight of flights) this.#add(state, flight);
     if (place >= this.#voters && this.#isFinished(next, place)) this.#silence(state, place);
+    return this.#updateHistory(state, place, input, won);
+  }
+
+  /** @returns the violation, if a token has not risen. */
+  #updateHistory(state: Uint32Array, place: number, input: number, won: number): string | undefined {
     if (input === CRASH || input === STEP_DOWN || won > 0) {
       const { token, voterCrashes, memberCrashes, stepDowns } = this.historyOf(state);
       if (won > 0 && won <= token) return fallingToken(this.nameOf(place), won, token);
@@ -428,7 +433,10 @@ export class PoolCluster implements Explorable {
     for (let place = 0; place <= newest; place++) {
       if (place >= listening && place < this.#voters) continue;
       for (let wakes = 0; this.machines.isDue[state[place] ?? 0] && wakes < MOST_WAKES; wakes++) {
-        this.#deliverAll(state, this.#force(state, place, WAKE), listening, newest);
+        const before = state[place];
+        const sent = this.#force(state, place, WAKE);
+        if (state[place] === before && sent.length === 0) break;
+        this.#deliverAll(state, sent, listening, newest);
       }
     }
   }
@@ -446,12 +454,13 @@ export class PoolCluster implements Explorable {
     }
   }
 
-  /** @returns the messages that are sent. */
+  /** @returns the messages that are sent. The caller delivers or drops them, so they do not enter the state. */
   #force(state: Uint32Array, place: number, input: number): readonly number[] {
     const step = this.machines.steps(state[place] ?? 0, input)[0];
     if (step === undefined) return [];
     if (!isIdle(step, state[place] ?? 0)) this.#recorded?.push({ voter: place, input, outcome: 0 });
-    this.#apply(state, place, input, step);
+    state[place] = step.next;
+    this.#updateHistory(state, place, input, step.won);
     const invites = this.configuration.begins === 'led' && step.invitations.length > 0;
     return invites ? [...step.flights, ...step.invitations] : step.flights;
   }

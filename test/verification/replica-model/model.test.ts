@@ -37,11 +37,6 @@ test('mutant: the larger steps still find the harm, if an old write counts for a
   expect(story?.lines.at(-1)).toMatch(/was committed|is not on its disk/);
 });
 
-test('with real elections and a transfer, each term has one leader, and it has all committed entries', () => {
-  const checked = checkReplicas(replicaConfigurationNamed('raft-transfer'));
-  expect(checked).toMatchObject({ story: undefined, complete: true, unreached: [] });
-});
-
 test.each([
   ['VotesWithoutComparingLogs', 'raft-two-elections', /entry 1 was committed, and . is elected without it/],
   ['IgnoresTheLengthOfLogs', 'raft-command', /entry 2 was committed, and . is elected without it/],

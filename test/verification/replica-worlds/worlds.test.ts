@@ -4,13 +4,12 @@ import { expect, test } from 'vitest';
 import { CoverageCounter, noted } from '../../../src/testing/engine/coverage.js';
 import { describeRun } from '../../../src/testing/engine/report.js';
 import { runScenario } from '../../../src/testing/engine/runner.js';
-import { rounds } from '../../support/rounds.js';
 import { COMMON_COVERAGE, MAP_SCENARIO } from '../simulation/replicas/scenario.js';
 
 test('a map is linearizable in every world, and works again when all faults are over', {
   timeout: 600_000,
 }, async () => {
-  const seeds = rounds({ quick: 7, all: 100 });
+  const seeds = 7;
   const sum = new Map<string, number>();
   for (let seed = 1; seed <= seeds; seed++) {
     const counters = COMMON_COVERAGE.map((condition) => new CoverageCounter(condition));

@@ -109,7 +109,7 @@ export class Cluster extends StoryWorld {
 
   /** Every process that runs. */
   get nodes(): Node[] {
-    return [...this.#machines.values()].flatMap(({ program }) => program ?? []);
+    return [...this.#machines.values()].map(({ program }) => program).filter((node) => node !== undefined);
   }
 
   get ids(): string[] {

@@ -29,7 +29,8 @@ describe('one seed', () => {
     expect(meanings).toMatchSnapshot();
   });
 
-  const first = rounds({ quick: 10, all: 400 });
+  // `npm run simulate -- --pools --ci` continues from here.
+  const first = 10;
   test(`the first ${first} keep every invariant`, { timeout: 120_000 }, async () => {
     const failed = [];
     for (let seed = 1; seed <= first; seed++) {
