@@ -1,5 +1,7 @@
+import { constants } from 'node:os';
 import { causeText, GraftError } from '../base/errors.js';
 import { warn } from '../runtime/warnings.js';
+import { errnoOf } from '../storage/files/file-system.js';
 import type { DurableState, TermLog } from '../storage/vote-file/term-log.js';
 
 /**
@@ -8,7 +10,7 @@ import type { DurableState, TermLog } from '../storage/vote-file/term-log.js';
  */
 export class TermSaver {
   readonly #log: TermLog;
-  /** Undefined until the log has shown it. */
+  /** Undefined until the log has shown it. False may be a mistake, so every save offers the field again. */
   #acceptsGrant: boolean | undefined;
 
   constructor(log: TermLog, recovered: DurableState) {
@@ -17,15 +19,16 @@ export class TermSaver {
   }
 
   async save({ grantMs, ...required }: DurableState): Promise<void> {
-    if (!grantMs || this.#acceptsGrant === false) return await this.#log.save(required);
+    if (!grantMs) return await this.#log.save(required);
     try {
       await this.#log.save({ ...required, grantMs });
       this.#acceptsGrant = true;
     } catch (cause) {
       // The built-in logs accept the field, and fail with a GraftError.
-      if (this.#acceptsGrant || cause instanceof GraftError) throw cause;
+      const isStorageFailure = cause instanceof GraftError || Object.hasOwn(constants.errno, errnoOf(cause) ?? '');
+      if (this.#acceptsGrant || isStorageFailure) throw cause;
       await this.#log.save(required);
-      this.#acceptsGrant = await this.#retry({ ...required, grantMs });
+      this.#acceptsGrant ??= await this.#retry({ ...required, grantMs });
     }
   }
 

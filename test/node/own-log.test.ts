@@ -1,5 +1,6 @@
 // A TermLog may be the user's code, so what it returns is checked before the node votes by it.
 import { expect, test, vi } from 'vitest';
+import { TermSaver } from '../../src/node/term-saver.js';
 import { NEW_STATE } from '../../src/storage/vote-file/term-log.js';
 import { processWarnings, Sim } from './sim.js';
 
@@ -49,4 +50,19 @@ test.each([
   const log = { ...logWith({ term: 1, nodeId: 'a', isNew: false, grantMs }), save };
   await new Sim(['a']).elect(() => ({ log }));
   expect(rows.at(-1)).toMatchObject({ votedFor: 'a', grantMs: 500 });
+});
+
+test('a log whose temporary failures looked like a rejection gets grantMs again with the next save', async () => {
+  processWarnings();
+  const failure = new Error('deadlock detected');
+  const save = vi.fn().mockRejectedValueOnce(failure).mockResolvedValueOnce(undefined).mockRejectedValueOnce(failure);
+  const saver = new TermSaver({ save }, NEW_STATE);
+  for (const term of [1, 2]) await saver.save({ ...NEW_STATE, term, grantMs: 500 });
+  expect(save).toHaveBeenLastCalledWith({ ...NEW_STATE, term: 2, grantMs: 500 });
+});
+
+test('a system error fails the save, instead of dropping grantMs', async () => {
+  const failure = Object.assign(new Error('no space left'), { code: 'ENOSPC' });
+  const saver = new TermSaver({ save: vi.fn().mockRejectedValueOnce(failure) }, NEW_STATE);
+  await expect(saver.save({ ...NEW_STATE, grantMs: 500 })).rejects.toBe(failure);
 });
