@@ -93,6 +93,7 @@ const long = 'test/**/*.long.test.ts';
 const longAlone = [
   'test/bench/*.long.test.ts',
   'test/node/real-clock.long.test.ts',
+  'test/verification/chaos/faults.long.test.ts',
   'test/verification/processes/{short-lease,thread}.long.test.ts',
 ];
 /** These need Go: `npm run test:interop`. */
@@ -113,10 +114,8 @@ const slow = [
   'test/verification/processes/replicas/kills.test.ts',
   'test/verification/simulation/bugs/caught.test.ts',
   'test/core/replication/random-worlds.test.ts',
-  // These two wait for minutes, which leaves the processors to the chaos runs beside them.
   'test/compatibility/rolling-upgrade.long.test.ts',
   'test/pool/jetstream/cluster.long.test.ts',
-  'test/verification/chaos/faults.long.test.ts',
 ];
 
 /** Starts the slow files first in their projects. In a fresh checkout, vitest has only the files' sizes to go by. */
