@@ -149,6 +149,12 @@ function useCompiledLibrary(prefix: string): Plugin {
 const compiledPrefix = process.argv.includes('--coverage') ? join('cli', 'dashboard', 'assets.js') : '';
 const plugins = mode === undefined ? [] : [useCompiledLibrary(compiledPrefix)];
 
+/**
+ * Long simulations gain from fast property access for events, which have two dozen shapes. With few seeds, compiling
+ * inlined code costs more processor time than it saves.
+ */
+const jitFlag = mode === 'all' ? '--max-valid-polymorphic-map-count=24' : '--no-turbo-inlining';
+
 const common = {
   testTimeout: 60_000,
   hookTimeout: 60_000,
@@ -179,8 +185,7 @@ export default defineConfig({
           // They compute all the time. The default would leave one processor idle.
           maxWorkers: '100%',
           // Simulations allocate many short-lived objects, and a larger young generation is collected less often.
-          // Events have two dozen shapes, and by default V8 gives up fast property access at five.
-          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--max-valid-polymorphic-map-count=24'],
+          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', jitFlag],
           // With all their seeds, some take minutes on a busy machine.
           testTimeout: 300_000,
           isolate: false,

@@ -70,10 +70,11 @@ function insertBug(draft, real, { replaces, by }) {
   }
 }
 
-/** Copies a folder as hard links. Real copies for all mutants would delay the fsyncs of tests that run meanwhile. */
+/** Hard-links a folder, without sources and maps. Real copies for all mutants would delay the fsyncs of tests that run meanwhile. */
 function linkTree(from, to) {
   mkdirSync(to);
   for (const entry of readdirSync(from, { withFileTypes: true })) {
+    if (/\.(?:ts|map)$/.test(entry.name)) continue;
     const link = entry.isDirectory() ? linkTree : linkSync;
     link(join(from, entry.name), join(to, entry.name));
   }
