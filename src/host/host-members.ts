@@ -116,7 +116,8 @@ export class HostMembers<Group> implements ReplicaMembers {
     if (!isOpen) return closedDuring(facts.id, `the removal of ${ids.join(', ')}`);
     const text = `the removal of ${ids.join(', ')} has not ended within ${settings.catalogue.timeoutMs} ms`;
     if (!ids.some((id) => facts.catalogue.retirements.has(id))) {
-      return new GraftError('OUTCOME_UNKNOWN', `${text}, and has been cancelled by adding the host again`);
+      const cause = 'by adding the host again, or because no other voting host would have remained';
+      return new GraftError('OUTCOME_UNKNOWN', `${text}, and has been cancelled ${cause}`);
     }
     const names = [...new Set(ids.flatMap((id) => groupsInTheWay(facts, id)))];
     const obstacles = nameSome(names, (name) => `${describe(name)} ${obstacleOf(facts, name)}`);

@@ -20,6 +20,8 @@ export class RemovalRules {
 
   nextRequest(): HostRequest | undefined {
     const { facts } = this;
+    const needed = facts.leadsCatalogue ? this.#mustStay() : undefined;
+    if (needed !== undefined) return propose({ op: 'release', id: needed, stays: true });
     // Silent hosts go first and this one last, as in a group.
     const rank = ({ id }: Retirement): number => Number(isReachable(facts, id)) + Number(id === facts.id);
     for (const retirement of [...facts.catalogue.retirements.values()].sort((one, other) => rank(one) - rank(other))) {
@@ -27,6 +29,18 @@ export class RemovalRules {
       if (request !== undefined) return request;
     }
     return undefined;
+  }
+
+  /**
+   * The host whose removal is cancelled because all voting hosts are retiring. A `retire` command is checked against the voters
+   * that its proposer saw, and the one that was to stay may have been removed or demoted while the command was in flight.
+   */
+  #mustStay(): NodeId | undefined {
+    const { catalogue, hosts } = this.facts;
+    if (hosts.some(({ id, role }) => role !== 'learner' && !catalogue.retirements.has(id))) return undefined;
+    const candidates = votersAmong(hosts).filter((id) => isReachable(this.facts, id));
+    return [...catalogue.retirements.values()].findLast(({ id, isDrained }) => !isDrained && candidates.includes(id))
+      ?.id;
   }
 
   #lead(retirement: Retirement): HostRequest | undefined {

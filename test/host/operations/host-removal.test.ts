@@ -1,5 +1,6 @@
 // Removing a host is refused, finishes, or names the groups in the way (docs/internals/groups.md).
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Catalogue } from '../../../src/host/catalogue.js';
 import { variants } from '../../support/rounds.js';
 import { Hosts } from '../hosts.js';
 import {
@@ -116,3 +117,35 @@ test('a removal that a concurrent add() makes valid does not skip draining', asy
     expect(votingHosts(hosts, 'b'), `after ${delayMs} ms`).toEqual(['a', 'b', 'c']);
   }
 });
+
+test.each(['remove', 'demote'])(
+  'a delayed removal leaves a voting host after %s() of the one that was to stay',
+  async (change) => {
+    const hosts = await Hosts.start({ timeoutMs: 5_000 });
+    await write(hosts, 'a', 'tenant', 'gold');
+    const { propose } = Catalogue.prototype;
+    let deliver: () => void;
+    const delayed = vi.spyOn(Catalogue.prototype, 'propose').mockImplementation(async function (command, waiting) {
+      if (command.op === 'retire' && command.ids.includes('a')) {
+        await new Promise((resolve) => {
+          deliver = resolve;
+        });
+      }
+      return await propose.call(this, command, waiting);
+    });
+    onTestFinished(() => delayed.mockRestore());
+    const removal = hosts
+      .host('a')
+      .members.remove('c', 'a')
+      .catch((error) => error);
+    await eventually(hosts, () => deliver !== undefined);
+    await hosts.settle(hosts.host('a').members[change]('b'));
+    await eventually(hosts, () => hosts.host('a').status().retiring.length === 0);
+    deliver();
+    expect((await hosts.settle(removal)).message).toContain('no other voting host');
+    expect(hosts.host('a').status().retiring).toEqual([]);
+    expect(votingHosts(hosts, 'a')).toEqual(['a']);
+    await expectPlan(hosts, 'tenant', 'gold', ['a']);
+    await write(hosts, 'a', 'newcomer', 'gold');
+  },
+);
