@@ -4,6 +4,7 @@ import type { Scenario } from '../../../../src/testing/engine/runner.js';
 import { publishedIn } from '../../../../src/testing/network/memory-channel.js';
 import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
 import { decodeFrame } from '../../../../src/wire/election/codec.js';
+import { decodeSessionMessage, SESSION_FRAMES } from '../../../../src/wire/host/codec.js';
 import { decodeReplicaMessage } from '../../../../src/wire/replica/codec.js';
 import { GRANT_COVERAGE } from '../unequal-timings/grant-watch.js';
 import type { HostEvent } from './machine.js';
@@ -45,9 +46,12 @@ function describeFrame(frame: FrameFacts): string {
   }
   const { beat, answer, frames } = found.bundle;
   if (frames.length === 0) return describeMessage({ beat, answer });
-  const decode = found.lane === 'beats' ? decodeFrame : decodeReplicaMessage;
+  const decode = (group: number, payload: Uint8Array): object => {
+    if (found.lane === 'beats') return decodeFrame(payload);
+    return group === SESSION_FRAMES ? decodeSessionMessage(payload) : decodeReplicaMessage(payload);
+  };
   const texts = frames.map(
-    ({ group, payload }) => `#${group} ${payload.length ? describeMessage(decode(payload)) : 'awaited'}`,
+    ({ group, payload }) => `#${group} ${payload.length ? describeMessage(decode(group, payload)) : 'awaited'}`,
   );
   return texts.join(' ');
 }

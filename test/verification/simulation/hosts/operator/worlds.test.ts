@@ -20,6 +20,15 @@ test.each([1, 2, 4_194, 4_853, 5_725])('hosts survive a careless operator: seed 
   expect(report.breach && describeRun(HOST_OPERATOR_SCENARIO, report, { command })).toBeUndefined();
 });
 
+// In this seed a delayed removal of the last two hosts counts on a third that has left meanwhile.
+test('a trace describes every message, and does not change the run', OPTIONS, async () => {
+  const lines = [];
+  const plain = await runScenario(HOST_OPERATOR_SCENARIO, 716);
+  const traced = await runScenario(HOST_OPERATOR_SCENARIO, 716, { trace: (line) => lines.push(line) });
+  expect(lines.filter((line) => line.includes('DRIVER_FAILED'))).toEqual([]);
+  expect(traced).toMatchObject({ breach: undefined, steps: plain.steps, simulatedMs: plain.simulatedMs });
+});
+
 const failingStarts = ['b', 'c'].map((whom) => action('failStart', { whom, forMs: 12_000 }));
 
 test.each([
