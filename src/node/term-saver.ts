@@ -24,9 +24,7 @@ export class TermSaver {
       await this.#log.save({ ...required, grantMs });
       this.#acceptsGrant = true;
     } catch (cause) {
-      // The built-in logs accept the field, and fail with a GraftError.
-      const isStorageFailure = cause instanceof GraftError || Object.hasOwn(constants.errno, errnoOf(cause) ?? '');
-      if (this.#acceptsGrant || isStorageFailure) throw cause;
+      if (this.#acceptsGrant || isStorageFailure(cause)) throw cause;
       await this.#log.save(required);
       this.#acceptsGrant ??= await this.#retry({ ...required, grantMs });
     }
@@ -45,4 +43,10 @@ export class TermSaver {
       return false;
     }
   }
+}
+
+/** The built-in logs accept the field, and fail with a `GraftError`. A user's log may wrap its database's rejection in one. */
+function isStorageFailure(error: unknown): boolean {
+  if (error instanceof GraftError) return !/grant_?ms/i.test(`${error.message} ${causeText(error.cause)}`);
+  return Object.hasOwn(constants.errno, errnoOf(error) ?? '');
 }

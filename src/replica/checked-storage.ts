@@ -1,6 +1,12 @@
 import { causeText, GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
-import type { LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
+import {
+  type LogEntry,
+  type LogIndex,
+  type LogRecord,
+  type LogSnapshot,
+  withHiddenGrant,
+} from '../core/replication/log.js';
 import type {
   LogPorts,
   LogStorage,
@@ -85,7 +91,7 @@ class CheckedLog implements StoredLog {
 
   write(write: number, records: readonly LogRecord[]): void {
     try {
-      const returned: unknown = this.#log.write(write, records);
+      const returned: unknown = this.#log.write(write, records.map(withHiddenGrant));
       if (isThenable(returned)) returned.then(undefined, this.#failed);
     } catch (cause) {
       // The records do not fit the storage's log, which is a bug in this library.

@@ -1,5 +1,6 @@
 // A TermLog may be the user's code, so what it returns is checked before the node votes by it.
 import { expect, test, vi } from 'vitest';
+import { GraftError } from '../../src/base/errors.js';
 import { TermSaver } from '../../src/node/term-saver.js';
 import { NEW_STATE } from '../../src/storage/vote-file/term-log.js';
 import { processWarnings, Sim } from './sim.js';
@@ -23,11 +24,15 @@ test.each(['5', 5n])('the term %o, as a database client returns it, is converted
   await vi.waitFor(() => expect(warnings.map(({ code }) => code)).toEqual(['LOG_READ_FAILED']));
 });
 
-test('a log that rejects grantMs, as a table without that column does, works with one warning', async () => {
+test.each([
+  new Error('no such column: grantMs'),
+  new GraftError('LOG_WRITE_FAILED', 'no such column: grant_ms'),
+  new GraftError('LOG_WRITE_FAILED', 'no such column', { cause: new Error('unknown argument grantMs') }),
+])('a log that rejects grantMs with %s works with one warning', async (error) => {
   const warnings = processWarnings();
   const rows = [];
   const save = async (state) => {
-    if ('grantMs' in state) throw new Error('no such column: grantMs');
+    if ('grantMs' in state) throw error;
     rows.push(state);
   };
   const { leader } = await new Sim(['a']).elect(() => ({ log: { ...logWith(NEW_STATE), save } }));

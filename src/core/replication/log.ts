@@ -22,7 +22,7 @@ export interface HardState {
   readonly votedFor: NodeId | undefined;
   /**
    * The duration of the longest lease grant that may be outstanding. The next start waits for it, even with shorter
-   * timings (rule 7, stickiness).
+   * timings (rule 7, stickiness). In a record that is passed to your own storage it is not enumerable: read it by name.
    */
   readonly grantMs?: number | undefined;
 }
@@ -48,6 +48,15 @@ export type LogRecord =
   | ({ readonly kind: 'entry' } & LogEntry)
   | { readonly kind: 'truncate'; readonly from: LogIndex }
   | { readonly kind: 'restart'; readonly next: LogIndex };
+
+/**
+ * A record as a user's storage receives it. One that passes whole records to a database would fail on a field for which it
+ * has no column, and a failed log write cannot be retried. So only a storage that reads `grantMs` by name sees it.
+ */
+export function withHiddenGrant(record: LogRecord): LogRecord {
+  if (record.kind !== 'hardState') return record;
+  return Object.defineProperty({ ...record }, 'grantMs', { enumerable: false });
+}
 
 /** The whole state after an entry. It replaces the entries up to that one. */
 export interface LogSnapshot {

@@ -4,7 +4,7 @@ import { GraftError } from '../../base/errors.js';
 import { parseNodeId } from '../../base/names.js';
 import { listOf } from '../../core/membership/roster.js';
 import type { SeatList } from '../../core/membership/seats.js';
-import type { LogIndex, LogRecord } from '../../core/replication/log.js';
+import { type LogIndex, type LogRecord, withHiddenGrant } from '../../core/replication/log.js';
 import { warn } from '../../runtime/warnings.js';
 import type { SuiteRunner } from '../driver-suite/suite.js';
 import { seededRng } from '../random.js';
@@ -197,14 +197,14 @@ export const STORAGE_CASES: readonly StorageCase[] = [
     title: 'a storage gets a warning unless it keeps the duration of lease grants',
     async run(subject) {
       let user = await LogUser.open(subject.storage);
-      await user.write({ kind: 'hardState', term: 1, votedFor: voter, grantMs: 3_000 });
+      await user.write(withHiddenGrant({ kind: 'hardState', term: 1, votedFor: voter, grantMs: 3_000 }));
       user = await reopened(user, subject);
       const { grantMs } = user.log.hardState;
       await user.log.close();
       if (grantMs === 3_000) return;
       const text =
         'the LogStorage drops grantMs from the hard state, so a restart with shorter timings can break a lease: ' +
-        'store it with term and vote';
+        'read record.grantMs, which is not enumerable, and store it with term and vote';
       warn(new GraftError('INVALID_OPTION', text));
     },
   },

@@ -395,3 +395,26 @@ test('a driver that throws while sending loses the messages, and is reported onc
   leader.beforeSending = undefined;
   expect([await world.settled(proposed), leader.errors]).toEqual([2, ['DRIVER_FAILED']]);
 });
+
+test('a storage that rejects unknown fields works, and one that reads grantMs gets it', async () => {
+  const { world, errors, fill, start, storageWith } = lone();
+  const grants = new Set();
+  const storage = storageWith((log) => {
+    const write = log.write.bind(log);
+    return {
+      write(number, records) {
+        for (const record of records.filter(({ kind }) => kind === 'hardState')) {
+          expect(Object.keys(record)).toEqual(['kind', 'term', 'votedFor']);
+        }
+        grants.add(log.hardState.grantMs);
+        write(number, records);
+      },
+    };
+  });
+  await fill({ storage });
+  grants.clear();
+  const replica = await start({ storage });
+  expect(await world.settled(replica.read(count))).toBe(3);
+  expect([...grants]).toEqual([500]);
+  expect(errors).toEqual([]);
+});
