@@ -37,7 +37,7 @@ export async function removeHosts(client: ClusterClient, ids: readonly string[],
     if (remaining.length === 0) return 'done';
     // A leader that has just restarted may not have applied the removal yet.
     if (replica?.appliedIndex !== replica?.lastIndex) return undefined;
-    const text = `the removal of ${remaining.join(', ')} has been cancelled by adding the host again`;
+    const text = `the removal of ${remaining.join(', ')} has been cancelled by adding the host again, or because no other voting host would have remained`;
     return fail(hasBegun ? new GraftError('OUTCOME_UNKNOWN', text) : before?.error);
   };
   // Thrown from a poll, the error of the request could be taken for a transient one.
