@@ -1,4 +1,5 @@
 import { constants } from 'node:os';
+import { inspect } from 'node:util';
 import { causeText, GraftError } from '../base/errors.js';
 import { warn } from '../runtime/warnings.js';
 import { errnoOf } from '../storage/files/file-system.js';
@@ -47,6 +48,6 @@ export class TermSaver {
 
 /** The built-in logs accept the field, and fail with a `GraftError`. A user's log may wrap its database's rejection in one. */
 function isStorageFailure(error: unknown): boolean {
-  if (error instanceof GraftError) return !/grant_?ms/i.test(`${error.message} ${causeText(error.cause)}`);
+  if (error instanceof GraftError) return !/grant_?ms/i.test(inspect(error, { depth: 5 }));
   return Object.hasOwn(constants.errno, errnoOf(error) ?? '');
 }

@@ -1,6 +1,7 @@
 import { causeText, GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import {
+  hardStateOf,
   type LogEntry,
   type LogIndex,
   type LogRecord,
@@ -66,7 +67,8 @@ class CheckedLog implements StoredLog {
   }
 
   get hardState(): StoredLog['hardState'] {
-    return this.#log.hardState;
+    // It may be a record that was written, whose `grantMs` would not survive being spread.
+    return hardStateOf(this.#log.hardState);
   }
 
   get voters(): StoredLog['voters'] {

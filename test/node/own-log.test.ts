@@ -28,6 +28,9 @@ test.each([
   new Error('no such column: grantMs'),
   new GraftError('LOG_WRITE_FAILED', 'no such column: grant_ms'),
   new GraftError('LOG_WRITE_FAILED', 'no such column', { cause: new Error('unknown argument grantMs') }),
+  new GraftError('LOG_WRITE_FAILED', 'no such column', {
+    cause: new Error('query', { cause: { message: 'grantMs' } }),
+  }),
 ])('a log that rejects grantMs with %s works with one warning', async (error) => {
   const warnings = processWarnings();
   const rows = [];

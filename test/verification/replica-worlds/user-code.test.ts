@@ -2,6 +2,7 @@
 // acknowledged, and must not be reported as INTERNAL.
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
+import { withHiddenGrant } from '../../../src/core/replication/log.js';
 import { Replica } from '../../../src/host/index.js';
 import { ApplyQueue } from '../../../src/replica/apply-queue.js';
 import { Reads } from '../../../src/replica/reads.js';
@@ -417,4 +418,16 @@ test('a storage that rejects unknown fields works, and one that reads grantMs ge
   expect(await world.settled(replica.read(count))).toBe(3);
   expect([...grants]).toEqual([500]);
   expect(errors).toEqual([]);
+});
+
+test('a longer grant is waited out if the storage returns the record that it was given as its hard state', async () => {
+  const { world, fill, start, storageWith } = lone();
+  await fill();
+  const storage = storageWith((log) => ({
+    hardState: withHiddenGrant({ kind: 'hardState', ...log.hardState, grantMs: 5_000 }),
+  }));
+  const startMs = world.clock.nowMs();
+  const replica = await start({ storage });
+  await world.settled(replica.propose('four'));
+  expect(world.clock.nowMs() - startMs).toBeGreaterThanOrEqual(5_000);
 });
