@@ -4,7 +4,7 @@ import { describe, isNodeId, type NodeId } from '../base/names.js';
 import type { Listing } from '../core/host/catalogue-records.js';
 import { hasEnded, leavesNoQuorum, type StopConfirmation, voterSetsOf } from '../core/host/stop-confirmations.js';
 import { Permits } from '../runtime/concurrency.js';
-import { onAbort, sleepUnlessAborted, untilAborted } from '../runtime/timeouts.js';
+import { onAbort, untilAborted } from '../runtime/timeouts.js';
 import { closedDuring, type HostParts, settlingMs } from './host-parts.js';
 import { type HostRequests, notRun, UNKNOWN_KIND } from './host-requests.js';
 import type { RemoveOptions } from './options.js';
@@ -58,7 +58,9 @@ export class RemovalConfirmations<Group> {
         else if (outcome.kind === 'notRun' && outcome.reason === UNKNOWN_KIND) outdated.add(id);
         if (isOver()) done.abort('done');
         if (isExcused(id) || confirmation?.hasGrants === false) return;
-        await sleepUnlessAborted(clock, RETRY_AFTER_MS, done.signal);
+        // Unlike a plain timer, this wait also ends when the host closes. It rejects only when `done` aborts.
+        const backoff = { timeoutMs: RETRY_AFTER_MS, signal: done.signal };
+        await reconciler.until(removed.name, () => false, backoff).catch(() => undefined);
       } while (!done.signal.aborted && !reconciler.isStopped && clock.nowMs() < endsAtMs(id));
     };
     signal?.throwIfAborted();

@@ -15,7 +15,8 @@ const OPTIONS = { timeout: 120_000 };
 afterEach(() => vi.restoreAllMocks());
 
 // In 4194 and 5725 a host is removed before the catalogue has version 2, and in 4853 a host closes while it compacts the catalogue.
-test.each([1, 2, 4_194, 4_853, 5_725])('hosts survive a careless operator: seed %i', OPTIONS, async (seed) => {
+// In 8205 a host closes while it retries a request to confirm a removal.
+test.each([1, 2, 4_194, 4_853, 5_725, 8_205])('hosts survive a careless operator: seed %i', OPTIONS, async (seed) => {
   const report = await runScenario(HOST_OPERATOR_SCENARIO, seed);
   expect(report.breach && describeRun(HOST_OPERATOR_SCENARIO, report, { command })).toBeUndefined();
 });
