@@ -5,7 +5,19 @@
 // unnoticed, because `afterMs` advances only by starting a run or by a step that names what it skips. Neither depends on
 // clocks agreeing.
 import type { Term } from './messages.js';
-import type { RunStatus, ScheduleGap, SchedulePolicy, ScheduleRecord, Timetable } from './schedule.js';
+import { continueLastRun, withOutcome, withStart } from './run-rules.js';
+import {
+  MAX_SKEW_MS,
+  type RunStatus,
+  revised,
+  type ScheduleGap,
+  type SchedulePolicy,
+  type ScheduleRecord,
+  type ScheduleStep,
+  type SkippedRuns,
+  type Timetable,
+  unlessFuture,
+} from './schedule.js';
 
 export interface ScheduleLeader {
   readonly token: Term;
@@ -13,45 +25,11 @@ export interface ScheduleLeader {
   readonly policy: SchedulePolicy;
 }
 
-/** The runs from `firstMs` up to, but not including, `beforeMs`. */
-export interface SkippedRuns {
-  readonly firstMs: number;
-  readonly beforeMs: number;
-  /**
-   * `tooLate`: `catchUpMs` has excluded some of them. `superseded`: only the latest run is made up. `unplanned`: the
-   * previous leader did not find these times in the same pattern.
-   */
-  readonly reason: 'tooLate' | 'superseded' | 'unplanned';
-}
-
-export type ScheduleStep =
-  /** Write `record`. If `run` is given and the write succeeds, run the job. */
-  | {
-      readonly kind: 'write';
-      readonly record: ScheduleRecord;
-      readonly run?: RunStatus;
-      readonly skipped?: SkippedRuns | undefined;
-      readonly abandoned?: RunStatus;
-    }
-  | { readonly kind: 'wait'; readonly untilMs: number }
-  /** The record was written with a higher token. */
-  | { readonly kind: 'fenced'; readonly token: Term }
-  /** The record was written by a clock far ahead of this one. */
-  | { readonly kind: 'ahead'; readonly afterMs: number };
-
-export type RunOutcome =
-  | { readonly state: 'finished' | 'interrupted' }
-  | { readonly state: 'failed'; readonly error: string };
-
-/** A smaller difference between wall clocks only delays a run, and is not worth a report. */
-const MAX_SKEW_MS = 60_000;
 const OVERDUE_MS = 60_000;
-/** The backoff stops doubling here. */
-const MAX_RETRY_DELAY_MS = 3_600_000;
 /** Shorter skips are routine with `missed: 'latest'`, and would push the gap of a wrong date out of the record. */
 const MIN_GAP_MS = 3_600_000;
 const MAX_GAPS = 4;
-export const MAX_RUN_REQUESTS = 8;
+const MAX_RUN_REQUESTS = 8;
 
 /**
  * Decides what the leader does next. It has no job running, so a run that the record shows as running was interrupted.
@@ -82,7 +60,7 @@ export function nextScheduleStep(
   // Manual and scheduled runs alternate, so that neither a catch-up nor a stream of requests starves the other.
   if (requestedMs !== undefined && !(isDue && last?.isManual)) {
     const run: RunStatus = { atMs: requestedMs, attempt: 1, state: 'running', isManual: true };
-    return { kind: 'write', record: revised(record, { last: run, requestedMs: undefined, failures: undefined }), run };
+    return { kind: 'write', record: withStart({ ...record, requestedMs: undefined }, run, leader.policy, wallMs), run };
   }
   if (cursorMs > wallMs + MAX_SKEW_MS) return { kind: 'ahead', afterMs: cursorMs };
   if (isDue) return startDue(record, leader, nextMs, wallMs);
@@ -97,7 +75,11 @@ function hasPatternOf(record: ScheduleRecord, { pattern, timezone }: Timetable):
 }
 
 /** Writes this leader's token and pattern, and marks a running run as interrupted. */
-function adoptRecord(record: ScheduleRecord, { token, timetable }: ScheduleLeader, wallMs: number): ScheduleStep {
+function adoptRecord(
+  record: ScheduleRecord,
+  { token, timetable, policy }: ScheduleLeader,
+  wallMs: number,
+): ScheduleStep {
   const { pattern, timezone } = timetable;
   const cursorMs = cursorOf(record, wallMs);
   const firstMs = timetable.next(cursorMs);
@@ -108,37 +90,15 @@ function adoptRecord(record: ScheduleRecord, { token, timetable }: ScheduleLeade
   // would make up every hour since the last run.
   const fromMs =
     isEdited || isReadDifferently ? Math.max(cursorMs, Math.min(wallMs, (record.nextMs ?? wallMs + 1) - 1)) : cursorMs;
-  const last: RunStatus | undefined =
-    record.last?.state === 'running' ? { ...record.last, state: 'interrupted' } : record.last;
-  const adopted = revised(withCursor(record, timetable, { toMs: fromMs, wallMs }), { token, pattern, timezone, last });
+  const moved = { ...withCursor(record, timetable, { toMs: fromMs, wallMs }), token, pattern, timezone };
+  const adopted =
+    record.last?.state === 'running'
+      ? withOutcome(moved, { state: 'interrupted' }, policy, wallMs)
+      : revised(moved, {});
   if (isEdited || firstMs === undefined || firstMs > fromMs) return { kind: 'write', record: adopted };
   // Only the operator can tell whether the predecessor has lost these runs, or has done their work at another hour.
   const skipped: SkippedRuns = { firstMs, beforeMs: adopted.nextMs ?? wallMs, reason: 'unplanned' };
   return { kind: 'write', record: { ...adopted, lastSkipMs: wallMs }, skipped };
-}
-
-/** Repeats, retries or abandons the last run. Later runs wait for it, so that they stay in order. */
-function continueLastRun(record: ScheduleRecord, policy: SchedulePolicy, wallMs: number): ScheduleStep | undefined {
-  const { last, retryAtMs, failures = 0 } = record;
-  if (last === undefined || (last.state !== 'interrupted' && retryAtMs === undefined)) return undefined;
-  if (retryAtMs === undefined && last.attempt - failures >= policy.maxAttempts) {
-    const abandoned: RunStatus = { ...last, state: 'abandoned' };
-    return { kind: 'write', record: revised(record, { last: abandoned, lastSkipMs: wallMs }), abandoned };
-  }
-  // A retry that is further away than its whole backoff was dated by a clock that was ahead.
-  if (
-    retryAtMs !== undefined &&
-    wallMs < retryAtMs &&
-    retryAtMs - wallMs <= backoffMs(policy, failures) + MAX_SKEW_MS
-  ) {
-    return { kind: 'wait', untilMs: retryAtMs };
-  }
-  const run: RunStatus = { ...last, attempt: last.attempt + 1, state: 'running' };
-  return { kind: 'write', record: revised(record, { last: run, retryAtMs: undefined }), run };
-}
-
-function backoffMs({ retryDelayMs }: SchedulePolicy, failures: number): number {
-  return Math.max(retryDelayMs, Math.min(retryDelayMs * 2 ** (failures - 1), MAX_RETRY_DELAY_MS));
 }
 
 function startDue(record: ScheduleRecord, leader: ScheduleLeader, firstMs: number, wallMs: number): ScheduleStep {
@@ -157,7 +117,7 @@ function startDue(record: ScheduleRecord, leader: ScheduleLeader, firstMs: numbe
   const skipped: SkippedRuns | undefined =
     atMs > firstMs ? { firstMs, beforeMs: atMs, reason: isTooLate ? 'tooLate' : 'superseded' } : undefined;
   const moved = withCursor(record, timetable, { toMs: atMs, wallMs, skipped });
-  return { kind: 'write', record: revised(moved, { last: run, failures: undefined, lastSkipMs }), run, skipped };
+  return { kind: 'write', record: withStart({ ...moved, lastSkipMs }, run, policy, wallMs), run, skipped };
 }
 
 /** Bisects, since listing a week of runs of every second would block the event loop for minutes. */
@@ -218,39 +178,24 @@ function withCursor(
   };
 }
 
-/** An event that a wrong clock has dated in the future would look recent to an alert for months. */
-export function unlessFuture(atMs: number | undefined, wallMs: number): number | undefined {
-  return atMs !== undefined && atMs <= wallMs + MAX_SKEW_MS ? atMs : undefined;
-}
-
-// ---------------------------------------------------------------- outcomes and requests
-
-/** The record after the attempt that it shows as running has ended at `wallMs`. */
-export function withOutcome(
-  record: ScheduleRecord,
-  outcome: RunOutcome,
-  policy: SchedulePolicy,
-  wallMs: number,
-): ScheduleRecord {
-  const last = record.last && { ...record.last, state: outcome.state };
-  const ended = revised(record, { last, lastSkipMs: unlessFuture(record.lastSkipMs, wallMs) });
-  if (outcome.state === 'finished') return { ...ended, error: undefined, failures: undefined, lastSuccessMs: wallMs };
-  if (outcome.state !== 'failed') return ended;
-  const failures = (record.failures ?? 0) + 1;
-  if (failures > policy.retries) return { ...ended, error: outcome.error };
-  return { ...ended, error: outcome.error, failures, retryAtMs: wallMs + backoffMs(policy, failures) };
-}
+// ---------------------------------------------------------------- requests
 
 /**
- * Records a request for a manual run. If a failed run is waiting for its retry, that retry is brought forward instead:
+ * Merges requests into one manual run. If a failed run is waiting for its retry, that retry is brought forward instead:
  * an operator who has repaired the mail server wants one report, not two.
- * @returns the record to write, also for a known `id`, since only a write proves that a read was current.
+ * @returns the record to write, also for known `ids`, since only a write proves that a read was current.
  */
-export function withRequest(record: ScheduleRecord, id: string, timetable: Timetable, wallMs: number): ScheduleRecord {
-  if (record.requests?.some(([each]) => each === id)) return revised(record, {});
+export function withRequests(
+  record: ScheduleRecord,
+  ids: readonly string[],
+  timetable: Timetable,
+  wallMs: number,
+): ScheduleRecord {
+  const added = ids.filter((id) => !record.requests?.some(([each]) => each === id));
+  if (added.length === 0) return revised(record, {});
   const retried = record.retryAtMs === undefined ? undefined : record.last;
   const atMs = retried?.atMs ?? record.requestedMs ?? unusedTime(record, timetable, wallMs);
-  const requests = [...(record.requests ?? []), [id, atMs] as const].slice(-MAX_RUN_REQUESTS);
+  const requests = [...(record.requests ?? []), ...added.map((id) => [id, atMs] as const)].slice(-MAX_RUN_REQUESTS);
   const change = retried === undefined ? { requestedMs: atMs } : { retryAtMs: wallMs };
   return revised(record, { ...change, requests });
 }
@@ -261,12 +206,8 @@ function unusedTime({ last }: ScheduleRecord, timetable: Timetable, wallMs: numb
   return timetable.next(atMs - 1) === atMs ? atMs + 1 : atMs;
 }
 
-/** For how long a run or a retry has been due without starting, if that is long enough to be a problem. */
-export function overdueMsOf({ nextMs, retryAtMs, requestedMs }: ScheduleRecord, wallMs: number): number | undefined {
-  const lateMs = wallMs - Math.min(nextMs ?? wallMs, retryAtMs ?? wallMs, requestedMs ?? wallMs);
+/** For how long a scheduled run or a retry has been due without starting, if that is long enough to be a problem. */
+export function overdueMsOf({ nextMs, retryAtMs }: ScheduleRecord, wallMs: number): number | undefined {
+  const lateMs = wallMs - Math.min(nextMs ?? wallMs, retryAtMs ?? wallMs);
   return lateMs >= OVERDUE_MS ? lateMs : undefined;
-}
-
-function revised(record: ScheduleRecord, changes: Partial<ScheduleRecord>): ScheduleRecord {
-  return { ...record, ...changes, version: record.version + 1 };
 }

@@ -1,4 +1,4 @@
-// The status and the stored record of a schedule. schedule-rules.ts decides how the record changes.
+// The status and the stored record of a schedule. schedule-rules.ts and run-rules.ts decide how the record changes.
 
 import { fieldsOf, isCount, tryParseJson } from './json.js';
 import type { Term } from './messages.js';
@@ -8,7 +8,7 @@ const RUN_STATES = ['running', 'finished', 'failed', 'interrupted', 'abandoned']
 
 /**
  * `failed`: the job threw or timed out. `interrupted`: its leader stopped or was lost before the end was recorded. `abandoned`: it
- * was interrupted, and is not repeated.
+ * was interrupted or waiting for a retry, and is not started again.
  */
 export type RunState = (typeof RUN_STATES)[number];
 
@@ -39,7 +39,7 @@ export interface ScheduleStatus {
   readonly lastSkipMs?: number | undefined;
   /** Why the last attempt that ended has failed, in at most 200 characters. A successful run clears it. */
   readonly error?: string | undefined;
-  /** When the failed run in `last` is retried, in milliseconds since 1970. Absent if it has no retry left. */
+  /** When the backoff of the run in `last` ends, in milliseconds since 1970. Absent if it has no retry left. */
   readonly retryAtMs?: number | undefined;
   /** For how long a run has been due without starting. Absent while that is less than a minute. */
   readonly overdueMs?: number | undefined;
@@ -70,6 +70,13 @@ export interface ScheduleRecord {
   readonly error?: string | undefined;
   readonly lastSuccessMs?: number | undefined;
   readonly lastSkipMs?: number | undefined;
+  // Release 0.4 does the same with these.
+  /** How many attempts in a row, of any run, were interrupted without a planned handover. */
+  readonly crashes?: number | undefined;
+  /** No attempt starts before this time, because of `crashes`. */
+  readonly resumeAtMs?: number | undefined;
+  /** When an attempt of `last` was last known to be running, if that was long after its scheduled time. */
+  readonly activeMs?: number | undefined;
 }
 
 /** No scheduled run strictly between these two times has ever been started. Gaps are disjoint, and end by `afterMs`. */
@@ -88,6 +95,8 @@ export interface SchedulePolicy {
   readonly isLatestOnly: boolean;
   /** A run that is at least this late is skipped. */
   readonly catchUpMs: number;
+  /** A run is abandoned when its retry or repetition is at least this late. */
+  readonly repeatWithinMs: number;
   /** A run is abandoned when it has been interrupted this often. */
   readonly maxAttempts: number;
   /** How often a failed run is retried. */
@@ -96,6 +105,50 @@ export interface SchedulePolicy {
   readonly retryDelayMs: number;
   /** For each attempt. */
   readonly timeoutMs: number | undefined;
+}
+
+/** The runs from `firstMs` up to, but not including, `beforeMs`. */
+export interface SkippedRuns {
+  readonly firstMs: number;
+  readonly beforeMs: number;
+  /**
+   * `tooLate`: `catchUpMs` has excluded some of them. `superseded`: only the latest run is made up. `unplanned`: the
+   * previous leader did not find these times in the same pattern.
+   */
+  readonly reason: 'tooLate' | 'superseded' | 'unplanned';
+}
+
+export interface AbandonedRun {
+  readonly run: RunStatus;
+  /** Otherwise it has no attempt left. */
+  readonly isTooLate: boolean;
+}
+
+export type ScheduleStep =
+  /** Write `record`. If `run` is given and the write succeeds, run the job. */
+  | {
+      readonly kind: 'write';
+      readonly record: ScheduleRecord;
+      readonly run?: RunStatus;
+      readonly skipped?: SkippedRuns | undefined;
+      readonly abandoned?: AbandonedRun;
+    }
+  | { readonly kind: 'wait'; readonly untilMs: number }
+  /** The record was written with a higher token. */
+  | { readonly kind: 'fenced'; readonly token: Term }
+  /** The record was written by a clock far ahead of this one. */
+  | { readonly kind: 'ahead'; readonly afterMs: number };
+
+/** A smaller difference between wall clocks only delays a run, and is not worth a report. */
+export const MAX_SKEW_MS = 60_000;
+
+/** An event that a wrong clock has dated in the future would look recent to an alert for months. */
+export function unlessFuture(atMs: number | undefined, wallMs: number): number | undefined {
+  return atMs !== undefined && atMs <= wallMs + MAX_SKEW_MS ? atMs : undefined;
+}
+
+export function revised(record: ScheduleRecord, changes: Partial<ScheduleRecord>): ScheduleRecord {
+  return { ...record, ...changes, version: record.version + 1 };
 }
 
 export function encodeScheduleRecord(record: ScheduleRecord): string {
@@ -127,6 +180,9 @@ export function parseScheduleRecord(text: string): ScheduleRecord | undefined {
     error: typeof error === 'string' ? shortLine(error) : undefined,
     lastSuccessMs: time('lastSuccessMs'),
     lastSkipMs: time('lastSkipMs'),
+    crashes: isCount(fields['crashes']) ? fields['crashes'] : undefined,
+    resumeAtMs: time('resumeAtMs'),
+    activeMs: time('activeMs'),
   };
 }
 

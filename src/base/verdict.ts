@@ -65,6 +65,10 @@ export function scheduleFinding(
   if (overdueMs !== undefined) {
     return degraded('scheduleOverdue', name, `schedule ${name} is overdue, ${overdueCause(schedule)}${lastError}`);
   }
+  if (last?.state === 'abandoned') {
+    const text = `schedule ${name} has abandoned its last run: check what is left undone, and trigger it`;
+    return degraded('scheduleFailed', name, text + lastError);
+  }
   if (error === undefined && last?.state !== 'failed') return undefined;
   const isRetried = retryAtMs !== undefined || (last?.state === 'running' && last.attempt > 1);
   // A leader of release 0.3 does not report the error.

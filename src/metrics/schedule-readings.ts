@@ -89,6 +89,7 @@ class FailureHistory {
     if (error !== undefined) this.#firstFailing ??= status;
     if (last?.state === 'failed' && retryAtMs === undefined) return true;
     if (last === undefined || error === undefined) return false;
+    if (last.state === 'abandoned') return true;
     // If the next run starts as soon as one has failed, no scrape sees the final failure itself. It shows as an error
     // during a first attempt, or as an error that has outlasted a run.
     return (last.attempt === 1 && last.state !== 'failed') || last.atMs !== this.#firstFailing?.last?.atMs;

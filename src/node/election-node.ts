@@ -9,6 +9,7 @@ import type { State } from '../base/states.js';
 import type { Settings } from '../core/election/options.js';
 import type { Listener } from '../runtime/events.js';
 import type { CronLike } from '../runtime/schedule/cron.js';
+import { FailureHandover } from '../runtime/schedule/failure-handover.js';
 import type { ScheduledJob, ScheduleOptions } from '../runtime/schedule/options.js';
 import { Schedules, type TriggerOptions } from '../runtime/schedule/schedules.js';
 import { checkWaiting, untilAborted, WAITING_GROUPS, type Waiting, type WaitingGroups } from '../runtime/timeouts.js';
@@ -151,12 +152,14 @@ export class NodeApi implements ElectionNode {
   constructor(backend: NodeBackend) {
     this.id = backend.settings.id;
     this.#backend = backend;
+    const handover = new FailureHandover('shared', () => this.transfer());
     this.#schedules = new Schedules({
       reporter: backend.reporter,
       drainTimeoutMs: backend.leaderTasks.drainTimeoutMs,
       timers: backend.leaderTasks.timers,
       closing: () => backend.closing,
       lead: (_name, work, options) => this.lead(work, options),
+      handoverFor: () => handover,
     });
   }
 

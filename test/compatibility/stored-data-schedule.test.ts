@@ -18,3 +18,15 @@ test('a schedule record of release 0.4 keeps its retry, its manual run, its gap 
   await stage.until(301);
   expect([stage.started, leader.codes]).toEqual([[200, 201, 300], []]);
 });
+
+test('a schedule record of release 0.5 keeps its crashes, their backoff and the time of its last activity', async () => {
+  const stage = new Stage();
+  stage.store.text = readFileSync(new URL('../fixtures/stored-schedule-crashes/record.json', import.meta.url), 'utf8');
+  stage.lastTerm = 3;
+  await stage.until(460);
+  const leader = stage.start({ pattern: every(300), catchUpMs: 100_000 }).elect();
+  await stage.until(479);
+  expect([stage.started, stage.store.record.crashes]).toEqual([[], 2]);
+  await stage.until(481);
+  expect(leader.status.last).toEqual({ atMs: EPOCH_MS + 300_000, attempt: 3, state: 'finished' });
+});

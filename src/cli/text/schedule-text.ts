@@ -47,11 +47,12 @@ function stateOf(schedule: ScheduleStatus): StateView {
   if (scheduleFinding(schedule) === undefined) {
     // Only the leader of a schedule knows its runs.
     if (last === undefined && nextMs === undefined) return { tone: 'unseen', text: 'unknown' };
-    if (last?.state === 'abandoned' || last?.state === 'interrupted') return { tone: 'warn', text: last.state };
+    if (last?.state === 'interrupted') return { tone: 'warn', text: last.state };
     return { tone: 'good', text: 'ok' };
   }
   const parts = [
     ...(problem === undefined ? [] : ['blocked']),
+    ...(last?.state === 'abandoned' ? [last.state] : []),
     ...(overdueMs === undefined ? [] : [`overdue by ${elapsed(overdueMs)}`]),
     ...(retryAtMs === undefined ? [] : [`retry at ${secondText(retryAtMs)}`]),
   ];

@@ -24,6 +24,7 @@ import type { MemberElectionStatus, MemberStatus } from '../../core/pool/status.
 import type { Listener } from '../../runtime/events.js';
 import { Reporter } from '../../runtime/reporter.js';
 import type { CronLike } from '../../runtime/schedule/cron.js';
+import { FailureHandover } from '../../runtime/schedule/failure-handover.js';
 import type { ScheduledJob, ScheduleOptions } from '../../runtime/schedule/options.js';
 import { Schedules } from '../../runtime/schedule/schedules.js';
 import { checkWaiting, untilAborted, type Waiting } from '../../runtime/timeouts.js';
@@ -163,6 +164,7 @@ export class Pool implements AsyncDisposable {
       store: this.#member.scheduleStore,
       closing: () => this.#closing,
       lead: (name, work, options) => this.lead(name, work, options),
+      handoverFor: (name) => new FailureHandover('own', () => this.stepDown(name)),
     });
     const { report } = this.#reporter;
     this.#works = new WorkRegistry({ member: this.#member, drainTimeoutMs, report, nowMs: () => clock.nowMs() });

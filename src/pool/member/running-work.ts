@@ -21,6 +21,11 @@ interface OverdueRuns {
   readonly election: ElectionName;
   readonly sinceMs: number;
   count: number;
+  /**
+   * How many of them are scheduled jobs. These are no failure by themselves: either their scheduler is overdue too, or it has
+   * given them up and continues without them. Only a drain still waits for them.
+   */
+  jobs: number;
 }
 
 /**
@@ -49,7 +54,7 @@ export class RunningWork {
   }
 
   /** Registers a run, and returns the function to call when it has returned. */
-  add(election: ElectionName, lost: AbortSignal | undefined): () => void {
+  add(election: ElectionName, lost: AbortSignal | undefined, kind: 'work' | 'job' = 'work'): () => void {
     const run = { election };
     this.#runs.add(run);
     if (this.#isDraining) this.#onChange();
@@ -58,11 +63,13 @@ export class RunningWork {
       this.#runs.delete(run);
       overdue = this.#overdueRunsOf(election);
       overdue.count += 1;
+      if (kind === 'job') overdue.jobs += 1;
       this.#onChange();
     });
     return () => {
       stopListening();
       this.#runs.delete(run);
+      if (overdue !== undefined && kind === 'job') overdue.jobs -= 1;
       if (overdue !== undefined && --overdue.count === 0) this.#overdue.delete(overdue.election);
       if (overdue !== undefined || this.#isDraining) this.#onChange();
       if (this.#isIdle) this.#endWait();
@@ -74,7 +81,7 @@ export class RunningWork {
     // The scheduler rejects invalid arguments.
     if (typeof job !== 'function' || !isElectionName(schedule)) return job;
     return async (run) => {
-      const returned = this.add(schedule, run.lost);
+      const returned = this.add(schedule, run.lost, 'job');
       try {
         await job(run);
       } finally {
@@ -127,12 +134,10 @@ export class RunningWork {
       }
     }
     const nowMs = this.#clock.nowMs();
-    return [...listed].map((election) => ({
-      election,
-      error: UNFINISHED_WORK,
-      agoMs: Math.floor(nowMs - (this.#overdue.get(election)?.sinceMs ?? nowMs)),
-      isFailing: this.#overdue.has(election),
-    }));
+    return [...listed].map((election) => {
+      const { sinceMs = nowMs, count = 0, jobs = 0 } = this.#overdue.get(election) ?? {};
+      return { election, error: UNFINISHED_WORK, agoMs: Math.floor(nowMs - sinceMs), isFailing: count > jobs };
+    });
   }
 
   get #isIdle(): boolean {
@@ -142,7 +147,7 @@ export class RunningWork {
   /** Beyond the limit a run counts toward the oldest election, so that a drain still waits for it. */
   #overdueRunsOf(election: ElectionName): OverdueRuns {
     const [oldest] = this.#overdue.size < MAX_OVERDUE_ELECTIONS ? [] : this.#overdue.values();
-    const runs = this.#overdue.get(election) ?? oldest ?? { election, sinceMs: this.#clock.nowMs(), count: 0 };
+    const runs = this.#overdue.get(election) ?? oldest ?? { election, sinceMs: this.#clock.nowMs(), count: 0, jobs: 0 };
     this.#overdue.set(runs.election, runs);
     return runs;
   }

@@ -65,8 +65,8 @@ export interface ScheduleOptions extends Waiting {
    */
   readonly missed?: 'all' | 'latest' | 'skip' | undefined;
   /**
-   * A run that is this late is not made up, and is reported as `RUN_SKIPPED`. From 1000 to `Infinity`. Default seven
-   * days.
+   * A run that is this late is not made up, and is reported as `RUN_SKIPPED`. The same limit applies to a retry from
+   * its due time, and to a repetition from the interruption. From 1000 to `Infinity`. Default seven days.
    */
   readonly catchUpMs?: number | undefined;
   /** What happens to a run whose end was not recorded. Default `repeat`. */
@@ -100,6 +100,8 @@ export const DEFAULT_MAX_ATTEMPTS = 10;
 export const DEFAULT_RETRY_DELAY_MS = 10_000;
 /** With `missed: 'skip'`, a run still starts this late, since no timer or store is punctual. */
 const ON_TIME_MS = 10_000;
+/** With `missed: 'skip'`, a run that has begun is still repeated after a restart or failover of this length. */
+const REPEAT_WITHIN_MS = 3_600_000;
 const MAX_PATTERN_LENGTH = 256;
 
 export const SCHEDULE_STORE: OptionRule = withMethods(
@@ -146,6 +148,7 @@ export function parseScheduleCall({ name, pattern, job, options }: ScheduleCall)
   return {
     isLatestOnly: missed !== 'all',
     catchUpMs: missed === 'skip' ? ON_TIME_MS : Math.ceil(catchUpMs ?? DEFAULT_CATCH_UP_MS),
+    repeatWithinMs: missed === 'skip' ? REPEAT_WITHIN_MS : Math.ceil(catchUpMs ?? DEFAULT_CATCH_UP_MS),
     maxAttempts: interrupted === 'skip' ? 1 : (maxAttempts ?? DEFAULT_MAX_ATTEMPTS),
     retries: retries ?? 0,
     retryDelayMs: Math.ceil(retryDelayMs ?? DEFAULT_RETRY_DELAY_MS),

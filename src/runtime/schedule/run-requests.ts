@@ -1,13 +1,13 @@
 import { GraftError } from '../../base/errors.js';
 import type { ScheduleRecord } from '../../base/schedule.js';
-import { MAX_RUN_REQUESTS } from '../../base/schedule-rules.js';
 import type { Timers } from '../clock.js';
 import { deferred } from '../deferred.js';
 
 const TIMEOUT_MS = 10_000;
+const MAX_PENDING = 1_000;
 const MAX_REMEMBERED = 1_000;
 
-export interface RunRequest {
+interface RunRequest {
   readonly id: string;
   /** Set once a write has carried it. From then on it may be in the store. */
   isSent: boolean;
@@ -28,8 +28,14 @@ export class RunRequests {
     this.#timers = timers;
   }
 
-  get first(): RunRequest | undefined {
-    return this.#pending.values().next().value;
+  get isEmpty(): boolean {
+    return this.#pending.size === 0;
+  }
+
+  /** Returns the ids for a write that is about to be sent. */
+  send(): readonly string[] {
+    for (const request of this.#pending.values()) request.isSent = true;
+    return [...this.#pending.keys()];
   }
 
   /** Resolves with the `scheduledAt` of the run. */
@@ -38,8 +44,8 @@ export class RunRequests {
     if (recordedMs !== undefined) return new Date(recordedMs);
     const known = this.#pending.get(id);
     if (known !== undefined) return await known.result;
-    if (this.#pending.size >= MAX_RUN_REQUESTS) {
-      throw new GraftError('BUSY', `schedule ${this.#name} is recording ${MAX_RUN_REQUESTS} requests: try again later`);
+    if (this.#pending.size >= MAX_PENDING) {
+      throw new GraftError('BUSY', `schedule ${this.#name} is recording ${MAX_PENDING} requests: try again later`);
     }
     const { promise: result, resolve, reject } = deferred<Date>();
     const settle: RunRequest['settle'] = (outcome) =>
@@ -57,7 +63,11 @@ export class RunRequests {
 
   /** Confirms the requests in a record that has just been written, including those of earlier leaders. */
   accept({ requests = [] }: ScheduleRecord): void {
-    for (const [id, atMs] of requests) {
+    // Requests that were sent together share one run, although the record keeps only the last few ids.
+    const sent = [...this.#pending.values()].filter(({ isSent }) => isSent);
+    const mergedMs = requests.findLast(([id]) => this.#pending.get(id)?.isSent)?.[1];
+    const merged = mergedMs === undefined ? [] : sent.map(({ id }) => [id, mergedMs] as const);
+    for (const [id, atMs] of new Map([...merged, ...requests])) {
       this.#recorded.set(id, atMs);
       this.#pending.get(id)?.settle(new Date(atMs));
       this.#pending.delete(id);

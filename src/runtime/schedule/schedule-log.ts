@@ -1,7 +1,14 @@
 import { causeText, GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import type { RunStatus, SchedulePolicy, ScheduleRecord, Timetable } from '../../base/schedule.js';
-import { activeGap, overdueMsOf, type SkippedRuns } from '../../base/schedule-rules.js';
+import type {
+  AbandonedRun,
+  RunStatus,
+  SchedulePolicy,
+  ScheduleRecord,
+  SkippedRuns,
+  Timetable,
+} from '../../base/schedule.js';
+import { activeGap, overdueMsOf } from '../../base/schedule-rules.js';
 import type { Reporter } from '../reporter.js';
 import type { AttemptEnd } from './job-attempt.js';
 import { DATE_SETTLE_MS } from './steady-date.js';
@@ -21,6 +28,7 @@ export interface ScheduleLogOptions {
 export class ScheduleLog {
   readonly #options: ScheduleLogOptions;
   readonly #warned = new Set<'catchUp' | 'overdue' | 'gap'>();
+  #warnedResumeMs: number | undefined;
 
   constructor(options: ScheduleLogOptions) {
     this.#options = options;
@@ -56,8 +64,11 @@ export class ScheduleLog {
     }
   }
 
-  abandoned(run: RunStatus): void {
-    const text = `${this.#subject(run)} was interrupted in attempt ${run.attempt}, and is not repeated`;
+  abandoned({ run, isTooLate }: AbandonedRun): void {
+    const why = isTooLate
+      ? `has waited over ${this.#options.policy.repeatWithinMs} ms for attempt ${run.attempt + 1}`
+      : `was interrupted in attempt ${run.attempt}`;
+    const text = `${this.#subject(run)} ${why}, and is not repeated`;
     this.#options.reporter.report(new GraftError('RUN_SKIPPED', `${text}: check what it has left undone`));
   }
 
@@ -70,6 +81,10 @@ export class ScheduleLog {
         : `the limit for a late start is ${policy.catchUpMs} ms`;
     if (reason === 'superseded') reporter.log('info', text, { schedule: name });
     else reporter.report(new GraftError('RUN_SKIPPED', `${text}: ${why}`));
+  }
+
+  handsOver(): void {
+    this.#warn('is failing on this instance, which tries to let another one lead');
   }
 
   dateStepped(toMs: number): void {
@@ -105,7 +120,12 @@ export class ScheduleLog {
 
   /** Called when the leader begins to wait for a run. */
   idle(record: ScheduleRecord, wallMs: number): void {
-    if (record.retryAtMs !== undefined) return;
+    const { retryAtMs, resumeAtMs = wallMs, error = 'its leader was lost repeatedly' } = record;
+    if (resumeAtMs > wallMs && resumeAtMs !== this.#warnedResumeMs) {
+      this.#warnedResumeMs = resumeAtMs;
+      this.#warn(`backs off until ${scheduleTime(resumeAtMs)}, since ${error}`);
+    }
+    if (retryAtMs !== undefined) return;
     const wasInGap = this.#warned.has('gap');
     this.#warned.clear();
     const gap = activeGap(record, wallMs);

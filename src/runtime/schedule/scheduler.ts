@@ -1,28 +1,36 @@
 // One leadership of one schedule.
 //
-//   Scheduler ─── schedule-rules  decides each change of the record
+//   Scheduler ─── schedule-rules  decides each change of the record, with run-rules
 //       ├──────── StoredRecord    reads it, and writes it with a compare-and-set
 //       ├──────── attemptJob      calls the job, with its timeout
 //       ├──────── RunRequests     the calls of trigger() that are not recorded yet
+//       ├──────── FailureHandover lets another instance try a job that keeps failing
 //       └──────── SteadyDate, ScheduleLog
 import { BackOff } from '../../base/backoff.js';
 import { causeText, GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { describe } from '../../base/names.js';
 import { shortLine } from '../../base/printable.js';
-import type { RunStatus, ScheduleRecord, ScheduleStatus } from '../../base/schedule.js';
 import {
-  nextScheduleStep,
-  overdueMsOf,
+  awaitsOutcome,
+  mayFinishElsewhere,
   type RunOutcome,
+  withActivity,
+  withHandover,
+  withOutcome,
+} from '../../base/run-rules.js';
+import {
+  type RunStatus,
+  type ScheduleRecord,
+  type ScheduleStatus,
   type ScheduleStep,
   unlessFuture,
-  withOutcome,
-  withRequest,
-} from '../../base/schedule-rules.js';
+} from '../../base/schedule.js';
+import { nextScheduleStep, overdueMsOf, withRequests } from '../../base/schedule-rules.js';
 import type { Clock, Timers } from '../clock.js';
-import { ChildSignal, sleepUnlessAborted } from '../timeouts.js';
+import { ChildSignal, sleepUnlessAborted, untilAborted } from '../timeouts.js';
 import type { Leadership, SetFailing } from '../work/leader-task.js';
+import type { FailureHandover } from './failure-handover.js';
 import { type AttemptEnd, attemptJob } from './job-attempt.js';
 import type { ScheduledJob, ScheduleStore } from './options.js';
 import { RunRequests } from './run-requests.js';
@@ -35,6 +43,8 @@ const STORE_BACKOFF = { firstMs: 50, maxMs: 2_000, resetAfterMs: Number.POSITIVE
 const STEP_DOWN_AFTER_MS = 30_000;
 /** The longest timer. Timers do not follow a wall clock that is set, or a machine that is suspended. */
 const RECHECK_MS = 5_000;
+/** How often a former leader tries to record the end of its run. It cannot campaign meanwhile. */
+const LAST_TRIES = 4;
 
 /** One call of `schedule()`. */
 export interface RegisteredSchedule extends ScheduleLogOptions {
@@ -43,6 +53,7 @@ export interface RegisteredSchedule extends ScheduleLogOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly drainTimeoutMs: number;
+  readonly handover: FailureHandover;
   /** Outlives a leadership: if this instance is elected again first, it still knows how the run has ended. */
   open?: OpenRun | undefined;
 }
@@ -50,6 +61,7 @@ export interface RegisteredSchedule extends ScheduleLogOptions {
 /** A run that this instance has tried to record as running, and whose end is not recorded yet. */
 interface OpenRun {
   readonly start: ScheduleRecord;
+  readonly outcome?: RunOutcome;
   /** Adds the run's outcome to the record, or undoes the start if the job was not called. */
   readonly close: (running: ScheduleRecord) => ScheduleRecord;
 }
@@ -65,16 +77,19 @@ export class Scheduler {
   readonly #requests: RunRequests;
   readonly #log: ScheduleLog;
   readonly #date: SteadyDate;
+  readonly #electedMs: number;
   /** Ends the current wait. */
   #wakeUp: AbortController | undefined;
   #problem: string | undefined;
   #outage: { readonly sinceMs: number; readonly backoff: BackOff } | undefined;
   #hasHungJob = false;
+  #failuresInARow = 0;
   #failingReason: string | undefined;
 
   constructor(schedule: RegisteredSchedule, leadership: Leadership) {
     const { name, store, clock } = schedule;
     this.#schedule = schedule;
+    this.#electedMs = clock.nowMs();
     this.#leadership = { ...leadership, lost: leadership.lost ?? leadership.signal };
     this.#stored = new StoredRecord(name, store, clock);
     this.#requests = new RunRequests(name, clock);
@@ -91,7 +106,8 @@ export class Scheduler {
   status(): Omit<ScheduleStatus, 'name' | 'pattern' | 'timezone'> {
     const [record, problem, wallMs] = [this.#stored.latest, this.#problem, this.#date.nowMs()];
     if (record === undefined) return { problem };
-    const { last, nextMs, error, retryAtMs } = record;
+    const { last, nextMs, error } = record;
+    const retryAtMs = last?.state === 'interrupted' ? record.resumeAtMs : record.retryAtMs;
     return {
       ...{ last, nextMs, problem, error, retryAtMs },
       lastSuccessMs: unlessFuture(record.lastSuccessMs, wallMs),
@@ -117,8 +133,10 @@ export class Scheduler {
         await this.#advance();
         this.#showHealth();
       }
-      // The write is fenced, so it is safe without a lease. It succeeds unless a successor has already taken over.
-      if (schedule.open !== undefined) await this.#closeRun(schedule.open).catch(() => undefined);
+      // The write is conditional, so it is safe without a lease. It may have to be repeated on a successor's record.
+      for (let tries = 0; tries < LAST_TRIES && schedule.open !== undefined; tries++) {
+        await this.#closeRun(schedule.open).catch(() => undefined);
+      }
     } finally {
       this.#requests.refuseAll(
         new GraftError('NOT_LEADER', `this instance has stopped leading schedule ${schedule.name}`),
@@ -150,6 +168,7 @@ export class Scheduler {
     if (text !== undefined && record === undefined) {
       return await this.#block(`its record is unreadable, ${describe(text)}: delete it to start afresh`);
     }
+    if (this.#isHandoverDue) return await this.#handOver();
     const wallMs = this.#date.nowMs();
     const step = nextScheduleStep(record, { token, timetable, policy }, wallMs);
     // Requests are also recorded while a job runs, so a stream of them need not delay its start.
@@ -160,7 +179,7 @@ export class Scheduler {
           'this store, rename the schedule; if this one was recreated, delete the record',
       );
     }
-    if (this.#requests.first !== undefined) return await this.#recordRequest();
+    if (!this.#requests.isEmpty) return await this.#recordRequests();
     if (step.kind === 'ahead') {
       return await this.#block(
         `its record is ahead of this machine's clock, at ${scheduleTime(step.afterMs)}: correct the clock that is ` +
@@ -168,13 +187,32 @@ export class Scheduler {
       );
     }
     this.#recover();
-    if (record !== undefined) this.#log.idle(record, wallMs);
+    if (record !== undefined) await this.#idle(record, { fromMs: wallMs, untilMs: step.untilMs });
+  }
+
+  /** Returns when there is something new to decide. */
+  async #idle(record: ScheduleRecord, { fromMs, untilMs }: { fromMs: number; untilMs: number }): Promise<void> {
+    const { signal } = this.#leadership;
+    this.#log.idle(record, fromMs);
     // If the date is set back, the record may be ahead of it, so that ends the wait too.
-    for (let nowMs = wallMs; nowMs >= wallMs && nowMs < step.untilMs; nowMs = this.#date.nowMs()) {
-      if (signal.aborted || this.#requests.first !== undefined) return;
+    for (let nowMs = fromMs; nowMs >= fromMs && nowMs < untilMs; nowMs = this.#date.nowMs()) {
+      if (signal.aborted || !this.#requests.isEmpty || this.#isHandoverDue) return;
       this.#showHealth();
-      await this.#sleepUntilRequest(Math.min(RECHECK_MS, step.untilMs - nowMs), signal);
+      await this.#sleepUntilRequest(Math.min(RECHECK_MS, untilMs - nowMs), signal);
+      if (!signal.aborted && mayFinishElsewhere(record) && (await this.#stored.hasChanged(signal))) return;
     }
+  }
+
+  get #isHandoverDue(): boolean {
+    const { handover, clock, policy } = this.#schedule;
+    return handover.isDue({ ledMs: clock.nowMs() - this.#electedMs, failuresInARow: this.#failuresInARow, policy });
+  }
+
+  async #handOver(): Promise<void> {
+    this.#failuresInARow = 0;
+    this.#log.handsOver();
+    // The handover aborts `signal`, and then waits for this scheduler to return.
+    await untilAborted(this.#schedule.handover.start(), this.#leadership.signal).catch(() => undefined);
   }
 
   // ---------------------------------------------------------------- runs
@@ -199,40 +237,52 @@ export class Scheduler {
     const outcome: RunOutcome =
       state === 'failed' ? { state, error: shortLine(causeText(cause)) || 'an error without a message' } : { state };
     const endMs = this.#date.nowMs();
-    schedule.open = { start: record, close: (running) => withOutcome(running, outcome, schedule.policy, endMs) };
+    schedule.open = {
+      start: record,
+      outcome,
+      close: (running) => withOutcome(running, outcome, schedule.policy, endMs),
+    };
+    this.#failuresInARow = state === 'failed' ? this.#failuresInARow + 1 : 0;
     this.#hasHungJob = end.isHung === true;
     this.#log.ended(run, end, schedule.open.close(record));
   }
 
   /** Records requests and watches for overdue runs until the job has ended. Never rejects. */
   async #runJob(run: RunStatus): Promise<AttemptEnd> {
-    const { signal, term } = this.#leadership;
+    const { signal, term, isLeader } = this.#leadership;
+    const { timers, policy, handover } = this.#schedule;
     const ended = new ChildSignal(signal);
     this.#showHealth();
     this.#log.starts(run, term);
+    handover.runningJobs += 1;
     const attempt = attemptJob(run, this.#leadership, {
       ...this.#schedule,
-      clock: this.#schedule.timers,
-      timeoutMs: this.#schedule.policy.timeoutMs,
+      clock: timers,
+      timeoutMs: policy.timeoutMs,
     });
-    void attempt.then(() => ended.abort('the job has ended'));
+    void attempt.then(() => {
+      handover.runningJobs -= 1;
+      ended.abort('the job has ended');
+    });
     while (!ended.signal.aborted) {
-      if (this.#requests.first === undefined) await this.#sleepUntilRequest(RECHECK_MS, ended.signal);
+      if (this.#requests.isEmpty) await this.#sleepUntilRequest(RECHECK_MS, ended.signal);
       // A failing store is no reason to step down while the job runs. The caller's timeout reports it.
-      else await this.#recordRequest().catch(() => this.#sleep(STORE_BACKOFF.maxMs, ended.signal));
-      if (!ended.signal.aborted) this.#log.checkOverdue(this.#stored.latest, this.#date.nowMs());
+      else await this.#recordRequests().catch(() => this.#sleep(STORE_BACKOFF.maxMs, ended.signal));
+      if (ended.signal.aborted) break;
+      this.#log.checkOverdue(this.#stored.latest, this.#date.nowMs());
       this.#showHealth();
+      await this.#note((record) => withActivity(record, policy, this.#date.nowMs()));
     }
     ended.detach();
+    if (signal.aborted && isLeader()) await this.#note(withHandover);
     return await attempt;
   }
 
   /** Records the end of a run, if the store shows its start. */
-  async #closeRun({ start, close }: OpenRun): Promise<void> {
+  async #closeRun({ start, outcome, close }: OpenRun): Promise<void> {
     const { record } = await this.#stored.read(this.#stop);
     const { version, token } = record ?? { version: 0, token: start.token };
-    // Requests that were recorded during the run have raised the version.
-    if (token === start.token && version >= start.version && record?.last?.state === 'running') {
+    if (record !== undefined && awaitsOutcome(record, start, outcome)) {
       if (!(await this.#write(close(record)))) return;
     } else if (record !== undefined && token === start.token && version === start.version - 1) {
       // The start may still be in flight, or the read was stale. This write rules out the first, and fails in the
@@ -247,15 +297,19 @@ export class Scheduler {
     await this.#sleep(0, this.#leadership.signal);
   }
 
-  async #recordRequest(): Promise<void> {
+  /** Changes the record of the running attempt. If the store fails, the successor only knows less about it. */
+  async #note(change: (record: ScheduleRecord) => ScheduleRecord | undefined): Promise<void> {
+    const stored = await this.#stored.read(this.#stop).catch(() => undefined);
+    const changed = stored?.record?.token === this.#leadership.term ? change(stored.record) : undefined;
+    if (changed !== undefined) await this.#write(changed).catch(() => false);
+  }
+
+  async #recordRequests(): Promise<void> {
     const { record } = await this.#stored.read(this.#stop);
-    const request = this.#requests.first;
-    if (request === undefined) return;
+    if (this.#requests.isEmpty) return;
     // A successor's record is not ours to change: it would never notice the request.
     if (record?.token !== this.#leadership.term) return await this.#stored.conflict(this.#stop);
-    const requested = withRequest(record, request.id, this.#schedule.timetable, this.#date.nowMs());
-    request.isSent = true;
-    await this.#write(requested);
+    await this.#write(withRequests(record, this.#requests.send(), this.#schedule.timetable, this.#date.nowMs()));
   }
 
   async #write(record: ScheduleRecord): Promise<boolean> {

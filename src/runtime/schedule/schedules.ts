@@ -8,6 +8,7 @@ import { untilAborted, type Waiting } from '../timeouts.js';
 import type { LeadOptions } from '../work/lead-options.js';
 import type { Work } from '../work/leader-task.js';
 import { cronWarnings, parseCron, timetableOf } from './cron.js';
+import type { FailureHandover } from './failure-handover.js';
 import { parseScheduleCall, type ScheduleCall, type ScheduleStore } from './options.js';
 import { ScheduleLog } from './schedule-log.js';
 import { type RegisteredSchedule, Scheduler } from './scheduler.js';
@@ -26,6 +27,8 @@ export interface ScheduleOwner {
   /** The pending or completed shutdown. */
   closing(): Promise<void> | undefined;
   lead(name: string, work: Work, options: LeadOptions): Promise<void>;
+  /** Called once for each call of `schedule()`. */
+  handoverFor(name: string): FailureHandover;
 }
 
 export interface TriggerOptions extends Waiting {
@@ -100,7 +103,8 @@ export class Schedules {
       const closing = owner.closing();
       if (closing !== undefined) return await closing;
       const { reporter, drainTimeoutMs, timers = clock } = owner;
-      const schedule = { name, job, timetable, policy, store, clock, timers, reporter, drainTimeoutMs };
+      const handover = owner.handoverFor(name);
+      const schedule = { name, job, timetable, policy, store, clock, timers, reporter, drainTimeoutMs, handover };
       this.#registered.set(name, schedule);
       new ScheduleLog(schedule).nextRuns(calendarMs(reporter.clock));
       const work: Work = async (leadership) => {

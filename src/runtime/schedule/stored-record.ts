@@ -59,6 +59,16 @@ export class StoredRecord {
     return this.#cached;
   }
 
+  /** Whether somebody else has written since. A failed or stale read counts as no. */
+  async hasChanged(stop: AbortSignal): Promise<boolean> {
+    const text = await this.#readText(stop).catch(() => undefined);
+    const record = text === undefined ? undefined : parseScheduleRecord(text);
+    if (record === undefined || record.version <= (this.latest?.version ?? 0)) return false;
+    this.latest = record;
+    this.#cached = { text, record };
+    return true;
+  }
+
   /** @returns false if the store holds something other than what was last read or written. */
   async write(record: ScheduleRecord, stop: AbortSignal): Promise<boolean> {
     let expected = this.#cached?.text;
@@ -149,7 +159,7 @@ export class StoredRecord {
   }
 }
 
-/** Shortens the error, and then drops the fields that no run depends on. Counts bytes, as some columns do. */
+/** Shortens the error, and then drops the fields that a schedule can do without. Counts bytes, as some columns do. */
 function fittedText(record: ScheduleRecord, maxBytes: number): string {
   let fitted = record;
   const fits = (): boolean => Buffer.byteLength(textOf(fitted)) <= maxBytes;
@@ -157,7 +167,7 @@ function fittedText(record: ScheduleRecord, maxBytes: number): string {
   for (let length = error.length - 1; length > 0 && !fits(); length--) {
     fitted = { ...record, error: shortLine(error, length) };
   }
-  for (const field of ['error', 'gaps', 'lastSkipMs', 'lastSuccessMs'] as const) {
+  for (const field of ['error', 'gaps', 'lastSkipMs', 'lastSuccessMs', 'activeMs', 'resumeAtMs', 'crashes'] as const) {
     if (!fits()) fitted = { ...fitted, [field]: undefined };
   }
   return textOf(fitted);

@@ -1,6 +1,7 @@
 // Wrong dates, and what a schedule says about its times.
 import { describe, expect, test } from 'vitest';
-import { nextScheduleStep, withOutcome } from '../../../src/base/schedule-rules.js';
+import { withOutcome } from '../../../src/base/run-rules.js';
+import { nextScheduleStep } from '../../../src/base/schedule-rules.js';
 import { EPOCH_MS, every, range, Stage } from './stage.js';
 
 const DAY_MS = 86_400_000;

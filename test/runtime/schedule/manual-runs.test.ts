@@ -68,7 +68,7 @@ test('a follower, another term, an unknown name and a full queue are refused', a
   await expect(one.schedules.trigger('other')).rejects.toMatchObject({ code: 'INVALID_OPTION' });
   expect(stage.store.history).toHaveLength(1);
   expect(
-    await range(1, 9)
+    await range(1, 1_001)
       .map(() => one.trigger())
       .at(-1),
   ).toBe('BUSY');
@@ -86,10 +86,14 @@ test.each([5, 101])('a deposed leader that has not noticed it cannot record one 
 test('while the store is down, the error says whether the run may still start', async () => {
   const { stage, one } = await leading();
   stage.store.replace = () => Promise.reject(new Error('down'));
-  const results = Promise.all([one.trigger(), one.trigger()]);
+  const sent = one.trigger();
+  stage.store.read = stage.store.replace;
+  await stage.until(6);
+  const results = Promise.all([sent, one.trigger()]);
   await stage.until(20);
   expect(await results).toEqual(['OUTCOME_UNKNOWN', 'SCHEDULE_BLOCKED']);
   delete stage.store.replace;
+  delete stage.store.read;
   await stage.until(30);
   expect(stage.started).toHaveLength(1);
 });

@@ -82,7 +82,7 @@ describe('interrupted runs', () => {
 
   test('a job that kills its process is given up after maxAttempts', async () => {
     const stage = new Stage();
-    for (const second of range(11, 16)) {
+    for (const second of [11, 12, 43, 44]) {
       const one = stage.start({ ...slow, maxAttempts: 3 }).elect();
       await stage.until(second);
       one.kill();
@@ -272,6 +272,8 @@ describe('a job that fails, hangs and is triggered by hand, through 50 kills, pa
     const harms: string[] = [];
     const returned = new Set<number>();
     const recorded = new Set<number>();
+    /** Attempts whose start was stored before any success. A former leader's success may land just before the job is called. */
+    const permitted = new Set<string>();
     /** The runs that the store has ever held for each request, and those that were confirmed to a caller. */
     const runsOf = new Map<string, number>();
     const confirmed: number[] = [];
@@ -297,9 +299,13 @@ describe('a job that fails, hangs and is triggered by hand, through 50 kills, pa
         replace: (name, expected, text) =>
           call(async () => {
             const compared = mutant === 'writes are not conditional' ? stage.store.text : expected;
+            const wasRunning = stage.store.record?.last?.state === 'running';
             const isWritten = await stage.store.replace(name, compared, text);
             const last = stage.store.record?.last;
-            if (last?.state === 'finished') recorded.add((last.atMs - EPOCH_MS) / 1_000);
+            const second = (last?.atMs - EPOCH_MS) / 1_000;
+            if (last?.state === 'finished') recorded.add(second);
+            if (!wasRunning && last?.state === 'running' && !recorded.has(second))
+              permitted.add(`${second}/${last.attempt}`);
             for (const [id, atMs] of stage.store.record?.requests ?? []) {
               if ((runsOf.get(id) ?? atMs) !== atMs) harms.push(`request ${id} was repeated`);
               runsOf.set(id, atMs);
@@ -317,7 +323,8 @@ describe('a job that fails, hangs and is triggered by hand, through 50 kills, pa
         ...(mutant === 'missed runs are skipped' && { missed: 'latest' }),
         job: async (run, it) => {
           const second = secondOf(run);
-          if (recorded.has(second)) harms.push(`${second} was repeated`);
+          const isPermitted = permitted.delete(`${second}/${run.attempt}`);
+          if (recorded.has(second) && !isPermitted) harms.push(`${second} was repeated`);
           if (chance(0.1)) throw new Error('smtp is down');
           if (chance(0.05)) await (chance(0.2) ? new Promise(() => undefined) : it.workUnless(run.signal, 60_000));
           await (rng.next() < 0.5 ? it.work(upTo(400)) : it.workUnless(run.signal, upTo(400)));
@@ -329,6 +336,10 @@ describe('a job that fails, hangs and is triggered by hand, through 50 kills, pa
     let leader = start().elect();
     await stage.clock.advanceUntil(() => stage.started.length > 0, 30_000);
     for (const fault of range(1, 50)) {
+      // Most faults would otherwise fall into the backoff after a crash, when nothing runs.
+      if (stage.store.record?.resumeAtMs !== undefined && rng.next() < 0.8) {
+        await stage.clock.advance(Math.max(0, stage.store.record.resumeAtMs - stage.clock.wallMs()));
+      }
       // Each request goes to two leaders in a row, as if its response were lost.
       await stage.clock.advance(1);
       void leader.trigger({ id: String(fault >> 1) }).then((at) => typeof at === 'number' && confirmed.push(at));

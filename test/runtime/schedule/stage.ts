@@ -2,6 +2,7 @@ import type { GraftError } from '../../../src/base/errors.js';
 import type { ScheduleRecord } from '../../../src/base/schedule.js';
 import type { CronLike, ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../../../src/index.js';
 import { Reporter } from '../../../src/runtime/reporter.js';
+import { FailureHandover } from '../../../src/runtime/schedule/failure-handover.js';
 import { Schedules } from '../../../src/runtime/schedule/schedules.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { parseLead } from '../../../src/runtime/work/lead-options.js';
@@ -105,6 +106,8 @@ export class Instance {
       drainTimeoutMs: 5_000,
       store: stage.store,
       closing: () => undefined,
+      // Only the test moves leadership.
+      handoverFor: () => new FailureHandover('own', async () => undefined),
       lead: (_name, work, leadOptions) => this.tasks.run(work, this.term, parseLead(work, leadOptions)),
     });
     const recorded: ScheduledJob = (run) => {

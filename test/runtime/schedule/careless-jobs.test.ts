@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest';
+import { MemoryLog, Node } from '../../../src/index.js';
+import { timePassed } from '../../../src/runtime/timeouts.js';
+import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../../src/testing/index.js';
+import { seededRng } from '../../../src/testing/random.js';
+import { rounds } from '../../support/rounds.js';
+import { FAULTS, playCarelessJob } from './careless-jobs.js';
+import { every, MemoryStore, range } from './stage.js';
+
+test.each(FAULTS)('a job that %s runs as often as documented, and the verdict follows the work', async (fault) => {
+  for (const seed of range(1, rounds({ quick: 1, all: 8 }))) {
+    expect(await playCarelessJob(fault, seed), `seed ${seed}`).toEqual([]);
+  }
+});
+
+test.each([
+  [
+    'a former leader cannot record its success',
+    'blocks',
+    { rewrite: (record, stored, writer) => (writer.isLeader('report') ? record : stored) },
+    /was done \d times, and the pool is degraded/,
+  ],
+  [
+    'crashes are not counted',
+    'crashes',
+    { rewrite: (record) => ({ ...record, crashes: 0 }) },
+    /three members were down/,
+  ],
+  [
+    'a failing member keeps leading',
+    'fails on one member',
+    { prepare: (pool) => Object.assign(pool, { stepDown: async () => undefined }) },
+    /reached no healthy member/,
+  ],
+])('mutant: %s', async (_what, fault, variation, harm) => {
+  expect((await playCarelessJob(fault, 1, variation)).join()).toMatch(harm);
+});
+
+/** Runs nodes with a schedule that fails as `fails` says, beside a healthy one and other leader work. */
+async function onNodes(voters, minutes, fails) {
+  const clock = new SimulatedClock();
+  const network = new MemoryNetwork({ clock });
+  const stores = [new MemoryStore(), new MemoryStore()];
+  const seen = { leaders: [], successes: 0, interruptions: 0 };
+  const timings = { electionTimeoutMinMs: 30_000, electionTimeoutMaxMs: 60_000, heartbeatIntervalMs: 6_000 };
+  const nodes = [];
+  for (const [index, id] of voters.entries()) {
+    const parts = { clock, log: new MemoryLog(), rpc: new MockRpcDriver(network), rng: seededRng(index) };
+    const node = await Node.start({ id, cluster: { name: 'c', voters }, timings, ...parts });
+    nodes.push(node.on('asyncError', () => undefined));
+    const failing = () => (fails(id, seen.leaders) ? Promise.reject(new Error('no space left')) : seen.successes++);
+    const healthy = async ({ signal }) => {
+      await timePassed(clock, 20_000);
+      if (signal.aborted) seen.interruptions++;
+    };
+    void node.lead(() => void seen.leaders.push(id));
+    void node.schedule('healthy', every(60), healthy, { store: stores[0] });
+    void node.schedule('failing', every(60), failing, { store: stores[1] });
+  }
+  await clock.advance(minutes * 60_000 + 40_000);
+  await clock.settled(Promise.all(nodes.map((node) => node.close())));
+  return seen;
+}
+
+test('a node on which a job fails hands over, once its other jobs have ended', async () => {
+  const { leaders, successes, interruptions } = await onNodes(['a', 'b', 'c'], 10, (id, [first]) => id === first);
+  expect([leaders.length, successes > 0, interruptions]).toEqual([2, true, 0]);
+});
+
+test('a job that fails on every node moves leadership at most once per node, and then once an hour', async () => {
+  const { leaders } = await onNodes(['a', 'b', 'c'], 110, () => true);
+  expect(leaders.length).toBeGreaterThan(3);
+  expect(leaders.length).toBeLessThanOrEqual(5);
+});
+
+test('a single node keeps leading while its job fails', async () => {
+  expect((await onNodes(['a'], 10, () => true)).leaders).toEqual(['a']);
+});
