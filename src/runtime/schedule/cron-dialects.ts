@@ -40,6 +40,25 @@ export function explainQuartzWeekdays(pattern: string): string | undefined {
   );
 }
 
+/**
+ * If both day fields are restricted, a match of either is enough. Vixie cron and cronie require both as soon as one
+ * begins with a star, even with a step, and crontabs use that for days such as the first Sunday of the month.
+ */
+export function explainDayStep(pattern: string): string | undefined {
+  const fields = fieldsOf(pattern);
+  const at = fields.length === 5 ? 2 : 3;
+  const [day = '*', , weekday = '*'] = fields.slice(at);
+  const days = [day, weekday];
+  if (weekday.startsWith('+') || days.some((field) => field === '*' || field === '?')) return undefined;
+  if (!days.some((field) => field.startsWith('*')) || days.every((field) => field === '*/1')) return undefined;
+  const both = fields.with(at + 2, `+${weekday}`);
+  const either = fields.with(at, day.replace('*', '1-31')).with(at + 2, weekday.replace('*', '0-6'));
+  return (
+    'it runs when either the day of the month or the weekday matches, but in a crontab both must match. Write ' +
+    `'${both.join(' ')}' for the days of cron, or '${either.join(' ')}' to keep these`
+  );
+}
+
 export function explainStartTime(pattern: string): string | undefined {
   const fields = fieldsOf(pattern);
   const timeFields = fields.slice(0, fields.length === 5 ? 2 : 3);

@@ -4,7 +4,13 @@ import { Cron } from 'croner';
 import { causeText, GraftError } from '../../base/errors.js';
 import { invalidOption } from '../../base/options.js';
 import type { Timetable } from '../../base/schedule.js';
-import { explainEventBridge, explainQuartzWeekdays, explainStartTime, explainTimezone } from './cron-dialects.js';
+import {
+  explainDayStep,
+  explainEventBridge,
+  explainQuartzWeekdays,
+  explainStartTime,
+  explainTimezone,
+} from './cron-dialects.js';
 
 /** The part of croner's `Cron` that a schedule uses. It is declared here, so that croner's types are not needed. */
 export interface CronLike {
@@ -22,16 +28,8 @@ export const DEFAULT_TIMEZONE = 'UTC';
  * croner, so that a service which has such a pattern keeps working. Simulated time cannot wait for that import.
  * @throws GraftError `INVALID_OPTION` for an invalid pattern or time zone.
  */
-export async function parseCron(
-  pattern: string,
-  timezone = DEFAULT_TIMEZONE,
-  { isSimulated = false } = {},
-): Promise<CronLike> {
-  try {
-    new Intl.DateTimeFormat('en', { timeZone: timezone });
-  } catch {
-    throw invalidOption('timezone', timezone, "give an IANA time zone, such as 'Europe/Berlin'");
-  }
+export async function parseCron(text: string, givenTimezone?: string, { isSimulated = false } = {}): Promise<CronLike> {
+  const { pattern, timezone } = splitTimezone(text, givenTimezone);
   const installed = async () => (isSimulated ? undefined : await parseWithInstalled(pattern, timezone));
   try {
     // Steps such as 0/15 are usual in Quartz and EventBridge, and croner 9 accepts them.
@@ -43,6 +41,25 @@ export async function parseCron(
     const advice = explainEventBridge(pattern) ?? `give a cron pattern, such as '0 3 * * *' (${causeText(cause)})`;
     throw invalidOption('pattern', pattern, advice);
   }
+}
+
+/**
+ * Takes the prefix `CRON_TZ=ZONE` or `TZ=ZONE` off a pattern. The record is then the same as with the option `timezone`,
+ * so instances that spell the schedule differently see no change of pattern.
+ */
+function splitTimezone(text: string, given: string | undefined): Pick<Timetable, 'pattern' | 'timezone'> {
+  const [prefix = '', , zone] = /^\s*(?:CRON_)?TZ=(["']?)(\S*)\1(?:\s+|$)/.exec(text) ?? [];
+  const timezone = zone ?? given ?? DEFAULT_TIMEZONE;
+  try {
+    new Intl.DateTimeFormat('en', { timeZone: timezone });
+  } catch {
+    const advice = "give an IANA time zone, such as 'Europe/Berlin'";
+    throw zone === undefined ? invalidOption('timezone', timezone, advice) : invalidOption('pattern', text, advice);
+  }
+  if (given !== undefined && given !== timezone) {
+    throw invalidOption('timezone', given, `the pattern has the time zone ${timezone}. Give only one of them`);
+  }
+  return { pattern: text.slice(prefix.length), timezone };
 }
 
 /** Returns `undefined` if croner is not installed, or rejects the pattern. */
@@ -82,9 +99,11 @@ function rebuilt(cron: CronLike, pattern: string): Pick<CronLike, 'nextRun'> | u
 export function cronWarnings(name: string, cron: CronLike, dateMs: number): readonly GraftError[] {
   const { pattern, timezone, next } = timetableOf(cron);
   const hasQuartzWeekdays = Object(cron.options).alternativeWeekdays === true;
+  const needsBothDays = Object(cron.options).legacyMode === false;
   const ofPattern = [
     explainEventBridge(pattern) ?? explainStartTime(pattern),
     hasQuartzWeekdays ? undefined : explainQuartzWeekdays(pattern),
+    needsBothDays ? undefined : explainDayStep(pattern),
     isOutdated(cron) && rebuilt(cron, pattern) === undefined
       ? 'its times come from the installed croner, which is outdated and may lose or add runs. Install croner 11.2 or ' +
         'newer, and check that it accepts the pattern'

@@ -20,12 +20,17 @@ test.each([
   }
 });
 
-test.each(['0 9 ? * 1-5', '0 0 9 * * 1-5', '0 0 9 ? * MON#2', '0 0/15 * * * ?', '@daily'])(
-  '%s causes none',
-  async (pattern) => {
-    expect(warningsOf(await parseCron(pattern, 'CET'))).toEqual([]);
-  },
-);
+test.each([
+  '0 9 ? * 1-5',
+  '0 0 9 * * 1-5',
+  '0 0 9 ? * MON#2',
+  '0 0/15 * * * ?',
+  '@daily',
+  '0 3 */2 * *',
+  '0 3 1 * MON',
+])('%s causes none', async (pattern) => {
+  expect(warningsOf(await parseCron(pattern, 'CET'))).toEqual([]);
+});
 
 test('the error for an EventBridge pattern that does not parse gives its translation', async () => {
   await expect(parseCron('cron(15 10 ? * 6L 2030)')).rejects.toThrow("write '0 15 10 * * FRIL 2030'");
@@ -44,4 +49,42 @@ test('an outdated Cron gets the right times, and its subclass keeps its own with
   expect(timetableOf(new Outdated()).next(NOW_MS)).toBe(Date.parse('2027-03-01T03:00Z'));
   expect(timetableOf(new WithHolidays()).next(NOW_MS)).toBe(Date.parse('2027-03-11T03:00Z'));
   expect(warningsOf(new WithHolidays())).toEqual([expect.stringContaining('outdated')]);
+});
+
+test.each([
+  ['0 3 1-7 * */7', (day) => day <= 7, (weekday) => weekday === 0],
+  ['0 3 */2 * MON', (day) => day % 2 === 1, (weekday) => weekday === 1],
+  ['0 3 */1 * 1-5', () => true, (weekday) => weekday >= 1 && weekday <= 5],
+  ['0 0 3 */10 * */2', (day) => day % 10 === 1, (weekday) => weekday % 2 === 0],
+])('%s keeps its days, and its warning has a pattern for each meaning', async (pattern, isDay, isWeekday) => {
+  const dates = Array.from({ length: 45 }, (_, index) => new Date(Date.UTC(2027, 1, 24 + index, 3)));
+  const expectRuns = async (text, fields) => {
+    const due = dates.filter((date) => isDay(date.getUTCDate()) + isWeekday(date.getUTCDay()) >= fields);
+    expect((await parseCron(text)).nextRuns(due.length, new Date(NOW_MS))).toEqual(due);
+  };
+  const [, both, , either] = warningsOf(await parseCron(pattern))[0].split("'");
+  await expectRuns(pattern, 1);
+  await expectRuns(either, 1);
+  await expectRuns(both, 2);
+  const clear = [await parseCron(both), await parseCron(either), new Cron(pattern, { domAndDow: true })];
+  expect(clear.flatMap(warningsOf)).toEqual([]);
+});
+
+test.each([
+  ['CRON_TZ=Asia/Tokyo 0 3 * * *', undefined],
+  ['TZ=Asia/Tokyo  0 3 * * *', 'Asia/Tokyo'],
+  ['CRON_TZ="Asia/Tokyo"\n0 3 * * *', undefined],
+])('%j has the same record and times as with the option timezone', async (text, timezone) => {
+  const { next, ...recorded } = timetableOf(await parseCron(text, timezone));
+  expect(recorded).toEqual({ pattern: '0 3 * * *', timezone: 'Asia/Tokyo' });
+  expect(next(NOW_MS)).toBe(Date.parse('2027-02-23T18:00Z'));
+});
+
+test.each([
+  ['CRON_TZ=Asia/Tokyo 0 3 * * *', 'UTC', /^timezone is "UTC": the pattern has the time zone Asia/],
+  ['CRON_TZ=Mars 0 3 * * *', undefined, /^pattern is .*IANA/],
+  ['CRON_TZ= 0 3 * * *', undefined, /^pattern is .*IANA/],
+  ['CRON_TZ=UTC', undefined, /give a cron pattern/],
+])('%j with the timezone %s is rejected', async (text, timezone, message) => {
+  await expect(parseCron(text, timezone)).rejects.toThrow(message);
 });
