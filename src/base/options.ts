@@ -25,6 +25,8 @@ export interface OptionGroup {
   readonly names: Readonly<Record<string, OptionRule | true>>;
   /** The method that takes the object, such as `start`. Named in the message if the argument is not an object. */
   readonly call?: string;
+  /** Advice for names from other libraries, where the most similar option does something else. The first match applies. */
+  readonly hints?: readonly (readonly [name: RegExp, advice: string])[];
 }
 
 /** Handles input that would have no effect: throws the error, or warns where an earlier release accepted the input. */
@@ -59,7 +61,8 @@ export function checkOptions(
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || Object.hasOwn(names, name)) continue;
     const meant = nearestOption(name, [group, ...elsewhere]);
-    const advice = meant === undefined ? `the options are ${listed(names)}` : `did you mean ${meant}?`;
+    const hint = group.hints?.find(([pattern]) => pattern.test(name))?.[1];
+    const advice = hint ?? (meant === undefined ? `the options are ${listed(names)}` : `did you mean ${meant}?`);
     onIgnored(new GraftError('INVALID_OPTION', `${prefix}${name} is not an option: ${advice}`));
   }
   for (const [name, rule] of Object.entries(names)) {

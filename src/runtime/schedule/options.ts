@@ -7,6 +7,7 @@ import {
   invalidOption,
   milliseconds,
   numberIn,
+  type OptionGroup,
   type OptionRule,
   type OptionTable,
   ofType,
@@ -56,7 +57,7 @@ export interface ScheduleStore {
 export interface ScheduleOptions extends Waiting {
   /** Keeps the record of runs. Required, except in a pool on JetStream, where the default is the pool's bucket. */
   readonly store?: ScheduleStore | undefined;
-  /** The IANA time zone of the pattern. Default `UTC`. */
+  /** The IANA time zone of the pattern. Default: that of its prefix `CRON_TZ=`, or else `UTC`. */
   readonly timezone?: string | undefined;
   /**
    * What happens to runs that could not start on time, because nobody led or the previous run had not ended. `all`
@@ -122,6 +123,17 @@ const SCHEDULE_OPTIONS: OptionTable<ScheduleOptions> = {
   signal: ABORT_SIGNAL,
 };
 
+const SCHEDULE_HINTS = [
+  [
+    /att?emp?ts?$|tries$|^(?:max_?)?retry$|^(?:retry|backoff)_?(?:limit|count)$/i,
+    'did you mean retries? It counts the attempts after the first failure, whereas maxAttempts limits only interrupted runs',
+  ],
+  [/backoff/i, 'did you mean retryDelayMs?'],
+  [/^delay/i, 'the pattern decides when a run starts, and retryDelayMs when a failed one is retried'],
+  [/^catch_?up$/i, 'did you mean missed? catchUpMs limits only how late a run may start'],
+  [/^tz$/i, 'did you mean timezone?'],
+] as const satisfies OptionGroup['hints'];
+
 const CRON = withMethods(['nextRun', 'getPattern'], "give a cron pattern, such as '0 3 * * *', or a Cron of croner");
 
 /**
@@ -138,7 +150,7 @@ export function parseScheduleCall({ name, pattern, job, options }: ScheduleCall)
     throw invalidOption('pattern', text, `give at most ${MAX_PATTERN_LENGTH} characters`);
   }
   checkValue('job', job, ofType('function', 'give schedule() the function that is to run'));
-  checkOptions(options, { call: 'schedule', prefix: '', names: SCHEDULE_OPTIONS });
+  checkOptions(options, { call: 'schedule', prefix: '', names: SCHEDULE_OPTIONS, hints: SCHEDULE_HINTS });
   const { timezone, missed = 'all', catchUpMs, interrupted, maxAttempts, retries, retryDelayMs, timeoutMs } = options;
   if (retries === undefined && retryDelayMs !== undefined)
     throw invalidOption('retryDelayMs', retryDelayMs, 'give retries too');

@@ -88,6 +88,11 @@ describe('on a node', () => {
     ['a', '* * * * *', job, { store: new Map() }, /store is .*read\(\) and replace\(\)/],
     ['a', '* * * * *', job, { store, timezone: 'Mars/Olympus' }, /timezone is "Mars\/Olympus"/],
     ['a', '* * * * *', job, { store, timeZone: 'UTC' }, /did you mean timezone/],
+    ['a', '* * * * *', job, { store, attempts: 3 }, /did you mean retries/],
+    ['a', '* * * * *', job, { store, max_attempts: 3 }, /did you mean retries/],
+    ['a', '* * * * *', job, { store, retry: true }, /did you mean retries/],
+    ['a', '* * * * *', job, { store, retryDelay: 5 }, /did you mean retryDelayMs/],
+    ['a', '* * * * *', job, { store, catchup: false }, /did you mean missed/],
     ['a', '* * * * *', job, { store, missed: 'run' }, /give 'all' or 'latest' or 'skip'/],
     ['a', '* * * * *', job, { store, missed: 'skip', catchUpMs: 5_000 }, /catchUpMs has no meaning/],
   ])('invalid call %#: %s, %s', async (name, pattern, given, options, message) => {
