@@ -1,3 +1,5 @@
+import { redacted } from './printable.js';
+
 /**
  * The codes of this library's errors. Codes are stable: match on them, not on messages or `instanceof`.
  * docs/reference/errors.md explains what to do about each, and a test keeps the two lists in sync.
@@ -137,11 +139,69 @@ export function isError(thrown: unknown): thrown is Error {
   return typeof thrown === 'object' && thrown !== null && 'name' in thrown && 'message' in thrown;
 }
 
-/** Formats a thrown value for a message. Anything can be thrown, even a value that cannot be converted to a string. */
-export function causeText(thrown: unknown): string {
+const UNSHOWABLE = 'something that cannot be shown';
+
+/** The unchanged message of a thrown value, for a program to compare. Use {@link causeText} for text that is shown. */
+export function rawMessage(thrown: unknown): string {
   try {
     return String(isError(thrown) ? thrown.message : thrown);
   } catch {
-    return 'something that cannot be shown';
+    return UNSHOWABLE;
   }
+}
+
+/** How many errors of one chain or `AggregateError` are shown. It also ends a cycle of causes. */
+export const MAX_CAUSES = 8;
+
+/**
+ * Formats a thrown value with its causes, as in `fetch failed: connect ECONNREFUSED 10.0.0.7:80`. The text is
+ * {@link redacted}. Anything can be thrown, even a value whose getters throw.
+ */
+export function causeText(thrown: unknown): string {
+  let text = '';
+  let remaining = MAX_CAUSES;
+  const append = (value: unknown, separator: string): void => {
+    if (remaining-- <= 0) return;
+    const own = redacted(ownText(value));
+    // Many wrappers already quote their cause.
+    if (!text.includes(own)) text += text === '' ? own : separator + own;
+    for (const [index, cause] of causesOf(value).entries()) append(cause, index === 0 ? ': ' : '; ');
+  };
+  try {
+    if (thrown instanceof GraftError) return rawMessage(thrown);
+    append(thrown, '');
+    return redacted(text);
+  } catch {
+    return redacted(text) || UNSHOWABLE;
+  }
+}
+
+function causesOf(value: unknown): readonly unknown[] {
+  // The message of a GraftError has as much of its cause as is safe to show.
+  if (value instanceof GraftError) return [];
+  const { cause, error, errors } = Object(value);
+  const list: unknown = Array.isArray(value) ? value : errors;
+  return [cause ?? error, ...(Array.isArray(list) ? list.slice(0, MAX_CAUSES) : [])].filter(
+    (each) => each && each !== true,
+  );
+}
+
+/** What is shown of an object without a message. Other fields, such as the headers of a request, may hold secrets. */
+const DESCRIPTIVE_FIELDS = ['code', 'status', 'statusCode', 'statusText', 'reason', 'title', 'detail'] as const;
+
+/** Describes a thrown value without its causes. */
+function ownText(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return String(value);
+  const { message } = Object(value);
+  if (typeof message === 'string' && message !== '') return message;
+  const fields = DESCRIPTIVE_FIELDS.flatMap((name) => {
+    const field: unknown = Reflect.get(value, name);
+    return typeof field === 'number' || (typeof field === 'string' && field !== '') ? `${name} ${field}` : [];
+  });
+  if (fields.length > 0 || causesOf(value).length > 0) return fields.join(', ');
+  if (isError(value)) return value.name === 'Error' ? '' : String(value.name);
+  const text = typeof value.toString === 'function' ? String(value) : undefined;
+  if (text !== undefined && text !== '[object Object]') return text;
+  const keys = Object.keys(value);
+  return keys.length === 0 ? 'an empty object' : `an object with the fields ${keys.join(', ')}`;
 }

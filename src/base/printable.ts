@@ -12,14 +12,21 @@ export function printable(text: string): string {
   return text.replace(UNSEEN, (character) => SHORT_ESCAPES[character] ?? escapeUnits(character));
 }
 
-/** Returns the stack trace of `error` with one frame per line. Line breaks in its message are escaped. */
-export function printableStack({ stack, message }: Error): string {
+/** Returns the redacted stack trace of `error` with one frame per line. Line breaks in its message are escaped. */
+export function printableStack(error: Error): string {
+  const [heading, frames] = redactedStack(error);
+  return printable(heading) + frames.split(FRAME_START).map(printable).join('\n');
+}
+
+/** The two parts of a stack trace are limited separately, so that a long message does not displace the frames. */
+export function redactedStack({ stack, message }: Error): readonly [heading: string, frames: string] {
   const [text, heading] = [String(stack ?? message), String(message)];
   const at = text.indexOf(heading);
   const end = at < 0 ? 0 : at + heading.length;
-  return printable(text.slice(0, end)) + text.slice(end).split(FRAME_START).map(printable).join('\n');
+  return [redacted(text.slice(0, end)), redacted(text.slice(end), MAX_FRAMES_LENGTH)];
 }
 
+const MAX_FRAMES_LENGTH = 8_000;
 const FRAME_START = /\n(?= +at )/;
 
 /** Escapes each UTF-16 code unit as JSON does. */
@@ -39,14 +46,32 @@ export function sanitizeRemoteText(text: string, maxLength = MAX_REMOTE_LENGTH):
 }
 
 export const MAX_ERROR_LENGTH = 200;
-/** Text beyond this is dropped before redaction, which bounds the cost of the regular expressions. */
-const MAX_SCANNED = 2_000;
+
+/** Like {@link sanitizeRemoteText}, for an application's error. It is also {@link redacted}, and its white space collapsed. */
+export function shortLine(text: string, maxLength = MAX_ERROR_LENGTH): string {
+  return sanitizeRemoteText(redacted(text).replace(/\s+/g, ' '), maxLength);
+}
+
+const MAX_MESSAGE_LENGTH = 2_000;
+/** From the scheme of a URL to its last `@`, since passwords often have an unescaped `/`, `?` or `@`. */
+const LOGIN = /:\/\/(?!\/)((?:(?!:\/\/)[^\s"])*)@((?:(?![a-z]{0,16}:\/\/)[^\s"])*)/g;
+/** After such a host, the `@` of a web address is part of its path or query: `https://registry.example/@scope/name`. */
+const WEB_HOST = /^(?:localhost|[\w-]+(?:\.[\w-]+)+|\[[\da-f:]+\])(?::\d+)?[/?]/i;
+/** A parameter of a query, a fragment or a connection string, without the punctuation of the sentence around it. */
+const PARAMETER = /([?&#;][\w.%$[\]-]+=)[^\s"&]*[^\s"&'*),.:>…]/g;
 
 /**
- * Like {@link sanitizeRemoteText}, for the message of an application's error. It also collapses white space, and redacts
- * the credentials of URLs, which database clients often put into their errors.
+ * Limits the length of an error's text, and hides the logins and parameter values of URLs, which HTTP and database
+ * clients put into their errors. All values are hidden, because a key can have any name.
  */
-export function shortLine(text: string, maxLength = MAX_ERROR_LENGTH): string {
-  const redacted = text.slice(0, MAX_SCANNED).replace(/:\/\/[^\s/"]*@/g, '://***@');
-  return sanitizeRemoteText(redacted.replace(/\s+/g, ' '), maxLength);
+export function redacted(text: string, maxLength = MAX_MESSAGE_LENGTH): string {
+  // Cutting first bounds the cost of the regular expressions. A URL that is cut may have lost the `@` after its password.
+  const kept = text.length > maxLength ? `${text.slice(0, maxLength - 1).replace(/:\/\/[^\s"]*$/, '://')}…` : text;
+  return kept
+    .replace(LOGIN, (url, login: string, rest: string, at: number) => {
+      if (WEB_HOST.test(login) && (kept.endsWith('http', at) || kept.endsWith('https', at))) return url;
+      // This is either a password that looks like a query, or a parameter with an `@`, so neither side can be shown.
+      return /[?&#;][^?&#;]*=/.test(login) ? '://***' : `://***@${rest}`;
+    })
+    .replace(PARAMETER, '$1***');
 }

@@ -1,4 +1,4 @@
-import { GraftError, type GraftErrorCode } from '../base/errors.js';
+import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
 import { printable, printableStack } from '../base/printable.js';
 import { pause } from '../runtime/timeouts.js';
 
@@ -67,7 +67,7 @@ export function exitCodeOf(error: unknown): number {
 export function failureText(error: unknown): { readonly code: string; readonly message: string } {
   if (error instanceof GraftError) return { code: error.code, message: printable(error.message) };
   if (error instanceof UsageError) return { code: 'USAGE', message: printable(error.message) };
-  return { code: 'INTERNAL', message: error instanceof Error ? printableStack(error) : printable(String(error)) };
+  return { code: 'INTERNAL', message: error instanceof Error ? printableStack(error) : printable(causeText(error)) };
 }
 
 /** Node's resource names for work in its thread pool: file access and DNS lookups. */

@@ -1,4 +1,4 @@
-import { causeText, GraftError, isError } from '../base/errors.js';
+import { causeText, GraftError, isError, rawMessage } from '../base/errors.js';
 import { INVALID, matching, objectWith, parseJsonObject } from '../base/json.js';
 import { describe, type NodeId } from '../base/names.js';
 import { JsonCheck } from '../replica/json-codec.js';
@@ -13,7 +13,9 @@ interface ErrorFields {
   readonly code?: string | number | undefined;
 }
 
-type CallAnswer = { readonly response?: unknown } | { readonly error: ErrorFields; readonly hasReturned: boolean };
+type CallAnswer =
+  | { readonly response?: unknown }
+  | { readonly error: ErrorFields; readonly hasReturned: boolean; readonly reason: string | undefined };
 
 const MAX_FIELD_LENGTH = 2_000;
 const readText = matching((value): value is string => typeof value === 'string');
@@ -57,14 +59,16 @@ export class CallCodec {
   }
 
   encodeError(thrown: unknown, { hasReturned }: { readonly hasReturned: boolean }): Uint8Array {
-    const shorten = (text: unknown): string => causeText(text).slice(0, MAX_FIELD_LENGTH);
+    const shorten = (text: unknown): string => rawMessage(text).slice(0, MAX_FIELD_LENGTH);
     const { code }: { code?: unknown } = Object(thrown);
     const error: ErrorFields = {
       name: isError(thrown) ? shorten(thrown.name) : 'Error',
       message: shorten(thrown),
       code: code === undefined || typeof code === 'number' ? code : shorten(code),
     };
-    return Buffer.from(JSON.stringify({ error, hasReturned } satisfies CallAnswer));
+    const text = shorten(causeText(thrown));
+    const reason = text === error.message ? undefined : text;
+    return Buffer.from(JSON.stringify({ error, hasReturned, reason } satisfies CallAnswer));
   }
 
   /**
@@ -72,7 +76,7 @@ export class CallCodec {
    * @throws GraftError `CALL_FAILED`; `OUTCOME_UNKNOWN` if the payload is malformed.
    */
   decodeResponse(payload: Uint8Array, { name, host }: { readonly name: string; readonly host: NodeId }): unknown {
-    const { response, error: fields, hasReturned } = parseJsonObject(payload) ?? { error: null };
+    const { response, error: fields, hasReturned, reason } = parseJsonObject(payload) ?? { error: null };
     if (fields === undefined) return response;
     const error = readError(fields);
     if (error === INVALID) {
@@ -80,7 +84,7 @@ export class CallCodec {
       throw new GraftError('OUTCOME_UNKNOWN', `${text}: repeat it only if it is idempotent`);
     }
     const how = hasReturned ? 'but its response cannot be delivered' : 'and serve threw';
-    const text = `the call to group ${describe(name)} ran on host ${host}, ${how}: ${error.message}`;
+    const text = `the call to group ${describe(name)} ran on host ${host}, ${how}: ${causeText(reason ?? error.message)}`;
     throw new GraftError('CALL_FAILED', text, { cause: Object.assign(new Error(error.message), error) });
   }
 

@@ -1,7 +1,7 @@
 import { Console } from 'node:console';
-import { GraftError, type GraftErrorCode, isError } from '../base/errors.js';
+import { causeText, GraftError, type GraftErrorCode, isError, MAX_CAUSES, rawMessage } from '../base/errors.js';
 import { describe } from '../base/names.js';
-import { printableStack } from '../base/printable.js';
+import { printableStack, redacted, redactedStack } from '../base/printable.js';
 
 /** The part of a logger that is used here. `console` has it, and so have the loggers of pino and winston. */
 export interface LoggerLike {
@@ -40,13 +40,46 @@ export function lineWriter(logger: LoggerLike): WriteLine {
   }
   if (logger instanceof Console) return (level, text, fields) => logger[level](text + stackOf(fields));
   if (typeof Reflect.get(logger, 'bindings') === 'function') {
-    return (level, text, fields) => logger[level](fields, text);
+    return (level, text, fields) => logger[level](redactedFields(fields), text);
   }
-  return (level, text, fields) => logger[level](text, fields);
+  return (level, text, fields) => logger[level](text, redactedFields(fields));
 }
 
 function stackOf(fields: object): string {
   const error: unknown = 'err' in fields ? fields.err : undefined;
   if (!(error instanceof GraftError) || !USER_CODE_ERRORS.has(error.code) || !isError(error.cause)) return '';
   return `\n${printableStack(error.cause)}`;
+}
+
+/** Loggers such as pino print the message and stack of every cause of `err`. Listeners still get the original. */
+function redactedFields(fields: object): object {
+  const error: unknown = 'err' in fields ? fields.err : undefined;
+  if (!(error instanceof GraftError)) return fields;
+  const cause = redactedCause(error.cause, { remaining: MAX_CAUSES });
+  if (cause === error.cause) return fields;
+  const err = Object.defineProperties(new GraftError(error.code, error.message, { cause }), {
+    ...Object.getOwnPropertyDescriptors(error),
+    stack: { value: error.stack, writable: true },
+    cause: { value: cause },
+  });
+  return { ...fields, err };
+}
+
+/** Returns `cause` itself if there is nothing to redact. A copy omits other fields, which tend to repeat the message. */
+function redactedCause(cause: unknown, budget: { remaining: number }): unknown {
+  if (typeof cause === 'string') return redacted(cause);
+  if (typeof cause !== 'object' || cause === null) return cause;
+  if (budget.remaining-- <= 0) return undefined;
+  try {
+    const { name = 'Error', code, message = '', stack = '', cause: inner, errors } = Object(cause);
+    const members: readonly unknown[] = Array.isArray(errors) ? errors : [];
+    const copy = new Error(redacted(rawMessage(message)), { cause: redactedCause(inner, budget) });
+    copy.stack = redactedStack({ name, message, stack }).join('');
+    const kept = members.slice(0, MAX_CAUSES).map((each) => redactedCause(each, budget));
+    const isSame = copy.message === message && copy.stack === stack && copy.cause === inner;
+    if (isSame && members.every((each, index) => each === kept[index])) return cause;
+    return Object.assign(copy, { name, code }, kept.length > 0 && { errors: kept });
+  } catch {
+    return causeText(cause);
+  }
 }

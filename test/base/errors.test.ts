@@ -31,9 +31,40 @@ test('an AbortError, which is a DOMException, is an error', () => {
 test.each([
   ['a text', 'a text'],
   [undefined, 'undefined'],
-  [{ code: 7 }, '[object Object]'],
-  [Object.create(null), 'something that cannot be shown'],
+  [{ code: 7 }, 'code 7'],
+  [{ message: 'no quota' }, 'no quota'],
+  [{ status: 429, error: { message: 'no quota' }, token: 'secret' }, 'status 429: no quota'],
+  [[{ message: 'no id' }, { message: 'no name' }], 'no id; no name'],
+  [{ token: 'secret', rows: 1 }, 'an object with the fields token, rows'],
+  [Object.create(null), 'an empty object'],
 ])('%j is no error, and is shown as %j', (thrown, text) => {
   expect(isError(thrown)).toBe(false);
   expect(causeText(thrown)).toBe(text);
+});
+
+const cyclic = new Error('again');
+cyclic.cause = cyclic;
+const revoked = Proxy.revocable({}, {});
+revoked.revoke();
+
+test.each([
+  [
+    'fetch failed: no IPv4; no IPv6',
+    new Error('fetch failed', { cause: new AggregateError([new Error('no IPv4'), 'no IPv6']) }),
+  ],
+  ['query failed: no table', new Error('query failed: no table', { cause: new Error('no table') })],
+  ['code EPIPE', Object.assign(new Error(), { code: 'EPIPE' })],
+  ['RangeError', new RangeError()],
+  ['again', cyclic],
+  ['outer', new Error('outer', { cause: revoked.proxy })],
+  [
+    'job: invalid path',
+    new Error('job', { cause: new GraftError('INVALID_OPTION', 'invalid path', { cause: 'secret' }) }),
+  ],
+])('an error and its causes are shown as %j', (text, thrown) => {
+  expect(causeText(thrown)).toBe(text);
+});
+
+test('a value that throws when it is read has a text too', () => {
+  expect(causeText(revoked.proxy)).toBe('something that cannot be shown');
 });

@@ -23,3 +23,26 @@ test('a name keeps its spaces and URLs, whereas an error is collapsed and redact
   expect(sanitizeRemoteText(text)).toBe(text);
   expect(shortLine(text)).toBe('tenant ssh://***@example.com');
 });
+
+test.each([
+  ['GET https://x.example/a?api_key=k&b[c]=k: 401', 'GET https://x.example/a?api_key=***&b[c]=***: 401'],
+  ["(at '/a#access_token=k')", "(at '/a#access_token=***')"],
+  ['https://x.example/?to=a@b.example&key=k', 'https://x.example/?to=***&key=***'],
+  ['postgres://me:12/k?k#k@k@db:5432/app', 'postgres://***@db:5432/app'],
+  ['https://me:k/k@x.example/', 'https://***@x.example/'],
+  ['nats://k/k@a,nats://me:k@b', 'nats://***@a,nats://***@b'],
+  ['postgres://db/app?password=k@k', 'postgres://***'],
+  ['sqlserver://db;password=k', 'sqlserver://db;password=***'],
+  ['https://x.example:4873/@scope/name', 'https://x.example:4873/@scope/name'],
+  ['file:///app/node_modules/@scope/a.js:1:2', 'file:///app/node_modules/@scope/a.js:1:2'],
+])('%s is shown as %s, also after it was cut, stored and read again', (text, shown) => {
+  expect(shortLine(text)).toBe(shown);
+  for (let length = 1; length <= shown.length; length++) {
+    const stored = shortLine(text, length);
+    expect(shortLine(stored)).toBe(stored);
+  }
+});
+
+test('a cut between a password and its @ does not show the password', () => {
+  expect(shortLine(`${' '.repeat(1_975)}postgres://me:${'k'.repeat(30)}@db`)).toBe(' postgres://…');
+});

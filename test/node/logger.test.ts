@@ -1,9 +1,11 @@
 /** The option `logger`: with the real pino, with the real console, and with what goes wrong in a logger. */
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
+import { inspect } from 'node:util';
 import { pino } from 'pino';
 import { describe, expect, test, vi } from 'vitest';
 import type { LoggerLike } from '../../src/runtime/logger.js';
+import { every, MemoryStore } from '../runtime/schedule/stage.js';
 import { processWarnings, Sim } from './sim.js';
 
 /** A stream that keeps its text. */
@@ -98,6 +100,36 @@ describe('with console', () => {
 });
 
 describe('what is logged', () => {
+  test.each([
+    ['pino', (stream) => pino(stream)],
+    ['console', (stream) => new Console(stream)],
+    [
+      'a logger that inspects its fields',
+      (stream) => {
+        const write = (...parts) => stream.write(inspect(parts, { depth: 9, maxStringLength: null }));
+        return { debug: write, info: write, warn: write, error: write };
+      },
+    ],
+  ])('%s and the record get the cause of a job’s error, without its key and its bulk', async (_, loggerOf) => {
+    const { stream, text } = sink();
+    const [sim, store, errors] = [new Sim(['a']), new MemoryStore(), []];
+    const { node } = await sim.start('a', { logger: loggerOf(stream) });
+    const cause = new Error(`refused ${'x'.repeat(100_000)}`, {
+      cause: new AggregateError([new Error('db://a:hunter2/@b')]),
+    });
+    const thrown = new Error('https://rates.example/?key=hunter2', { cause });
+    node.on('asyncError', (error) => errors.push(error));
+    void node.schedule('rates', every(5), () => Promise.reject(thrown), { store });
+    await sim.clock.advanceUntil(() => errors.length > 0 && store.record?.error !== undefined, 20_000);
+    for (const shown of [text(), store.text]) {
+      expect(shown).toContain('https://rates.example/?key=***: refused');
+      expect(shown).not.toContain('hunter2');
+      expect(shown.length).toBeLessThan(30_000);
+    }
+    expect(text()).toMatch(/at .*logger\.test/);
+    expect(errors[0].cause).toBe(thrown);
+  });
+
   test('a leadership that is lost against the will of its node is a warning', async () => {
     const { stream, text } = sink();
     const sim = new Sim();

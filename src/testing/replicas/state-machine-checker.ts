@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { causeText } from '../../base/errors.js';
+import { causeText, rawMessage } from '../../base/errors.js';
 import type { Rng } from '../../base/random.js';
 import { isPersistent, type PersistentStateMachine } from '../../replica/persistent/persistent-state-machine.js';
 import { type CommandCodec, type Entry, isThenable, type StateMachine } from '../../replica/state-machine.js';
@@ -275,7 +275,7 @@ function outcomeOf(call: () => unknown, onError?: (error: unknown) => void): str
     return canonical(call());
   } catch (cause) {
     onError?.(cause);
-    return `the error ${canonical(causeText(cause))}`;
+    return `the error ${canonical(rawMessage(cause))}`;
   }
 }
 

@@ -170,7 +170,7 @@ export function unpackError({ code, name, message, stack, cause }: PackedError):
 /** Restores the error, and wraps it in a `GraftError` if it was not one. */
 export function unpackGraftError(packed: PackedError): GraftError {
   const error = unpackError(packed);
-  return error instanceof GraftError ? error : new GraftError('INTERNAL', error.message, { cause: error });
+  return error instanceof GraftError ? error : new GraftError('INTERNAL', causeText(error), { cause: error });
 }
 
 /**

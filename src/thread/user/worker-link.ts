@@ -106,7 +106,7 @@ function open(start: WorkerStart): Worker {
 }
 
 function threadFailed(code: number | undefined, cause: unknown): GraftError {
-  const text = isError(cause) ? `: ${cause.message}` : '';
+  const text = isError(cause) ? `: ${causeText(cause)}` : '';
   return new GraftError(
     'THREAD_FAILED',
     `the worker thread of the node ended by itself, with code ${code ?? 'unknown'}${text}; start the node again`,

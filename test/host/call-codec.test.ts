@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest';
+import { CallCodec } from '../../src/host/call-codec.js';
+
+const codec = new CallCodec({ maxPayloadBytes: 65_536 });
+const message = 'https://rates.example/?key=hunter2 failed';
+
+test.each([
+  ['with', codec.encodeError(new Error(message, { cause: 'refused' }), { hasReturned: false }), 'failed: refused'],
+  ['without', Buffer.from(JSON.stringify({ error: { name: 'Error', message }, hasReturned: false })), 'failed'],
+])('an error of serve %s a reason is redacted in CALL_FAILED, and unchanged in its cause', (_, payload, end) => {
+  expect(() => codec.decodeResponse(payload, { name: 'g', host: 'b' })).toThrow(
+    expect.objectContaining({
+      message: expect.stringContaining(`?key=*** ${end}`),
+      cause: expect.objectContaining({ message }),
+    }),
+  );
+});
