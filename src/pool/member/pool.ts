@@ -170,10 +170,11 @@ export class Pool implements AsyncDisposable {
     this.#works = new WorkRegistry({ member: this.#member, drainTimeoutMs, report, nowMs: () => clock.nowMs() });
     const metadata = decodeMetadata(settings.metadata);
     const ownLeadership = (election: ElectionName) => {
-      const term = this.fencingToken(election);
+      const term = this.#works.find(election)?.term;
       return term === undefined ? undefined : { member: member.name, session: this.#member.session, term, metadata };
     };
-    this.#leaders = new LeaderDirectory({ member: this.#member, clock, ownLeadership });
+    const onNoLeader = (election: ElectionName) => this.#warnOfBareShard(election);
+    this.#leaders = new LeaderDirectory({ member: this.#member, clock, ownLeadership, onNoLeader });
     this.#triggers = new PoolTriggers({
       member: this.#member,
       leaders: this.#leaders,
@@ -197,7 +198,21 @@ export class Pool implements AsyncDisposable {
    * rejects any token lower than the highest it has seen. Tokens of different elections are not comparable.
    */
   fencingToken(election: string): Term | undefined {
-    return this.#works.find(election)?.term;
+    const work = this.#works.find(election);
+    if (work === undefined) this.#warnOfBareShard(String(election));
+    return work?.term;
+  }
+
+  /** `acme` is never read as `tenant.acme`: other members may have an ordinary election of that name, with other tokens. */
+  #warnOfBareShard(election: string): void {
+    if (this.#works.all.has(election)) return;
+    // A router asks about other members' shards for every request, and must not pay for a search of the lists.
+    for (const group of this.#shardGroups.keys())
+      if (election[group.length] === '.' && election.startsWith(group)) return;
+    for (const sharded of this.#shardGroups.values()) {
+      const text = sharded.explainBareName(election);
+      if (text !== undefined) this.#reporter.warn(text, { election });
+    }
   }
 
   /**
@@ -480,7 +495,7 @@ export class Pool implements AsyncDisposable {
   async stepDown(election: string, { signal }: Waiting = {}): Promise<void> {
     signal?.throwIfAborted();
     const work = this.#works.find(parseGivenElection(election));
-    const term = work?.term;
+    const term = this.fencingToken(election);
     if (work === undefined || term === undefined) return;
     const handOver = async (): Promise<void> => {
       await work.drain();

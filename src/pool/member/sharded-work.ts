@@ -1,6 +1,7 @@
 import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
 import type { ElectionName } from '../../core/pool/ids.js';
-import { givenShardName } from '../../core/pool/shard-names.js';
+import { givenShardName, storedShardName } from '../../core/pool/shard-names.js';
 import {
   compareNames,
   electionOf,
@@ -30,7 +31,7 @@ export type ShardWork = (leadership: ShardLeadership) => Promise<void> | void;
 
 /** The argument of a {@link NamedShardWork}. */
 export interface NamedShardLeadership extends Leadership {
-  /** The name of the shard. */
+  /** The name of the shard, such as `acme`. Methods of the pool take its election, such as `tenant.acme`. */
   readonly shard: string;
   /** The shards that this instance leads now, by the clock, sorted by name. */
   readonly ledShards: () => readonly string[];
@@ -62,6 +63,7 @@ export class ShardedWork {
   /** The error with which `lead()` rejects. */
   #failure: unknown;
   #outcome: Deferred | undefined;
+  #hasExplainedName = false;
 
   constructor(group: ShardGroup, work: ShardWork | NamedShardWork, options: LeadOptions, deps: ShardedWorkDeps) {
     this.#group = group;
@@ -152,6 +154,14 @@ export class ShardedWork {
     const { names, shards } = this.#group;
     const key = shardKeyOf(shard);
     return names?.includes(shard) ?? (typeof key === 'number' && key < shards);
+  }
+
+  /** Returns a warning if `name` is one of these shards without the group's name, but only the first time. */
+  explainBareName(name: string): string | undefined {
+    const { group } = this.#group;
+    if (this.#hasExplainedName || !this.#isListed(storedShardName(name))) return undefined;
+    this.#hasExplainedName = true;
+    return `the election ${describe(name)} is not the shard of that name. For the shard, give ${describe(`${group}.${name}`)}`;
   }
 
   /** The work on a shard that this member has won; `undefined` if it is leaving the group. */

@@ -50,3 +50,40 @@ test.each([
   expect(() => b.setShards('tenant', [shard])).toThrow(/would name both/);
   await expect(b.lead({ name: 'eu.tenant', shards: [shard] }, idle)).rejects.toThrow(/a group without a dot/);
 });
+
+test.each([
+  ['leaderOf', 'acme', ['acme']],
+  ['watchLeaders', 'acme.com', ['acme.com']],
+  ['isLeader', 'ann@acme.com', ['ann@acme.com']],
+  ['fencingToken', '1', 2],
+  ['stepDown', 'acme', ['acme']],
+])('%s(%j) without the name of the group warns once', async (method, shard, shards) => {
+  const { sim, pool, warnings } = await leadingTenants(shards);
+  const ask = (name) => sim.run(Promise.resolve(pool[method](name)).then((result) => result?.next?.()));
+  for (const name of [`tenant.${shard}`, 'archive']) await ask(name);
+  expect(warnings).toEqual([]);
+  for (const name of [shard, shard]) await ask(name);
+  expect(warnings).toEqual([expect.stringContaining(`give "tenant.${shard}"`)]);
+});
+
+test('an ordinary election with the name of a shard causes no warning', async () => {
+  const { sim, pool, warnings } = await leadingTenants(['acme']);
+  const { pool: other } = await sim.join('b');
+  void other.lead('acme', idle);
+  await sim.clock.advanceUntil(() => other.isLeader('acme'), 10_000);
+  await sim.clock.advance(1_000);
+  expect(await sim.run(pool.leaderOf('acme'))).toMatchObject({ member: 'b' });
+  void pool.lead('acme', idle);
+  expect(pool.isLeader('acme')).toBe(false);
+  expect(warnings).toEqual([]);
+});
+
+async function leadingTenants(shards) {
+  const [sim, warnings] = [new PoolSim(), []];
+  await sim.startVoters();
+  const { pool } = await sim.join('a', {
+    logger: { debug: idle, info: idle, warn: (text) => warnings.push(text), error: idle },
+  });
+  void pool.lead({ name: 'tenant', shards }, idle);
+  return { sim, pool, warnings };
+}

@@ -29,6 +29,8 @@ export interface LeaderDirectoryDeps {
   readonly clock: Clock;
   /** This member, if it leads the election now. */
   readonly ownLeadership: (election: ElectionName) => FoundLeader | undefined;
+  /** Called when the application is told that a lookup has found no leader. */
+  readonly onNoLeader: (election: ElectionName) => void;
 }
 
 interface Entry {
@@ -108,9 +110,10 @@ export class LeaderDirectory {
   }
 
   /** This member knows best whether it leads. A stale hint to itself would make it forward requests in a loop. */
-  #hintOf(election: ElectionName, { leader }: Entry): LeaderHint | undefined {
+  #hintOf(election: ElectionName, { leader, isKnown }: Entry): LeaderHint | undefined {
     const own = this.#deps.ownLeadership(election);
     if (own !== undefined) return { ...own, isSelf: true };
+    if (isKnown && leader === undefined) this.#deps.onNoLeader(election);
     return leader === undefined || leader.session === this.#deps.member.session
       ? undefined
       : { ...leader, isSelf: false };
