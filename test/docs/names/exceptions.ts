@@ -18,7 +18,7 @@ const BY_ORIGIN = {
   'examples and placeholders': `DIR.SUFFIX FILE.RANDOM.part SCHEDULE _ a.old acme.com applyBatch applyBatch() b c com handle
     largest log.old order.seq orders.eu password poll snapshots tenant.acme.com url x x.b`,
   'ours, but described as removed or internal': 'BucketDriver VoteRequest.leadershipTransfer d0ad369 d0b6a89',
-  'ours, in input or output that has no public type': `Graft GraftPoolSchedule GraftWarning HEIR addresses current err exit isCurrent periods
+  'ours, in input or output that has no public type': `CRON_TZ Graft GraftPoolSchedule GraftWarning HEIR TZ addresses current err exit isCurrent periods
     reigns rejects replica.map show stay transport ttl yes`,
 };
 
