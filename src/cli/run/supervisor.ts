@@ -186,16 +186,17 @@ export class Supervisor {
     while (!signal.aborted && run.isLeader()) {
       const begunMs = performance.now();
       // The schedule itself reports failing runs.
-      const { ending, wasStopped } = await this.#runOnce({ ...run, setFailing: () => undefined }, env);
+      const { ending, wasStopped, wasLeaseEnding } = await this.#runOnce({ ...run, setFailing: () => undefined }, env);
       if (ending.how === 'late') {
         await pause(LATE_MS, signal);
         continue;
       }
       log.note({ what: 'ended', how: endingText(ending), ranMs: performance.now() - begunMs });
-      // Many programs exit with 0 on SIGTERM, which must not turn a hung run into a success.
+      // Many programs exit with 0 on SIGTERM, which must not turn a hung or interrupted run into a success. Only
+      // a planned handover gives a program the time to finish.
       const hasTimedOut = signal.reason instanceof GraftError && signal.reason.code === 'WORK_FAILED';
       if (wasStopped && hasTimedOut) throw signal.reason;
-      if (!isFailure(ending)) return;
+      if (!isFailure(ending) && !wasLeaseEnding) return;
       if (!wasStopped) throw new Error(`the program has ended with ${endingText(ending)}`);
       break;
     }
@@ -219,21 +220,29 @@ export class Supervisor {
   async #runOnce(
     { term, signal, isLeader, setFailing }: Leadership,
     runEnv: Readonly<Record<string, string>> = {},
-  ): Promise<{ ending: ProgramEnd; wasStopped: boolean }> {
+  ): Promise<{ ending: ProgramEnd; wasStopped: boolean; wasLeaseEnding: boolean }> {
     const { guard, election, command, args, graceMs, log } = this.#options;
     const leaseEnd = () => leaseEndFrom(this.#wallTime, election.leaseLeftMs);
     let wasStopped = false;
+    let wasLeaseEnding = false;
     const env = { ...election.env, ...runEnv, GRAFT_TERM: String(term) };
     const order = { command, args, env, margins: election.margins(), graceMs, leaseEnd: leaseEnd() };
     const program = new GuardedProgram(guard, order, {
       started: (pid) => log.note({ what: 'started', term, pid }),
-      terminated: () => {
+      terminated: ({ wasRequested }) => {
+        wasLeaseEnding = !wasRequested;
         wasStopped = true;
         log.note({ what: 'terminated' });
       },
       killed: () => {
         wasStopped = true;
         log.note({ what: 'killed' });
+      },
+      survived: (pids) => {
+        const message =
+          `processes of the program are still there after SIGKILL (pid ${pids.join(', ')}), and may overlap with its next ` +
+          'run: check whether they belong to another user, or are stuck in the kernel';
+        log.note({ what: 'advice', message });
       },
     });
     this.#program = program;
@@ -254,7 +263,7 @@ export class Supervisor {
     };
     signal.addEventListener('abort', onAbort, { once: true });
     try {
-      return { ending: await program.ended, wasStopped };
+      return { ending: await program.ended, wasStopped, wasLeaseEnding };
     } finally {
       feed.stop();
       signal.removeEventListener('abort', onAbort);

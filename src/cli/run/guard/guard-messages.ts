@@ -1,3 +1,4 @@
+import type { ProcessSession } from './process-tree.js';
 import type { Margins, ProgramLeaseEnd } from './watchdog.js';
 
 /** The program to run, and its deadlines. */
@@ -35,11 +36,17 @@ export type FromGuard =
   | { readonly kind: 'run'; readonly run: RunNumber; readonly event: RunEvent };
 
 export type RunEvent =
-  | { readonly kind: 'started'; readonly pid: number }
-  /** The program got SIGTERM, at the supervisor's request or because the lease was not renewed. */
-  | { readonly kind: 'terminated' }
+  | { readonly kind: 'started'; readonly session: ProcessSession }
+  /**
+   * The program got SIGTERM, at the supervisor's request or because the lease was not renewed. The supervisor could no
+   * longer find all of `sessions` by itself, since their parents may exit now.
+   */
+  | { readonly kind: 'terminated'; readonly wasRequested: boolean; readonly sessions: readonly ProcessSession[] }
   /** The program was killed, because it took too long to end or because the lease was about to end. */
   | { readonly kind: 'killed' }
+  /** Some processes are still there after SIGKILL, and the run ends without them. */
+  | { readonly kind: 'survived'; readonly pids: readonly number[] }
+  /** All processes have ended. `ending` is that of the one that the guard started. */
   | { readonly kind: 'ended'; readonly ending: ProgramEnd };
 
 export type ProgramEnd =

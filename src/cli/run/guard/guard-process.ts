@@ -4,10 +4,14 @@ import { fileURLToPath } from 'node:url';
 import { GraftError } from '../../../base/errors.js';
 import { deferred } from '../../../runtime/deferred.js';
 import type { FromGuard, ProgramEnd, RenewedRun, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
-import { type Margins, type ProgramLeaseEnd, signalGroup, Watchdog } from './watchdog.js';
+import { ProcessTable } from './process-table.js';
+import { ProcessTree } from './process-tree.js';
+import { type Margins, type ProgramLeaseEnd, Watchdog } from './watchdog.js';
 
 /** The guard process, as the supervisors of its programs see it. */
 export class GuardProcess {
+  /** Shared by the supervisors, for when they kill their programs themselves. */
+  readonly table = new ProcessTable();
   readonly #child: ChildProcess;
   readonly #runs = new Map<RunNumber, (event: RunEvent) => void>();
   /** Lease renewals that have not been sent yet. */
@@ -111,10 +115,11 @@ const SILENCE_MS = 5_000;
 
 interface ProgramEvents {
   readonly started: (pid: number) => void;
-  /** The program was asked to end. */
-  readonly terminated: () => void;
+  /** The program was asked to end: at the supervisor's request, or else because the lease was running out. */
+  readonly terminated: (event: { readonly wasRequested: boolean }) => void;
   /** The program was killed, by the guard or by the supervisor. */
   readonly killed: () => void;
+  readonly survived: (pids: readonly number[]) => void;
 }
 
 /**
@@ -130,7 +135,8 @@ export class GuardedProgram {
   readonly #events: ProgramEvents;
   readonly #run: RunNumber;
   readonly #begunMs = performance.now();
-  #pid: number | undefined;
+  #tree: ProcessTree | undefined;
+  #killedMs: number | undefined;
   #wasKilled = false;
   readonly #outcome = deferred<ProgramEnd>();
 
@@ -143,7 +149,7 @@ export class GuardedProgram {
       graceMs: spec.graceMs,
       leaseEnd: spec.leaseEnd,
       terminate: () => undefined,
-      kill: () => this.#killGroup(),
+      kill: () => this.#killTree(),
     });
     this.ended = this.#outcome.promise;
     this.#run = guard.run(spec, (event) => this.#onEvent(event));
@@ -170,22 +176,26 @@ export class GuardedProgram {
 
   /** Kills the program. When this returns, it will not execute another instruction. */
   kill(): void {
-    this.#killGroup();
+    this.#killTree();
     this.#guard.kill(this.#run);
   }
 
   guardLost(): void {
-    this.#killGroup();
+    this.#killTree();
     this.#end();
     this.#outcome.reject(new GraftError('INTERNAL', 'the guard process was killed, so the program is killed too'));
   }
 
   #onEvent(event: RunEvent): void {
     if (event.kind === 'started') {
-      this.#pid = event.pid;
-      this.#events.started(event.pid);
+      this.#tree = new ProcessTree(this.#guard.table, [event.session]);
+      this.#events.started(event.session.id);
     }
-    if (event.kind === 'terminated') this.#events.terminated();
+    if (event.kind === 'terminated') {
+      this.#tree = new ProcessTree(this.#guard.table, event.sessions);
+      this.#events.terminated(event);
+    }
+    if (event.kind === 'survived') this.#events.survived(event.pids);
     if (event.kind === 'killed') this.#noteKilled();
     if (event.kind === 'ended') {
       this.#end();
@@ -195,15 +205,15 @@ export class GuardedProgram {
 
   #end(): void {
     this.#watchdog.stop();
-    this.#pid = undefined;
+    this.#tree = undefined;
   }
 
-  /**
-   * Kills the program's process group. The pid still belongs to the program: the guard reports an exit at once, and the
-   * system does not reuse a pid that quickly.
-   */
-  #killGroup(): void {
-    if (this.#pid !== undefined && signalGroup(this.#pid, 'SIGKILL')) this.#noteKilled();
+  #killTree(): void {
+    if (this.#tree === undefined) return;
+    this.#killedMs ??= performance.now();
+    if (this.#tree.kill()) this.#noteKilled();
+    // A paused guard never reports the end, and the watchdog would go on listing processes at every check.
+    if (this.#tree.remaining(this.#killedMs)?.length === 0) this.#tree = undefined;
   }
 
   #noteKilled(): void {

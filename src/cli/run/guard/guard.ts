@@ -1,19 +1,34 @@
 import { spawn } from 'node:child_process';
 import type { FromGuard, ProgramEnd, RenewedRun, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
-import { signalGroup, Watchdog } from './watchdog.js';
+import { ProcessTable } from './process-table.js';
+import { ProcessTree } from './process-tree.js';
+import { Ticker, Watchdog } from './watchdog.js';
 
 const ALIVE_EVERY_MS = 1_000;
+const POLL_EVERY_MS = 10;
+/** How long a run waits for killed processes. One of another user, or one that is stuck in the kernel, may never end. */
+const KILL_TIMEOUT_MS = 1_000;
+const MAX_REPORTED_PIDS = 10;
 
-/** One run of a program, in a process group of its own. That group is killed before the lease can end. */
+/** One run of a program, in a session of its own. All its processes are killed before the lease can end. */
 class GuardedRun {
   readonly #send: (event: RunEvent) => void;
   readonly #watchdog: Watchdog;
-  #pid: number | undefined;
-  #wasKilled = false;
+  #tree: ProcessTree | undefined;
+  /** Runs from the first signal until the run ends. */
+  #poller: Ticker | undefined;
+  /** The exit of the process that the guard started, which may be only a wrapper. */
+  #exit: { readonly ending: ProgramEnd; readonly atMs: number } | undefined;
+  #killedMs: number | undefined;
+  #wasRequested = false;
 
-  constructor({ command, args, env, margins, graceMs, leaseEnd }: RunSpec, send: (event: RunEvent) => void) {
+  constructor(
+    { command, args, env, margins, graceMs, leaseEnd }: RunSpec,
+    table: ProcessTable,
+    send: (event: RunEvent) => void,
+  ) {
     this.#send = send;
-    const [terminate, kill] = [() => this.#terminate(), () => this.#kill()];
+    const [terminate, kill] = [() => this.#terminate(), () => this.kill()];
     this.#watchdog = new Watchdog({ margins, graceMs, leaseEnd, terminate, kill });
     // The message may have been delayed so long that the lease is about to end. Then it is too late to start.
     if (this.#watchdog.check() !== 'live') {
@@ -25,15 +40,21 @@ class GuardedRun {
       stdio: ['ignore', 'inherit', 'inherit'],
       env: { ...process.env, ...env },
     });
-    this.#pid = child.pid;
-    if (child.pid !== undefined) send({ kind: 'started', pid: child.pid });
+    if (child.pid !== undefined) {
+      const session = { id: child.pid, start: table.startOf(child.pid) };
+      this.#tree = new ProcessTree(table, [session]);
+      send({ kind: 'started', session });
+    }
     child.once('error', (error: NodeJS.ErrnoException) => {
       if (child.pid === undefined) this.#end({ how: 'unable', errno: error.code ?? '', message: error.message });
     });
     child.once('exit', (code, signal) => {
-      // When the program has ended, all other processes in its group must end too.
-      if (child.pid !== undefined) signalGroup(child.pid, 'SIGKILL');
-      this.#end(signal === null ? { how: 'exit', code: code ?? 0 } : { how: 'signal', signal });
+      const ending: ProgramEnd = signal === null ? { how: 'exit', code: code ?? 0 } : { how: 'signal', signal };
+      this.#exit = { ending, atMs: performance.now() };
+      // A wrapper usually dies of SIGTERM at once, and its worker keeps the grace period. What a program leaves behind
+      // when it exits by itself gets none.
+      if (!this.#watchdog.isTerminating) this.#killedMs ??= performance.now();
+      this.#poll();
     });
   }
 
@@ -42,29 +63,45 @@ class GuardedRun {
   }
 
   terminate(graceMs: number): void {
+    this.#wasRequested = true;
     this.#watchdog.terminate(graceMs);
   }
 
   kill(): void {
-    // An end in the past: the program has no time left.
-    this.#watchdog.terminate(Number.NEGATIVE_INFINITY);
-    this.#watchdog.check();
+    if (this.#tree === undefined || this.#killedMs !== undefined) return;
+    this.#killedMs = performance.now();
+    this.#send({ kind: 'killed' });
+    this.#poll();
   }
 
   #terminate(): void {
-    if (this.#pid === undefined) return;
-    signalGroup(this.#pid, 'SIGTERM');
-    this.#send({ kind: 'terminated' });
+    if (this.#tree === undefined || this.#killedMs !== undefined) return;
+    this.#tree.terminate();
+    this.#send({ kind: 'terminated', wasRequested: this.#wasRequested, sessions: this.#tree.sessions });
+    this.#poll();
   }
 
-  #kill(): void {
-    if (this.#pid === undefined) return;
-    signalGroup(this.#pid, 'SIGKILL');
-    if (!this.#wasKilled) this.#send({ kind: 'killed' });
-    this.#wasKilled = true;
+  /** Sends the signals that are due, and ends the run once no process is left. Only a direct child has an exit event. */
+  #poll(): void {
+    const tree = this.#tree;
+    if (tree === undefined) return;
+    this.#poller ??= new Ticker(POLL_EVERY_MS, () => this.#poll());
+    if (this.#killedMs === undefined) tree.terminateOrphans();
+    else tree.kill();
+    if (this.#exit === undefined) return;
+    const pids = tree.remaining(this.#exit.atMs);
+    if (pids === undefined) return;
+    if (pids.length > 0) {
+      if (this.#killedMs === undefined || performance.now() - this.#killedMs < KILL_TIMEOUT_MS) return;
+      this.#send({ kind: 'survived', pids: pids.slice(0, MAX_REPORTED_PIDS) });
+    }
+    // A group can have members that are not listed, as when /proc is mounted with hidepid.
+    tree.kill();
+    this.#end(this.#exit.ending);
   }
 
   #end(ending: ProgramEnd): void {
+    this.#poller?.stop();
     this.#watchdog.stop();
     this.#send({ kind: 'ended', ending });
   }
@@ -77,6 +114,7 @@ class GuardedRun {
 class Guard {
   readonly #send: (message: FromGuard) => void;
   readonly #runs = new Map<RunNumber, GuardedRun>();
+  readonly #table = new ProcessTable();
   #aliveSentMs = Number.NEGATIVE_INFINITY;
   #isOrphan = false;
 
@@ -124,7 +162,7 @@ class Guard {
 
   #start(run: RunNumber, spec: RunSpec): void {
     let hasEnded = false;
-    const guarded = new GuardedRun(spec, (event) => {
+    const guarded = new GuardedRun(spec, this.#table, (event) => {
       this.#send({ kind: 'run', run, event });
       if (event.kind !== 'ended') return;
       hasEnded = true;
