@@ -1,5 +1,6 @@
 // Launchers against endings (docs/reference/cli.md, "Which processes are stopped"). Each ending stops all launchers at
 // once under one real guard. The supervisors run in this process, except where graft itself is killed.
+import { setMaxListeners } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import { GuardProcess } from '../../../src/cli/run/guard/guard-process.js';
@@ -19,6 +20,7 @@ const byLauncher = (cell: (name: string) => unknown) => Object.fromEntries(NAMES
 /** Starts one scheduled run for each launcher. The test brings the end of the lease near by raising the margins. */
 async function supervise(workers: LaunchedWorkers, graceMs: number) {
   const stop = new AbortController();
+  setMaxListeners(NAMES.length, stop.signal);
   const margins = { warnMs: 0, killMs: 0 };
   const election = { env: {}, margins: () => margins, leaseLeftMs: () => LONG_MS, onDeposed: () => undefined };
   const run = { scheduledAt: new Date(), attempt: 1, term: 1, signal: stop.signal, isLeader: () => true };

@@ -70,8 +70,10 @@ class GuardedRun {
   kill(): void {
     if (this.#tree === undefined || this.#killedMs !== undefined) return;
     this.#killedMs = performance.now();
+    this.#tree.freeze();
     this.#send({ kind: 'killed' });
-    this.#poll();
+    // The leases of other shards often end at the same time. Their programs are frozen too before processes are listed.
+    setImmediate(() => this.#poll());
   }
 
   #terminate(): void {
@@ -101,6 +103,7 @@ class GuardedRun {
   }
 
   #end(ending: ProgramEnd): void {
+    this.#tree = undefined;
     this.#poller?.stop();
     this.#watchdog.stop();
     this.#send({ kind: 'ended', ending });

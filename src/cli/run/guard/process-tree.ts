@@ -44,13 +44,20 @@ export class ProcessTree {
     this.#terminate(this.#table.list(POLL_REUSE).entries ?? []);
   }
 
-  /** @returns false if there was no process to kill. */
-  kill(): boolean {
-    // Listing takes time, during which the program must not run. SIGKILL would orphan its children before they are found.
+  /**
+   * Stops the first group of each session, which needs no listing. Listing takes time, during which the program must
+   * not run, and SIGKILL would orphan its children before they are found.
+   */
+  freeze(): void {
     for (const session of this.sessions) {
       if (isReused(session, this.#table.startOf(session.id))) this.#sessions.delete(session.id);
       else signalGroup(session.id, 'SIGSTOP');
     }
+  }
+
+  /** @returns false if there was no process to kill. */
+  kill(): boolean {
+    this.freeze();
     if (this.#sessions.size === 0) return false;
     const { entries = [] } = this.#table.list();
     this.#discover(entries);
