@@ -86,6 +86,32 @@ groups:
           summary: 'Pool {{ $labels.pool }} has no members any more'
           description: 'Nobody does its work. This alert ends an hour after the last member was seen.'
 
+      # The median, because a single voter may have missed a release.
+      - alert: GraftPoolWithoutCandidate
+        expr: quantile by (namespace, pool) (0.5, graft_voter_orphaned_elections) >= 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The last candidate of an election of pool {{ $labels.pool }} is dead or drained'
+          description: '`graft status --pool` names it. See docs/operations/health.md, "Work without a candidate".'
+
+      # An election that disappeared together with its member, which has not come back, while the rest of the pool runs.
+      # The members' metrics cannot tell a crash from a clean stop. An election that a running member leaves does not count.
+      - alert: GraftPoolElectionGone
+        expr: >-
+          group by (namespace, pool, election) (
+          max_over_time((graft_pool_is_leader offset 2m unless on (namespace, pool, member) graft_pool_voters)[1h:2m])
+          unless on (namespace, pool, member) graft_pool_voters)
+          unless on (namespace, pool, election) graft_pool_is_leader
+          and on (namespace, pool) graft_pool_voters
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The last member that took part in {{ $labels.election }} in pool {{ $labels.pool }} is gone'
+          description: 'Start it again, unless you have retired the work. This alert ends after an hour in either case.'
+
       - alert: GraftPoolWorkFails
         expr: max by (namespace, pool, member, election) (graft_pool_work_fails) == 1
         for: 5m

@@ -60,6 +60,12 @@ const VOTER_READINGS: readonly Reading<VoterStatus>[] = [
     read: ({ id, pools }) => pools.map(({ pool, elections }) => [{ voter: id, pool }, elections.length]),
   },
   {
+    name: 'graft_voter_orphaned_elections',
+    help: 'The number of elections in the pool whose last candidate is dead or drained.',
+    labels: ['voter', 'pool'],
+    read: ({ id, pools }) => pools.map(({ pool, orphaned = [] }) => [{ voter: id, pool }, orphaned.length]),
+  },
+  {
     name: 'graft_voter_led_elections',
     help: 'The number of elections in which this voter has granted a lease to a leader.',
     labels: ['voter', 'pool'],
@@ -87,8 +93,12 @@ const MEMBER_READINGS: readonly Reading<MembershipStatus>[] = [
     name: 'graft_pool_is_leader',
     help: '1 if this member leads the election and its lease is valid at the time of the scrape, else 0.',
     labels: ['pool', 'member', 'election'],
-    read: ({ pool, name, elections }) =>
-      elections.map(({ election, role }) => [{ pool, member: name, election }, Number(role === 'leading')]),
+    read: ({ pool, name, elections, suspended = [] }) => {
+      // A drained member keeps its series, or an election whose candidates are all drained would have none to alert on.
+      const values = new Map(suspended.map((election) => [election, 0]));
+      for (const { election, role } of elections) values.set(election, Number(role === 'leading'));
+      return [...values].map(([election, value]) => [{ pool, member: name, election }, value]);
+    },
   },
   {
     name: 'graft_pool_work_fails',

@@ -101,7 +101,12 @@ export class PoolQuery implements AsyncDisposable {
 
   overview(signal: AbortSignal, election?: ElectionName): Promise<PoolOverview> {
     return queryByGivenName(
-      (stored) => this.#client.overview(this.pool, { timeoutMs: this.limitMs, signal }, stored),
+      (stored) =>
+        this.#client.overview(
+          this.pool,
+          { timeoutMs: this.limitMs, signal, findsOrphans: election === undefined },
+          stored,
+        ),
       election,
     );
   }

@@ -15,6 +15,8 @@ export interface MemberProfile {
   readonly isDraining: boolean;
   /** At most `MAX_FAILURES`, the newest first. */
   readonly failures: readonly WorkFailure[];
+  /** The elections, other than shards, that it has left because it is drained. Absent before release 0.5. */
+  readonly suspended?: readonly ElectionName[] | undefined;
 }
 
 /** The last failure of a member's work on one election. */
@@ -55,6 +57,8 @@ export interface LeadingMember {
 /** The maximum length of metadata as JSON, in characters. */
 export const MAX_METADATA_LENGTH = 512;
 export const MAX_FAILURES = 20;
+/** The room for the names in `suspended`, in characters. They must not make a heartbeat too large to send. */
+const MAX_SUSPENDED_LENGTH = 4_096;
 
 /**
  * The `error` of a {@link WorkFailure} that stands for work that should end and has not returned. It `isFailing` once the
@@ -97,10 +101,21 @@ export function decodeMetadata(json: string | undefined): MemberMetadata {
 }
 
 /** Applies the limits to a received profile. */
-export function limitProfile({ metadata, isDraining, failures }: MemberProfile): MemberProfile {
+export function limitProfile({ metadata, isDraining, failures, suspended = [] }: MemberProfile): MemberProfile {
   return {
     metadata: metadata.length <= MAX_METADATA_LENGTH ? metadata : '',
     isDraining,
     failures: failures.slice(0, MAX_FAILURES).map((each) => ({ ...each, error: shortLine(each.error) })),
+    ...limitSuspended(suspended),
   };
+}
+
+/** The field `suspended` of a profile, with the names that fit. */
+export function limitSuspended(elections: readonly ElectionName[]): Pick<MemberProfile, 'suspended'> {
+  let room = MAX_SUSPENDED_LENGTH;
+  const suspended = elections.filter(({ length }) => {
+    room -= length;
+    return room >= 0;
+  });
+  return suspended.length > 0 ? { suspended } : {};
 }

@@ -34,6 +34,8 @@ export interface PoolStatus {
   readonly elections: readonly VoterElectionStatus[];
   /** How each shard group is distributed over its members (rule P12, fair share). */
   readonly spreads: readonly ShardSpread[];
+  /** The elections whose last candidate is dead or drained. They are not in {@link elections}. Absent if there are none. */
+  readonly orphaned?: readonly ElectionName[] | undefined;
 }
 
 /** The number of shards that each member of a group leads. */

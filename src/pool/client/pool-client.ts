@@ -17,7 +17,9 @@ import { type PoolTrigger, type PoolTriggerResponse, type Report, triggerEnvelop
 import { AMONG_VOTERS, openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
 import { DEFAULT_BUCKET } from '../member/options.js';
 import type { TriggerLink } from '../trigger-sender.js';
+import { BucketOrphans, type UnreleasedElection } from './bucket-orphans.js';
 import { isAllLed, overviewOf, overviewOfMembers, type PoolOverview } from './pool-overview.js';
+import { shardsOf } from './spread-overview.js';
 import { VoterReports } from './voter-reports.js';
 
 /** Members are unknown in advance. Once every election has a leader, this long without a report ends a query. */
@@ -28,6 +30,8 @@ export interface QueryOptions {
   readonly signal: AbortSignal;
   /** A member to wait for, and to list even if there are too many to list them all. */
   readonly member?: NodeId | undefined;
+  /** On JetStream, also searches the bucket for the elections of dead leaders. Voters always report them. */
+  readonly findsOrphans?: boolean;
 }
 
 /** Queries a pool from outside, without being a member or a voter. */
@@ -142,6 +146,7 @@ export class BucketClient implements PoolClient {
   readonly #reports = new Map<Session, MemberReport>();
   readonly #bucketName: string;
   #bucket: ObservedBucket | undefined;
+  #orphans: BucketOrphans | undefined;
   #refusal: GraftError | undefined;
 
   private constructor(bucketName: string) {
@@ -166,7 +171,8 @@ export class BucketClient implements PoolClient {
         subject: `graft-pool.${pool}`,
         ear: client.#inbox,
         answered: () => undefined,
-        heard: () => undefined,
+        heard: (key) => client.#orphans?.invalidate(key),
+        missed: () => client.#orphans?.invalidate(),
         told: (payload) => {
           const notice = client.onTriggerResponse && decodeTriggerNotice(payload);
           if (notice?.kind === 'triggerResponse') client.onTriggerResponse?.(notice);
@@ -178,31 +184,50 @@ export class BucketClient implements PoolClient {
       },
       signal,
     );
+    client.#orphans = new BucketOrphans(client.#bucket, pool);
     return client;
   }
 
   async overview(
     pool: PoolName,
-    { timeoutMs, signal, member }: QueryOptions,
+    { timeoutMs, signal, member, findsOrphans = false }: QueryOptions,
     election?: ElectionName,
   ): Promise<PoolOverview> {
     this.#reports.clear();
     const endMs = performance.now() + timeoutMs;
     const describing = this.#bucket?.describe();
     this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'rollCall', asker: this.#inbox }));
-    const bucket = (await describing) ?? { servers: [], trouble: undefined };
+    let bucket = (await describing) ?? { servers: [], trouble: undefined };
+    let unreleased: readonly UnreleasedElection[] | undefined;
     for (;;) {
       const received = this.#reports.size;
       await pause(QUIET_MS, signal);
+      if (findsOrphans && unreleased === undefined && bucket.isSilent !== true && this.#isBucketInUse) {
+        unreleased = await this.#orphans?.find(this.#activeElections(), signal);
+        const unread = `the keys of bucket ${this.#bucketName} could not be read, so work without a candidate may be missing`;
+        if (unreleased === undefined) bucket = { ...bucket, trouble: bucket.trouble ?? unread };
+        unreleased ??= [];
+      }
       signal.throwIfAborted();
       if (this.#refusal !== undefined) throw this.#refusal;
-      const overview = overviewOfMembers(pool, this.#ownReports(), bucket, election);
+      const overview = overviewOfMembers(pool, this.#ownReports(), bucket, election, unreleased);
       const isComplete =
         member === undefined
-          ? overview.elections.length > 0 && isAllLed(overview)
+          ? overview.elections.length > 0 && isAllLed(overview) && overview.orphaned === undefined
           : overview.members.some((each) => each.member === member);
       if (performance.now() >= endMs || (isComplete && received === this.#reports.size)) return overview;
     }
+  }
+
+  /** Whether a member that has responded uses this client's bucket. Otherwise its keys are not those of the pool. */
+  get #isBucketInUse(): boolean {
+    return this.#ownReports().some(({ bucket }) => bucket !== undefined && bucketNameOf(bucket) === this.#bucketName);
+  }
+
+  #activeElections(): ReadonlySet<ElectionName> {
+    const reports = this.#ownReports();
+    const named = reports.flatMap(({ elections }) => elections.map(({ election }) => election));
+    return new Set([...named, ...shardsOf(reports)]);
   }
 
   /** Leaves out independent pools of the same name, so that a command for staging does not act on production. */

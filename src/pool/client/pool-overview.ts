@@ -2,10 +2,13 @@ import { quorumSize } from '../../base/quorum.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
 import type { ElectionName } from '../../core/pool/ids.js';
 import { describeBucket, isSameBucket } from '../../core/pool/jetstream/bucket-identity.js';
+import { MAX_ORPHANED } from '../../core/pool/orphans.js';
+import { givenElection } from '../../core/pool/shard-names.js';
 import { compareNames } from '../../core/pool/shards.js';
 import type { BucketServer, BucketServers } from '../../transport/nats/jetstream/stream-settings.js';
 import type { MemberReport } from '../../wire/pool/bucket-json.js';
 import type { ElectionReport, Report } from '../../wire/pool/codec.js';
+import type { UnreleasedElection } from './bucket-orphans.js';
 import {
   type ElectionProblem,
   type MemberOverview,
@@ -25,6 +28,8 @@ export interface PoolOverview {
   /** Sorted by name. May omit some if there are too many. */
   readonly elections: readonly ElectionOverview[];
   readonly spreads: readonly SpreadOverview[];
+  /** Some of the elections and shards whose last candidate is dead or drained, sorted. Absent if there are none. */
+  readonly orphaned?: readonly ElectionName[];
   /** Sorted by name. May omit some if there are too many. Empty if the voters run release 0.2. */
   readonly members: readonly MemberOverview[];
   /** The members that are known to run release 0.2, which reports no failures and cannot drain. JetStream only. */
@@ -80,6 +85,10 @@ export function overviewOf(pool: string, reports: readonly Report[], wanted?: El
   const members = mergeMembers(ofPool.flatMap((each) => each.members ?? []));
   const spreads = spreadsOf(ofPool, quorum);
   const memberCount = max((each) => each.memberCount);
+  // A single voter may have missed a release, or may be cut off from a live leader.
+  const orphaned = ofPool
+    .flatMap((each) => each.orphaned ?? [])
+    .filter((election) => ofPool.filter((each) => each.orphaned?.includes(election)).length >= quorum);
   const noMembers = `the voters see no member of pool ${pool}: nobody leads. Start the service, or check the pool's name`;
   return {
     pool,
@@ -87,6 +96,7 @@ export function overviewOf(pool: string, reports: readonly Report[], wanted?: El
     electionCount: max(({ electionCount }) => electionCount),
     elections: seen,
     spreads,
+    ...listOrphaned(orphaned),
     members: members.map(memberOverviewOf),
     outdated: [],
     ...relayedSchedulesOf(ofPool),
@@ -103,6 +113,7 @@ export function overviewOfMembers(
   reports: readonly MemberReport[],
   { servers, trouble, isSilent = false }: BucketServers,
   wanted?: ElectionName,
+  unreleased: readonly UnreleasedElection[] = [],
 ): PoolOverview {
   const newest = new Map<ElectionName, ElectionOverview>();
   for (const { member, session, elections: all } of reports) {
@@ -131,6 +142,12 @@ export function overviewOfMembers(
   const named = elections.filter(({ election }) => !isShardOf(spreads, election));
   const electionCount = spreads.reduce((sum, { shards }) => sum + shards, named.length);
   const memberCount = reports.length;
+  // A live member writes a release to the key only after a delay (rule J6, handover).
+  const live = new Set(reports.map(({ session }) => session));
+  const orphaned = [
+    ...unreleased.filter(({ session }) => !live.has(session)).map(({ election }) => election),
+    ...reports.flatMap(({ profile }) => profile?.suspended ?? []),
+  ].filter((election) => !newest.has(election));
   const schedules = schedulesOf(reports);
   troubles.push(...schedules.flatMap(({ problem }) => problem ?? []));
   return {
@@ -139,6 +156,7 @@ export function overviewOfMembers(
     electionCount,
     elections,
     spreads,
+    ...listOrphaned(orphaned),
     members: members.map(memberOverviewOf),
     outdated: members.filter(({ profile }) => profile === undefined).map(({ member }) => member),
     problems: problemsOf(leaderlessOf(elections), members, wanted),
@@ -151,6 +169,11 @@ export function overviewOfMembers(
     missing,
     troubles: [...troubles, ...bucketTroubleOf(reports)],
   };
+}
+
+function listOrphaned(all: readonly ElectionName[]): Pick<PoolOverview, 'orphaned'> {
+  const orphaned = [...new Set(all)].map(givenElection).sort(compareNames).slice(0, MAX_ORPHANED);
+  return orphaned.length > 0 ? { orphaned } : {};
 }
 
 function leaderlessOf(elections: readonly ElectionOverview[]): readonly ElectionName[] {

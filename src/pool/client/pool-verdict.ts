@@ -19,6 +19,7 @@ const HEADLINES = {
   workFailing: 'Work is failing',
   shardsLeaderless: 'Shards have no leader',
   noLeader: 'An election has no leader',
+  noCandidate: 'An election has no candidate',
   scheduleBlocked: 'A schedule is blocked',
   scheduleOverdue: 'A schedule is overdue',
   scheduleFailed: 'A scheduled job has failed',
@@ -36,7 +37,14 @@ type Findings = readonly Finding<PoolCode>[];
 type Backend = Pick<PoolOverview, 'voters' | 'servers' | 'missing' | 'notInStep' | 'troubles'>;
 
 /** The findings that no other field of the JSON output lists. */
-const TROUBLES: readonly PoolCode[] = ['noMembers', 'reported', 'scheduleBlocked', 'scheduleOverdue', 'scheduleFailed'];
+const TROUBLES: readonly PoolCode[] = [
+  'noMembers',
+  'noCandidate',
+  'reported',
+  'scheduleBlocked',
+  'scheduleOverdue',
+  'scheduleFailed',
+];
 /** A finding names at most this many elections. */
 const MAX_NAMED = 5;
 
@@ -58,6 +66,7 @@ export function poolVerdict(
     ...failingWork(workProblemsOf(overview)),
     ...spreads.flatMap((spread) => unevenShards(spread, overview, handingOver)),
     ...leaderlessElections(overview),
+    ...orphanedElections(overview),
     ...schedules.flatMap((schedule) => scheduleFinding(schedule) ?? []),
     ...backendVerdict({ ...overview, troubles }).findings,
   ]);
@@ -124,6 +133,15 @@ function leaderlessElections({ elections, spreads }: PoolOverview): Findings {
     elections.filter(({ election, leader }) => leader === undefined && !isShardOf(spreads, election)),
   );
   return subject === '' ? [] : [outage('noLeader', subject, `nobody leads ${subject}`)];
+}
+
+function orphanedElections({ orphaned = [], memberCount }: PoolOverview): Findings {
+  if (orphaned.length === 0 || memberCount === 0) return [];
+  const subject = namesOf(orphaned.map((election) => ({ election })));
+  const text =
+    `nobody leads ${subject}: the last candidate is dead or drained. Start or resume a member, or retire the work ` +
+    '(docs/operations/health.md#work-without-a-candidate)';
+  return [outage('noCandidate', subject, text)];
 }
 
 function voterFindings({ voters, missing }: Backend): Findings {

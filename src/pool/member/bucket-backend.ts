@@ -162,8 +162,12 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     }
     const keepSeconds = action.kind === 'writeSession' ? KEEP_SESSION_SECONDS : undefined;
     const { metadata } = this.#settings;
-    const hasMetadata = metadata !== '' && action.kind === 'writeSession' && action.session === this.rules.session;
-    const value = encodeRecord(hasMetadata ? { ...action.record, metadata } : action.record);
+    const isOwnSession = action.kind === 'writeSession' && action.session === this.rules.session;
+    const value = encodeRecord(
+      isOwnSession
+        ? { ...action.record, ...(metadata !== '' && { metadata }), ...(!action.record.isOver && { isUnclosed: true }) }
+        : action.record,
+    );
     this.#bucket?.write(number, { key, expected: action.expected, value, keepSeconds });
   }
 

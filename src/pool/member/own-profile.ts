@@ -2,7 +2,7 @@ import { causeText } from '../../base/errors.js';
 import { shortLine } from '../../base/printable.js';
 import type { WorkState } from '../../base/states.js';
 import type { ElectionName } from '../../core/pool/ids.js';
-import { MAX_FAILURES, type MemberProfile, type WorkFailure } from '../../core/pool/profile.js';
+import { limitSuspended, MAX_FAILURES, type MemberProfile, type WorkFailure } from '../../core/pool/profile.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { Leadership, SetFailing, Work } from '../../runtime/work/leader-task.js';
 import { RunningWork } from './running-work.js';
@@ -15,6 +15,8 @@ export interface OwnProfileDeps {
   readonly metadata: string;
   readonly clock: Clock;
   readonly workState: (election: ElectionName) => WorkState | undefined;
+  /** The elections with a pending `lead()`, other than shards. */
+  readonly elections: () => Iterable<ElectionName>;
 }
 
 /** The source of this member's {@link MemberProfile}. It remembers the last errors of its work. */
@@ -72,7 +74,12 @@ export class OwnProfile {
     }
     if (this.#missingNames !== undefined) failures.unshift(this.#missingNames);
     failures.unshift(...this.running.unfinished());
-    return { metadata: this.metadata, isDraining: this.#isDraining, failures: failures.slice(0, MAX_FAILURES) };
+    return {
+      metadata: this.metadata,
+      isDraining: this.#isDraining,
+      failures: failures.slice(0, MAX_FAILURES),
+      ...(this.#isDraining && limitSuspended([...this.#deps.elections()])),
+    };
   }
 
   /** Runs the work of one leadership, and records its failure. */

@@ -13,6 +13,7 @@ import { MAX_CLAIMS } from '../../core/pool/messages.js';
 import { decodeMetadata } from '../../core/pool/profile.js';
 import { escapedElection, givenElection, parseGivenElection } from '../../core/pool/shard-names.js';
 import {
+  electionOf,
   MAX_GROUPS,
   type NamedShards,
   parseShards,
@@ -69,6 +70,8 @@ const LEADER_OF_OPTIONS = {
 export interface MembershipStatus extends MemberStatus {
   readonly pool: PoolName;
   readonly elections: readonly LedElectionStatus[];
+  /** While this member is draining, up to 1000 of the elections and shards that it takes part in once it resumes. */
+  readonly suspended?: readonly ElectionName[];
   /** How long a lease lasts from the sending of its heartbeat. It derives from the shortest `promiseMs`. */
   readonly leaseMs: number;
   /** The pending calls of `schedule()`. Absent if there are none. */
@@ -139,7 +142,12 @@ export class Pool implements AsyncDisposable {
       events: POOL_EVENTS,
     });
     const workState = (election: ElectionName) => this.#works.all.get(election)?.state;
-    this.#profile = new OwnProfile({ metadata: settings.metadata, clock, workState });
+    this.#profile = new OwnProfile({
+      metadata: settings.metadata,
+      clock,
+      workState,
+      elections: () => this.#leadCalls.keys(),
+    });
     this.#member = createMember(settings, this.#profile, {
       won: (election, term) => this.#onWon(election, term),
       lost: (election, term, reason) => this.#onLost(election, term, reason),
@@ -265,10 +273,19 @@ export class Pool implements AsyncDisposable {
       ...this.#schedules.status(),
       pool: this.name,
       elections,
+      ...(this.isDraining && { suspended: this.#suspended() }),
       leaseMs,
       version: VERSION,
       errors: this.#reporter.errorCounts,
     };
+  }
+
+  #suspended(): readonly ElectionName[] {
+    const all = [...this.#leadCalls.keys()];
+    for (const { group, shards, names } of this.#groups()) {
+      for (let at = 0; at < shards && all.length < MAX_CLAIMS; at++) all.push(electionOf(group, names?.[at] ?? at));
+    }
+    return all.map(givenElection);
   }
 
   // ---------------------------------------------------------------- commands

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/names.js';
 import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
+import { MAX_ORPHANED } from '../../core/pool/orphans.js';
 import type { ReportedMember } from '../../core/pool/profile.js';
 import { MAX_GROUPS } from '../../core/pool/shards.js';
 import type { PoolStatus, VoterStatus } from '../../core/pool/status.js';
@@ -153,7 +154,9 @@ function listedMembersOf(
 ): ReportedMember[] {
   const relevant = all.map(({ profile, ...member }): ReportedMember => {
     const failures = profile?.failures.filter(({ election }) => (wanted.election ?? election) === election) ?? [];
-    return profile === undefined ? member : { ...member, profile: { ...profile, failures } };
+    return profile === undefined
+      ? member
+      : { ...member, profile: { metadata: profile.metadata, isDraining: profile.isDraining, failures } };
   });
   const rankOf = ({ member, session, profile }: ReportedMember): number => {
     if (member === wanted.member || session === leader) return 0;
@@ -171,7 +174,7 @@ function listedMembersOf(
 }
 
 function poolReport(
-  { pool, sessions, elections, spreads }: PoolStatus,
+  { pool, sessions, elections, spreads, orphaned }: PoolStatus,
   { withElections, wanted, members }: { withElections: boolean; wanted: Wanted; members: readonly ReportedMember[] },
 ) {
   const named = withElections ? listedOf({ elections, spreads }, wanted.election, members) : [];
@@ -190,6 +193,7 @@ function poolReport(
     spreads: withElections
       ? spreads.slice(0, MAX_GROUPS).map((spread) => ({ ...spread, holders: spread.holders.slice(0, MAX_REPORTED) }))
       : [],
+    ...(withElections && orphaned !== undefined && { orphaned: orphaned.slice(0, MAX_ORPHANED) }),
     ...(members.length > 0 && { members: listedMembersOf(members, wanted, leader) }),
   };
   return report;

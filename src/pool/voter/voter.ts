@@ -21,6 +21,7 @@ import { type ControlMessage, type PoolQuestion, triggerEnvelope } from '../../w
 import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, toMember } from '../channel.js';
 import { startWarmUps } from '../warm-up.js';
 import { parseVoterOptions, type VoterStartOptions, type VoterStartSettings } from './options.js';
+import { OrphanTracker } from './orphan-tracker.js';
 import { ReportBuilder } from './reports.js';
 import { ScheduleCache } from './schedule-cache.js';
 
@@ -51,6 +52,7 @@ export class Voter implements AsyncDisposable {
   readonly #held = new HeldMessages();
   readonly #reports: ReportBuilder;
   readonly #schedules: ScheduleCache;
+  readonly #orphans: OrphanTracker;
   readonly #clones: CloneDetector;
   /** The write that records this voter's bootstrap; 0 if that happened before this start. */
   #begunWrite: WriteNumber = 0;
@@ -90,6 +92,7 @@ export class Voter implements AsyncDisposable {
     const incarnation = drawIncarnation(rng);
     this.#rules = new VoterRules({ settings, incarnation, durable });
     this.#schedules = new ScheduleCache(this.#rules);
+    this.#orphans = new OrphanTracker(this.#rules, settings.maxElections);
     this.#reports = new ReportBuilder({
       ...settings,
       status: () => this.status(),
@@ -120,7 +123,10 @@ export class Voter implements AsyncDisposable {
 
   /** A snapshot of this voter's state. */
   status(): VoterStatus & { readonly errors: Readonly<Partial<Record<GraftErrorCode, number>>> } {
-    const status = { ...this.#rules.status(this.#clock.nowMs()), errors: this.#reporter.errorCounts };
+    const nowMs = this.#clock.nowMs();
+    const known = this.#rules.status(nowMs);
+    const pools = known.pools.map((pool) => this.#orphans.addTo(pool, nowMs));
+    const status = { ...known, pools, errors: this.#reporter.errorCounts };
     if (this.#loop.hasFailed) return { ...status, votes: false, inStepMs: undefined };
     if (status.inStepMs === undefined) return status;
     const resumedForMs = this.#clones.resumedForMs(this.#clock.nowMs());
@@ -213,6 +219,7 @@ export class Voter implements AsyncDisposable {
     if (message.kind !== 'frame' || pool === undefined) return false;
     // To the rules, a suspension is a network partition: grants expire, and members get new epochs afterwards.
     if (!this.#isSuspended) this.#loop.post({ kind: 'frame', pool, frame: message });
+    this.#orphans.receive(pool, message, this.#clock.nowMs());
     if (message.schedules !== undefined) this.#schedules.receive(pool, message, this.#clock.nowMs());
     return true;
   }

@@ -135,11 +135,19 @@ export function decodeIdentity(value: Uint8Array | undefined, location: string):
 }
 
 export function decodeSessionRecord(value: Uint8Array | undefined): SessionRecord | undefined {
-  const { member, renewal, confirmed, promiseMs, isOver, metadata } = parse(value);
+  const { member, renewal, confirmed, promiseMs, isOver, metadata, isUnclosed } = parse(value);
   if (!isNodeId(member) || !isCount(renewal) || !isCount(confirmed) || !isDuration(promiseMs)) return undefined;
   if (typeof isOver !== 'boolean') return undefined;
   const hasMetadata = typeof metadata === 'string' && metadata.length <= MAX_METADATA_LENGTH;
-  return { member, renewal, confirmed, promiseMs, isOver, ...(hasMetadata && { metadata }) };
+  return {
+    member,
+    renewal,
+    confirmed,
+    promiseMs,
+    isOver,
+    ...(hasMetadata && { metadata }),
+    ...(isUnclosed === true && { isUnclosed }),
+  };
 }
 
 export function decodeElectionRecord(value: Uint8Array | undefined): ElectionRecord | undefined {
@@ -212,11 +220,12 @@ export function decodeMemberReport(payload: Uint8Array): MemberReport | undefine
   };
 }
 
-function readProfile({ metadata, isDraining, failures }: JsonObject): MemberProfile {
+function readProfile({ metadata, isDraining, failures, suspended }: JsonObject): MemberProfile {
   return limitProfile({
     metadata: typeof metadata === 'string' ? metadata : '',
     isDraining: isDraining === true,
     failures: readValidItems(failures, readFailure, MAX_FAILURES),
+    suspended: Array.isArray(suspended) ? suspended.filter(isElectionName) : undefined,
   });
 }
 

@@ -114,6 +114,8 @@ export interface PoolReport {
   readonly spreads: readonly ShardSpread[];
   /** As many as fit. `undefined` if there are none, for a query about all pools, and from release 0.2. */
   readonly members?: readonly ReportedMember[] | undefined;
+  /** At most `MAX_ORPHANED`. Absent if there are none, for a query about all pools, and before release 0.5. */
+  readonly orphaned?: readonly ElectionName[] | undefined;
   /** As many as fit, as JSON. Absent before release 0.4. */
   readonly schedules?: string | undefined;
   readonly omittedSchedules?: number | undefined;

@@ -135,21 +135,25 @@ export function checkFrame(what: string, m: RawFrame) {
   };
 }
 
-export interface Profile { metadata: string; isDraining: boolean; failures: readonly WorkFailure[] }
-export interface RawProfile { metadata: string; isDraining: boolean; failures: RawWorkFailure[] }
+export interface Profile {
+  metadata: string; isDraining: boolean; failures: readonly WorkFailure[]; suspended?: readonly string[] | undefined;
+}
+export interface RawProfile { metadata: string; isDraining: boolean; failures: RawWorkFailure[]; suspended: string[] }
 export function writeProfile(w: WireWriter, m: Profile): WireWriter {
   if (m.metadata) w.tag(10).string(m.metadata);
   if (m.isDraining) w.tag(16).bool(m.isDraining);
   for (const each of m.failures) writeWorkFailure(w.begin(26), each).ldelim();
+  if (m.suspended) for (const each of m.suspended) w.tag(34).string(each);
   return w;
 }
 export function readProfile(r: WireReader, m?: RawProfile): RawProfile {
-  m ??= { metadata: '', isDraining: false, failures: [] };
+  m ??= { metadata: '', isDraining: false, failures: [], suspended: [] };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.metadata = r.text();
     else if (tag === 16) m.isDraining = r.bool();
     else if (tag === 26) m.failures.push(r.nested(readWorkFailure, undefined));
+    else if (tag === 34) m.suspended.push(r.text());
     else r.skipField(tag);
   }
   return m;
@@ -157,6 +161,7 @@ export function readProfile(r: WireReader, m?: RawProfile): RawProfile {
 export function checkProfile(what: string, m: RawProfile) {
   return {
     metadata: m.metadata, isDraining: m.isDraining, failures: m.failures.map((each) => checkWorkFailure(what, each)),
+    ...(m.suspended.length > 0 ? { suspended: m.suspended.map((each) => (isElectionName(each) ? each : refuse(what, 'Suspended', each, 'the name of an election'))) } : undefined),
   };
 }
 
@@ -976,12 +981,13 @@ export function checkReport(what: string, m: RawReport) {
 
 export interface PoolReport {
   pool: string; memberCount: number; electionCount: number; ledCount: number; elections: readonly ElectionReport[];
-  spreads: readonly SpreadReport[]; members?: readonly ReportedMember[] | undefined; schedules?: string | undefined;
-  omittedSchedules?: number | undefined;
+  spreads: readonly SpreadReport[]; members?: readonly ReportedMember[] | undefined;
+  orphaned?: readonly string[] | undefined; schedules?: string | undefined; omittedSchedules?: number | undefined;
 }
 export interface RawPoolReport {
   pool: string; memberCount: number; electionCount: number; ledCount: number; elections: RawElectionReport[];
-  spreads: RawSpreadReport[]; members: RawReportedMember[]; schedules: string; omittedSchedules: number;
+  spreads: RawSpreadReport[]; members: RawReportedMember[]; orphaned: string[]; schedules: string;
+  omittedSchedules: number;
 }
 export function writePoolReport(w: WireWriter, m: PoolReport): WireWriter {
   if (m.pool) w.tag(10).string(m.pool);
@@ -991,14 +997,15 @@ export function writePoolReport(w: WireWriter, m: PoolReport): WireWriter {
   for (const each of m.elections) writeElectionReport(w.begin(42), each).ldelim();
   for (const each of m.spreads) writeSpreadReport(w.begin(50), each).ldelim();
   if (m.members) for (const each of m.members) writeReportedMember(w.begin(58), each).ldelim();
+  if (m.orphaned) for (const each of m.orphaned) w.tag(66).string(each);
   if (m.schedules) w.tag(242).string(m.schedules);
   if (m.omittedSchedules) w.tag(248).uint32(m.omittedSchedules);
   return w;
 }
 export function readPoolReport(r: WireReader, m?: RawPoolReport): RawPoolReport {
   m ??= {
-    pool: '', memberCount: 0, electionCount: 0, ledCount: 0, elections: [], spreads: [], members: [], schedules: '',
-    omittedSchedules: 0,
+    pool: '', memberCount: 0, electionCount: 0, ledCount: 0, elections: [], spreads: [], members: [], orphaned: [],
+    schedules: '', omittedSchedules: 0,
   };
   while (r.pos < r.len) {
     const tag = r.tag();
@@ -1009,6 +1016,7 @@ export function readPoolReport(r: WireReader, m?: RawPoolReport): RawPoolReport 
     else if (tag === 42) m.elections.push(r.nested(readElectionReport, undefined));
     else if (tag === 50) m.spreads.push(r.nested(readSpreadReport, undefined));
     else if (tag === 58) m.members.push(r.nested(readReportedMember, undefined));
+    else if (tag === 66) m.orphaned.push(r.text());
     else if (tag === 242) m.schedules = r.text();
     else if (tag === 248) m.omittedSchedules = r.uint32();
     else r.skipField(tag);
@@ -1022,6 +1030,7 @@ export function checkPoolReport(what: string, m: RawPoolReport) {
     elections: m.elections.map((each) => checkElectionReport(what, each)),
     spreads: m.spreads.map((each) => checkSpreadReport(what, each)),
     ...(m.members.length > 0 ? { members: m.members.map((each) => checkReportedMember(what, each)) } : undefined),
+    ...(m.orphaned.length > 0 ? { orphaned: m.orphaned.map((each) => (isElectionName(each) ? each : refuse(what, 'Orphaned', each, 'the name of an election'))) } : undefined),
     ...(m.schedules ? { schedules: m.schedules } : undefined),
     ...(m.omittedSchedules ? { omittedSchedules: m.omittedSchedules } : undefined),
   };

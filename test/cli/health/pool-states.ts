@@ -66,13 +66,17 @@ function lookAt(before, now, isConnected = true) {
 function reportOf(status) {
   const failed = status.elections.filter(({ work }) => work === 'failed');
   const failures = failed.map(({ election }) => ({ election, error: 'no database', agoMs: 0, isFailing: true }));
-  return { ...status, member: status.name, profile: { metadata: '', isDraining: false, failures } };
+  return {
+    ...status,
+    member: status.name,
+    profile: { metadata: '', isDraining: false, failures, suspended: status.suspended },
+  };
 }
 
 function onVoters(
   voterStatuses,
   memberStatuses,
-  { before = voters(), asked = 'orders', isNatsDown = false } = {},
+  { before = voters(), former = [], asked = 'orders', isNatsDown = false } = {},
 ): HealthState {
   const ask = (statuses) => {
     const answerers = statuses.map(
@@ -93,7 +97,7 @@ function onVoters(
   };
   return {
     look: () => lookAt(ask(before), isNatsDown || voterStatuses.length === 0 ? undefined : ask(voterStatuses)),
-    scrapes: () => Promise.all([scrape(before, members()), scrape(voterStatuses, memberStatuses)]),
+    scrapes: () => Promise.all([scrape(before, [...members(), ...former]), scrape(voterStatuses, memberStatuses)]),
   };
 }
 
@@ -101,15 +105,24 @@ const stream = (replicas) => ({ kind: 'ok', body: { cluster: { name: 'c', leader
 const ALL_SERVERS = stream([{ name: 'n2' }, { name: 'n3' }]);
 const copies = (more = {}) => members({ voters: [], ...more });
 
-function onJetstream(memberStatuses, { answer = ALL_SERVERS, asked = 'orders', isNatsDown = false } = {}): HealthState {
+function onJetstream(
+  memberStatuses,
+  { answer = ALL_SERVERS, former = [], unreleased = [], asked = 'orders', isNatsDown = false } = {},
+): HealthState {
   const ask = (statuses, info) => {
     const reports = statuses.filter(({ pool }) => pool === asked).map(reportOf);
-    return overviewOfMembers(asked, reports, readBucketServers('graft', info ?? undefined, '$JS.API'));
+    return overviewOfMembers(
+      asked,
+      reports,
+      readBucketServers('graft', info ?? undefined, '$JS.API'),
+      undefined,
+      unreleased,
+    );
   };
   const now = () => (isNatsDown ? ask([], undefined) : ask(memberStatuses, answer));
   return {
     look: () => lookAt(ask(copies(), ALL_SERVERS), now(), !isNatsDown),
-    scrapes: () => Promise.all([scrape([], copies()), scrape([], memberStatuses)]),
+    scrapes: () => Promise.all([scrape([], [...copies(), ...former]), scrape([], memberStatuses)]),
   };
 }
 
@@ -119,6 +132,11 @@ const unanswered = copies({ isLed: false, errors: { BUCKET_SILENT: 1 } });
 const foreign = { errors: { FOREIGN_VOTER: 1 }, conflicts: { foreignVoters: ['staging'] } };
 const clone = { votes: false, errors: { DUPLICATE_ID: 1 }, conflicts: { isDuplicate: true } };
 const inBucket = (id) => ({ voters: [], errors: { BUCKET_DIFFERS: 1 }, bucket: { id, location: 'graft' } });
+const former = [member(3, { elections: [{ election: 'backup', role: 'leading' }] })];
+const drained = member(3, { elections: [], suspended: ['backup'] });
+const withOrphan = voters({ pools: [{ ...v1.pools[0], orphaned: ['backup'] }] });
+const formerCopy = { former: [{ ...former[0], voters: [] }] };
+const unreleased = [{ election: 'backup', session: 3 }];
 
 export const POOL_STATES: Record<string, Record<string, HealthState>> = {
   'pool on voters': {
@@ -126,6 +144,9 @@ export const POOL_STATES: Record<string, Record<string, HealthState>> = {
     'all members are down': onVoters(voters({ pools: [] }), []),
     'the name is mistyped': onVoters(voters(), members(), { asked: 'odrers' }),
     'an election has no leader': onVoters(voters({ isLed: false }), members({ isLed: false })),
+    'the last candidate of an election is dead': onVoters(withOrphan, members(), { former }),
+    'it is drained': onVoters(withOrphan, [...members(), drained], { former }),
+    'it was stopped cleanly': onVoters(voters(), members(), { former }),
     'one voter is down': onVoters([v1, v2], members()),
     'only one voter is left': onVoters([voter('v1', { isLed: false })], unheard),
     'all voters are down': onVoters([], unheard),
@@ -150,6 +171,13 @@ export const POOL_STATES: Record<string, Record<string, HealthState>> = {
     'all members are down': onJetstream([]),
     'the name is mistyped': onJetstream(copies(), { asked: 'odrers' }),
     'an election has no leader': onJetstream(copies({ isLed: false })),
+    'the last candidate of an election is dead': onJetstream(copies(), { ...formerCopy, unreleased }),
+    'it is drained': onJetstream([...copies(), { ...drained, voters: [] }], formerCopy),
+    'it was stopped cleanly': onJetstream(copies(), formerCopy),
+    'it still runs, and has left the election': onJetstream([...copies(), member(3, { voters: [], elections: [] })], {
+      ...formerCopy,
+      unreleased,
+    }),
     'a shard has no leader': onJetstream(copies({ groups: [{ group: 'shard', shards: 2 }] })),
     'one server is down': onJetstream(copies(), { answer: stream([{ name: 'n2' }, { name: 'n3', offline: true }]) }),
     'only one server is left': onJetstream(unanswered, { answer: null }),

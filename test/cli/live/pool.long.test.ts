@@ -127,6 +127,8 @@ describe('replaced voters, while a copy leads', () => {
       await voters.get(id)?.says(/has joined the voters/);
     }
     await untilAllVote();
+    // If it were killed, later tests would find its election orphaned.
+    await leader.end('SIGTERM');
   });
 });
 
@@ -163,6 +165,7 @@ describe('graft step-down --pool and graft watch --pool', () => {
     await watch.says(new RegExp(`${to} leads hourly`));
     expect(await watch.end('SIGINT')).toBe(0);
     expect(await graftHere(ask('step-down', '--member', 'three'))).toMatchObject({ code: 3 });
+    for (const each of [one, two]) await each.end('SIGTERM');
   });
 });
 

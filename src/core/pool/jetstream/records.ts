@@ -22,6 +22,11 @@ export interface SessionRecord {
   readonly isOver: boolean;
   /** The member's metadata as JSON, if it has any. The runtime adds it. */
   readonly metadata?: string | undefined;
+  /**
+   * Tells a crash from a close, for the status. The runtime adds it to every renewal, and a member that ends another's
+   * session keeps it. Releases before 0.5 never write it, so what they have left behind counts as retired.
+   */
+  readonly isUnclosed?: true | undefined;
 }
 
 /** The value of an election's key: the session that was elected last (rule J4, takeover). */

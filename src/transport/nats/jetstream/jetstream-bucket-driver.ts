@@ -8,7 +8,7 @@ import { JetstreamBucket } from './jetstream-bucket.js';
 import { type BucketServers, readBucketServers } from './stream-settings.js';
 
 /** A read-only view of a bucket. */
-export interface ObservedBucket extends Pick<OpenBucket, 'tell' | 'close'> {
+export interface ObservedBucket extends Pick<JetstreamBucket, 'tell' | 'keys' | 'get' | 'close'> {
   /** Queries which servers hold the bucket. */
   describe(): Promise<BucketServers>;
 }
@@ -47,6 +47,8 @@ export class JetstreamBucketDriver implements BucketDriver {
     await bucket.channel.open(signal);
     return {
       tell: (ear, payload) => bucket.tell(ear, payload),
+      keys: (prefix) => bucket.keys(prefix),
+      get: (key) => bucket.get(key),
       describe: async () => {
         const response = await bucket.request(bucket.subjects.info, {});
         const connection = bucket.channel.linked?.connection;

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { GraftError } from '../../../base/errors.js';
-import { isRecord } from '../../../base/json.js';
+import { fieldsOf, isRecord } from '../../../base/json.js';
 import { TimeLimit } from '../../../runtime/timeouts.js';
 import type { BucketContext, BucketReply, BucketWrite, OpenBucket } from '../../bucket-driver.js';
 import { Reassembler, toFragments } from '../../fragments.js';
@@ -82,6 +82,25 @@ export class JetstreamBucket implements OpenBucket {
   /** Calls the JetStream API. Resolves with `undefined` after a timeout. */
   request(subject: string, body: object): Promise<JetstreamResponse | undefined> {
     return this.#awaitResponse((token) => this.#sendRequest(token, subject, body));
+  }
+
+  /** Lists the keys below `prefix`, which ends in a dot, without it. Resolves with `undefined` if the request fails. */
+  async keys(prefix: string): Promise<readonly string[] | undefined> {
+    const start = this.subjects.keys + prefix;
+    const response = await this.request(this.subjects.info, { subjects_filter: `${start}>` });
+    if (response?.kind !== 'ok') return undefined;
+    return Object.keys(fieldsOf(fieldsOf(response.body['state'])['subjects'])).map((each) => each.slice(start.length));
+  }
+
+  /** Reads a key, with the servers' time of its last write. Resolves with `undefined` if the request fails. */
+  async get(
+    key: string,
+  ): Promise<{ readonly value?: Uint8Array | undefined; readonly writtenMs?: number } | undefined> {
+    const response = await this.request(this.subjects.read, { last_by_subj: this.subjects.keys + key });
+    const entry = response && readEntry(response);
+    if (entry?.kind !== 'entry') return undefined;
+    if (response?.kind !== 'ok') return {};
+    return { value: entry.value, writtenMs: Date.parse(String(fieldsOf(response.body['message'])['time'])) };
   }
 
   /** Writes, and waits for the response as {@link request} does. */
