@@ -20,6 +20,7 @@ const MAX_RETRY_DELAY_MS = 3_600_000;
 const CRASH_BACKOFF = { firstMs: 30_000, maxMs: 300_000 } as const;
 /** How often a long attempt updates `activeMs` within the limit for its repetition. */
 const UPDATES_PER_LIMIT = 10;
+const MIN_UPDATE_INTERVAL_MS = 500;
 
 /** Repeats, retries or abandons the last run. Later runs wait for it, so that they stay in order. */
 export function continueLastRun(
@@ -27,11 +28,11 @@ export function continueLastRun(
   policy: SchedulePolicy,
   wallMs: number,
 ): ScheduleStep | undefined {
-  const { last, retryAtMs, resumeAtMs, activeMs, failures = 0 } = record;
+  const { last, retryAtMs, resumeAtMs, failures = 0 } = record;
   // The backoff also holds after a run is abandoned, or a backlog of runs would crash one instance each.
   const crashBackoff = waitUntil(resumeAtMs, CRASH_BACKOFF.maxMs, wallMs);
   if (last === undefined || (last.state !== 'interrupted' && retryAtMs === undefined)) return crashBackoff;
-  const isTooLate = wallMs - (retryAtMs ?? activeMs ?? last.atMs) >= policy.repeatWithinMs;
+  const isTooLate = waitedMs(record, wallMs) >= policy.repeatWithinMs;
   if (isTooLate || (retryAtMs === undefined && last.attempt - failures >= policy.maxAttempts)) {
     const run: RunStatus = { ...last, state: 'abandoned' };
     const ended = revised(record, { last: run, retryAtMs: undefined, lastSkipMs: wallMs });
@@ -41,6 +42,11 @@ export function continueLastRun(
   if (wait !== undefined) return wait;
   const run: RunStatus = { ...last, attempt: last.attempt + 1, state: 'running' };
   return { kind: 'write', record: withStart(record, run, policy, wallMs), run };
+}
+
+/** For how long the last run has been waiting for its next attempt. A backoff does not count. */
+function waitedMs({ last, retryAtMs, activeMs }: ScheduleRecord, wallMs: number): number {
+  return wallMs - (retryAtMs ?? activeMs ?? last?.atMs ?? wallMs);
 }
 
 /** A time that is further away than its whole backoff was dated by a clock that was ahead. */
@@ -74,10 +80,12 @@ export function withActivity(
   policy: SchedulePolicy,
   wallMs: number,
 ): ScheduleRecord | undefined {
-  const { last, activeMs } = record;
-  if (last?.state !== 'running') return undefined;
-  const isRecent = wallMs - (activeMs ?? last.atMs) < policy.repeatWithinMs / UPDATES_PER_LIMIT;
+  const isRecent = record.last?.state === 'finished' || waitedMs(record, wallMs) < activityIntervalMs(policy);
   return isRecent ? undefined : revised(record, { activeMs: wallMs });
+}
+
+export function activityIntervalMs({ repeatWithinMs }: SchedulePolicy): number {
+  return Math.max(MIN_UPDATE_INTERVAL_MS, Math.floor(repeatWithinMs / UPDATES_PER_LIMIT));
 }
 
 /**
@@ -117,7 +125,7 @@ export function withOutcome(
 ): ScheduleRecord {
   const last = record.last && { ...record.last, state: outcome.state };
   const stopped = revised(record, { last, lastSkipMs: unlessFuture(record.lastSkipMs, wallMs) });
-  if (outcome.state === 'interrupted') return withCrash(stopped, wallMs);
+  if (outcome.state === 'interrupted') return withCrash(stopped, policy, wallMs);
   const ended = { ...stopped, crashes: undefined, resumeAtMs: undefined, retryAtMs: undefined, activeMs: undefined };
   if (outcome.state !== 'failed') return { ...ended, error: undefined, failures: undefined, lastSuccessMs: wallMs };
   const failures = (record.failures ?? 0) + 1;
@@ -126,10 +134,11 @@ export function withOutcome(
 }
 
 /** One crash is an ordinary failover. From the second in a row, the job is the likely cause. */
-function withCrash(record: ScheduleRecord, wallMs: number): ScheduleRecord {
+function withCrash(record: ScheduleRecord, policy: SchedulePolicy, wallMs: number): ScheduleRecord {
   const crashes = (record.crashes ?? 0) + 1;
   if (crashes === 1) return { ...record, crashes };
   const resumeAtMs = wallMs + Math.min(CRASH_BACKOFF.firstMs * 2 ** (crashes - 2), CRASH_BACKOFF.maxMs);
   const error = `its leader was lost in ${crashes} attempts in a row: check whether the job crashes or blocks its process`;
-  return { ...record, crashes, resumeAtMs, error };
+  const activeMs = waitedMs(record, wallMs) < policy.repeatWithinMs ? resumeAtMs : record.activeMs;
+  return { ...record, crashes, resumeAtMs, activeMs, error };
 }

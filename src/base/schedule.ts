@@ -75,7 +75,7 @@ export interface ScheduleRecord {
   readonly crashes?: number | undefined;
   /** No attempt starts before this time, because of `crashes`. */
   readonly resumeAtMs?: number | undefined;
-  /** When an attempt of `last` was last known to be running, if that was long after its scheduled time. */
+  /** Until when `last` is known to be running or backing off, if that is long after its scheduled time. */
   readonly activeMs?: number | undefined;
 }
 

@@ -66,7 +66,7 @@ export function scheduleFinding(
     return degraded('scheduleOverdue', name, `schedule ${name} is overdue, ${overdueCause(schedule)}${lastError}`);
   }
   if (last?.state === 'abandoned') {
-    const text = `schedule ${name} has abandoned its last run: check what is left undone, and trigger it`;
+    const text = `schedule ${name} has abandoned its last run: check what is left undone, and trigger it if it may run again`;
     return degraded('scheduleFailed', name, text + lastError);
   }
   if (error === undefined && last?.state !== 'failed') return undefined;

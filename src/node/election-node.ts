@@ -152,7 +152,7 @@ export class NodeApi implements ElectionNode {
   constructor(backend: NodeBackend) {
     this.id = backend.settings.id;
     this.#backend = backend;
-    const handover = new FailureHandover('shared', () => this.transfer());
+    const handover = new FailureHandover('shared', () => this.#transferToNext());
     this.#schedules = new Schedules({
       reporter: backend.reporter,
       drainTimeoutMs: backend.leaderTasks.drainTimeoutMs,
@@ -265,6 +265,19 @@ export class NodeApi implements ElectionNode {
     const { fencingToken, leader = 'nobody' } = this.#backend;
     if (fencingToken !== undefined) return await untilAborted(this.#backend.transfer(fencingToken, to), signal);
     throw new GraftError('NOT_LEADER', `node ${this.id} does not lead; ${leader} does, as far as is known`);
+  }
+
+  /** Goes round the voters. Two nodes that are each other's designated successor would never let a third one lead. */
+  async #transferToNext(): Promise<NodeId> {
+    const voters = this.status().voters?.toSorted() ?? [];
+    for (const to of [...voters.filter((id) => id > this.id), ...voters.filter((id) => id < this.id)]) {
+      try {
+        return await this.transfer({ to });
+      } catch (error) {
+        if (!(error instanceof GraftError) || error.code !== 'NO_HEIR') throw error;
+      }
+    }
+    return await this.transfer();
   }
 
   async stepDown(options: Waiting = {}): Promise<void> {

@@ -5,9 +5,14 @@ import type { ElectionName } from '../../core/pool/ids.js';
 import type { MemberCall } from '../../core/pool/member-io.js';
 import { escapedElection } from '../../core/pool/shard-names.js';
 import type { Timers } from '../../runtime/clock.js';
+import { timePassed } from '../../runtime/timeouts.js';
 import type { LeadSettings } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
 import { LeaderTasks, type LeaderTasksDeps } from '../../runtime/work/leader-tasks.js';
+import type { LeaderHint } from './leaders/leader-source.js';
+
+/** The interval at which a member on standby checks for a leader. It is longer than a handover between two others takes. */
+const STANDBY_CHECK_MS = 400;
 
 /** The part of `PoolMember` that work needs. The warm-up supplies its own. */
 export interface WorkMember {
@@ -61,6 +66,7 @@ export class ElectionWork {
   #takesPart = false;
   #isClosed = false;
   #isSuspended = false;
+  #isOnStandby = false;
 
   constructor(election: ElectionName, { member, drainTimeoutMs, report, nowMs }: ElectionWorkDeps) {
     this.#election = election;
@@ -126,6 +132,22 @@ export class ElectionWork {
   }
 
   /**
+   * Campaigns again only once nobody else is known to lead. Voters invite members in a fixed order, so the first two would
+   * otherwise pass failing work between themselves, and never let a third one try.
+   */
+  async standBy(findLeader: (fresh: boolean) => Promise<LeaderHint | undefined>): Promise<void> {
+    this.#isOnStandby = true;
+    this.#update();
+    for (let misses = 0; misses < 2 && this.state !== 'none'; ) {
+      await timePassed(this.#member.timers, STANDBY_CHECK_MS);
+      const leader = await findLeader(misses > 0).catch(() => undefined);
+      misses = leader?.isSelf === false ? 0 : misses + 1;
+    }
+    this.#isOnStandby = false;
+    this.#update();
+  }
+
+  /**
    * Drains the work for good and releases the election, so that the next leader need not wait for the rest of the pool
    * to close. Every `lead()` rejects with `failure`, if it is given.
    */
@@ -157,7 +179,7 @@ export class ElectionWork {
   #couldWork(): boolean {
     const { state } = this;
     if (this.#isClosed || state === 'none' || state === 'failed') return false;
-    if (this.#isSuspended && this.#ledTerm === undefined) return false;
+    if ((this.#isSuspended || this.#isOnStandby) && this.#ledTerm === undefined) return false;
     // Work is expected to be stopping during a handover. After it, work that is still running would block new work.
     return state !== 'stopping' || this.#ledTerm !== undefined;
   }

@@ -172,7 +172,11 @@ export class Pool implements AsyncDisposable {
       store: this.#member.scheduleStore,
       closing: () => this.#closing,
       lead: (name, work, options) => this.lead(name, work, options),
-      handoverFor: (name) => new FailureHandover('own', () => this.stepDown(name)),
+      handoverFor: (name) =>
+        new FailureHandover('own', async () => {
+          await this.stepDown(name);
+          await this.#works.find(name)?.standBy((fresh) => this.leaderOf(name, { fresh }));
+        }),
     });
     const { report } = this.#reporter;
     this.#works = new WorkRegistry({ member: this.#member, drainTimeoutMs, report, nowMs: () => clock.nowMs() });

@@ -1,14 +1,25 @@
-import type { SchedulePolicy } from '../../base/schedule.js';
+import type { RunState, SchedulePolicy } from '../../base/schedule.js';
 
 /** How long an instance leads before its second handover. On a node, a handover interrupts all other leader work. */
 const FIRST_TENURE_MS = { own: 60_000, shared: 3_600_000 } as const;
 const MAX_DOUBLINGS = 5;
+/** How long a handover waits for a moment at which no other job is running. */
+const MAX_WAIT_FOR_JOBS_MS = 3_600_000;
 
 /** What one leadership of a schedule has seen of its job. */
-export interface Tenure {
-  readonly ledMs: number;
-  readonly failuresInARow: number;
-  readonly policy: SchedulePolicy;
+export class Tenure {
+  readonly electedMs: number;
+  failuresInARow = 0;
+  failingSinceMs = 0;
+
+  constructor(electedMs: number) {
+    this.electedMs = electedMs;
+  }
+
+  noteAttempt(state: RunState, nowMs: number): void {
+    this.failuresInARow = state === 'failed' ? this.failuresInARow + 1 : 0;
+    if (this.failuresInARow === 1) this.failingSinceMs = nowMs;
+  }
 }
 
 /**
@@ -30,12 +41,13 @@ export class FailureHandover {
     this.#handOver = handOver;
   }
 
-  isDue({ ledMs, failuresInARow, policy }: Tenure): boolean {
+  isDue({ electedMs, failuresInARow, failingSinceMs }: Tenure, policy: SchedulePolicy, nowMs: number): boolean {
     // A single failure is usually transient. But where moving costs little, a run's only retry belongs elsewhere.
     const threshold = policy.retries === 1 && this.#election === 'own' ? 1 : 2;
-    if (failuresInARow < threshold || this.runningJobs > 0) return false;
+    if (failuresInARow < threshold) return false;
+    if (this.runningJobs > 0 && nowMs - failingSinceMs < MAX_WAIT_FOR_JOBS_MS) return false;
     const tenureMs = FIRST_TENURE_MS[this.#election] * 2 ** Math.min(this.#count - 1, MAX_DOUBLINGS);
-    return this.#count === 0 || ledMs >= tenureMs;
+    return this.#count === 0 || nowMs - electedMs >= tenureMs;
   }
 
   /** Rejects if no other node can take over. This one then keeps leading. */

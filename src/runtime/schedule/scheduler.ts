@@ -12,7 +12,7 @@ import type { Term } from '../../base/messages.js';
 import { describe } from '../../base/names.js';
 import { shortLine } from '../../base/printable.js';
 import {
-  awaitsOutcome,
+  activityIntervalMs,
   mayFinishElsewhere,
   type RunOutcome,
   withActivity,
@@ -28,10 +28,11 @@ import {
 } from '../../base/schedule.js';
 import { nextScheduleStep, overdueMsOf, withRequests } from '../../base/schedule-rules.js';
 import type { Clock, Timers } from '../clock.js';
-import { ChildSignal, sleepUnlessAborted, untilAborted } from '../timeouts.js';
+import { ChildSignal, sleepUnlessAborted, timePassed, untilAborted } from '../timeouts.js';
 import type { Leadership, SetFailing } from '../work/leader-task.js';
-import type { FailureHandover } from './failure-handover.js';
+import { type FailureHandover, Tenure } from './failure-handover.js';
 import { type AttemptEnd, attemptJob } from './job-attempt.js';
+import { closingWrite, type OpenRun } from './open-run.js';
 import type { ScheduledJob, ScheduleStore } from './options.js';
 import { RunRequests } from './run-requests.js';
 import { ScheduleLog, type ScheduleLogOptions, scheduleTime } from './schedule-log.js';
@@ -43,8 +44,11 @@ const STORE_BACKOFF = { firstMs: 50, maxMs: 2_000, resetAfterMs: Number.POSITIVE
 const STEP_DOWN_AFTER_MS = 30_000;
 /** The longest timer. Timers do not follow a wall clock that is set, or a machine that is suspended. */
 const RECHECK_MS = 5_000;
-/** How often a former leader tries to record the end of its run. It cannot campaign meanwhile. */
+/** How often a former leader tries to record its success. It cannot campaign meanwhile. */
 const LAST_TRIES = 4;
+const LAST_TRY_DELAY_MS = 250;
+/** How long a waiting leader rereads the record for such a success. */
+const REREAD_FOR_MS = 3_600_000;
 
 /** One call of `schedule()`. */
 export interface RegisteredSchedule extends ScheduleLogOptions {
@@ -58,14 +62,6 @@ export interface RegisteredSchedule extends ScheduleLogOptions {
   open?: OpenRun | undefined;
 }
 
-/** A run that this instance has tried to record as running, and whose end is not recorded yet. */
-interface OpenRun {
-  readonly start: ScheduleRecord;
-  readonly outcome?: RunOutcome;
-  /** Adds the run's outcome to the record, or undoes the start if the job was not called. */
-  readonly close: (running: ScheduleRecord) => ScheduleRecord;
-}
-
 /**
  * Performs the steps that `nextScheduleStep` decides, one at a time, so that runs never overlap. After any write that
  * fails or whose outcome is unknown, it reads the record and decides again.
@@ -77,19 +73,18 @@ export class Scheduler {
   readonly #requests: RunRequests;
   readonly #log: ScheduleLog;
   readonly #date: SteadyDate;
-  readonly #electedMs: number;
+  readonly #tenure: Tenure;
   /** Ends the current wait. */
   #wakeUp: AbortController | undefined;
   #problem: string | undefined;
   #outage: { readonly sinceMs: number; readonly backoff: BackOff } | undefined;
   #hasHungJob = false;
-  #failuresInARow = 0;
   #failingReason: string | undefined;
 
   constructor(schedule: RegisteredSchedule, leadership: Leadership) {
     const { name, store, clock } = schedule;
     this.#schedule = schedule;
-    this.#electedMs = clock.nowMs();
+    this.#tenure = new Tenure(clock.nowMs());
     this.#leadership = { ...leadership, lost: leadership.lost ?? leadership.signal };
     this.#stored = new StoredRecord(name, store, clock);
     this.#requests = new RunRequests(name, clock);
@@ -133,10 +128,7 @@ export class Scheduler {
         await this.#advance();
         this.#showHealth();
       }
-      // The write is conditional, so it is safe without a lease. It may have to be repeated on a successor's record.
-      for (let tries = 0; tries < LAST_TRIES && schedule.open !== undefined; tries++) {
-        await this.#closeRun(schedule.open).catch(() => undefined);
-      }
+      await this.#closeWithoutLease();
     } finally {
       this.#requests.refuseAll(
         new GraftError('NOT_LEADER', `this instance has stopped leading schedule ${schedule.name}`),
@@ -199,17 +191,18 @@ export class Scheduler {
       if (signal.aborted || !this.#requests.isEmpty || this.#isHandoverDue) return;
       this.#showHealth();
       await this.#sleepUntilRequest(Math.min(RECHECK_MS, untilMs - nowMs), signal);
-      if (!signal.aborted && mayFinishElsewhere(record) && (await this.#stored.hasChanged(signal))) return;
+      const mayChange = !signal.aborted && nowMs < fromMs + REREAD_FOR_MS && mayFinishElsewhere(record);
+      if (mayChange && (await this.#stored.hasChanged(signal))) return;
     }
   }
 
   get #isHandoverDue(): boolean {
     const { handover, clock, policy } = this.#schedule;
-    return handover.isDue({ ledMs: clock.nowMs() - this.#electedMs, failuresInARow: this.#failuresInARow, policy });
+    return handover.isDue(this.#tenure, policy, clock.nowMs());
   }
 
   async #handOver(): Promise<void> {
-    this.#failuresInARow = 0;
+    this.#tenure.failuresInARow = 0;
     this.#log.handsOver();
     // The handover aborts `signal`, and then waits for this scheduler to return.
     await untilAborted(this.#schedule.handover.start(), this.#leadership.signal).catch(() => undefined);
@@ -242,56 +235,61 @@ export class Scheduler {
       outcome,
       close: (running) => withOutcome(running, outcome, schedule.policy, endMs),
     };
-    this.#failuresInARow = state === 'failed' ? this.#failuresInARow + 1 : 0;
+    this.#tenure.noteAttempt(state, schedule.clock.nowMs());
     this.#hasHungJob = end.isHung === true;
     this.#log.ended(run, end, schedule.open.close(record));
   }
 
   /** Records requests and watches for overdue runs until the job has ended. Never rejects. */
   async #runJob(run: RunStatus): Promise<AttemptEnd> {
-    const { signal, term, isLeader } = this.#leadership;
+    const { signal, lost, term, isLeader } = this.#leadership;
     const { timers, policy, handover } = this.#schedule;
-    const ended = new ChildSignal(signal);
+    const [ended, drained] = [new ChildSignal(signal), new ChildSignal(lost)];
+    const tickMs = Math.min(RECHECK_MS, activityIntervalMs(policy));
+    const active = (record: ScheduleRecord) => withActivity(record, policy, this.#date.nowMs());
     this.#showHealth();
     this.#log.starts(run, term);
     handover.runningJobs += 1;
-    const attempt = attemptJob(run, this.#leadership, {
-      ...this.#schedule,
-      clock: timers,
-      timeoutMs: policy.timeoutMs,
-    });
+    const options = { ...this.#schedule, clock: timers, timeoutMs: policy.timeoutMs };
+    const attempt = attemptJob(run, this.#leadership, options);
     void attempt.then(() => {
       handover.runningJobs -= 1;
-      ended.abort('the job has ended');
+      for (const each of [ended, drained]) each.abort('the job has ended');
     });
     while (!ended.signal.aborted) {
-      if (this.#requests.isEmpty) await this.#sleepUntilRequest(RECHECK_MS, ended.signal);
+      if (this.#requests.isEmpty) await this.#sleepUntilRequest(tickMs, ended.signal);
       // A failing store is no reason to step down while the job runs. The caller's timeout reports it.
       else await this.#recordRequests().catch(() => this.#sleep(STORE_BACKOFF.maxMs, ended.signal));
       if (ended.signal.aborted) break;
       this.#log.checkOverdue(this.#stored.latest, this.#date.nowMs());
       this.#showHealth();
-      await this.#note((record) => withActivity(record, policy, this.#date.nowMs()));
+      await this.#note(active);
     }
-    ended.detach();
     if (signal.aborted && isLeader()) await this.#note(withHandover);
+    while (!drained.signal.aborted && isLeader()) {
+      await this.#note(active);
+      await this.#sleep(tickMs, drained.signal);
+    }
+    for (const each of [ended, drained]) each.detach();
     return await attempt;
   }
 
-  /** Records the end of a run, if the store shows its start. */
-  async #closeRun({ start, outcome, close }: OpenRun): Promise<void> {
-    const { record } = await this.#stored.read(this.#stop);
-    const { version, token } = record ?? { version: 0, token: start.token };
-    if (record !== undefined && awaitsOutcome(record, start, outcome)) {
-      if (!(await this.#write(close(record)))) return;
-    } else if (record !== undefined && token === start.token && version === start.version - 1) {
-      // The start may still be in flight, or the read was stale. This write rules out the first, and fails in the
-      // second case. Otherwise a run that never began, or one that has finished, could count as interrupted.
-      if (!(await this.#write({ ...record, version: start.version + 1 }))) return;
-    } else if (token <= start.token && version < start.version && this.#stored.mayBeStale) {
-      // The read was stale, unless the record was deleted.
-      return await this.#stored.conflict(this.#stop);
+  /** The write is conditional, so this is safe. Only a success is worth several tries, or counts on a successor's record. */
+  async #closeWithoutLease(): Promise<void> {
+    const schedule = this.#schedule;
+    for (let left = schedule.open?.outcome?.state === 'finished' ? LAST_TRIES : 1; left > 0 && schedule.open; left--) {
+      await this.#closeRun(schedule.open).catch(async () => {
+        if (left > 1) await timePassed(schedule.clock, LAST_TRY_DELAY_MS);
+      });
     }
+  }
+
+  /** Records the end of a run, if the store shows its start. */
+  async #closeRun(open: OpenRun): Promise<void> {
+    const closed = closingWrite(open, (await this.#stored.read(this.#stop)).record);
+    // If it stays stale, the record was deleted.
+    if (closed === 'stale' && this.#stored.mayBeStale) return await this.#stored.conflict(this.#stop);
+    if (typeof closed === 'object' && !(await this.#write(closed))) return;
     this.#schedule.open = undefined;
     // Lets heartbeats through while runs are made up, in case neither the job nor the store ever waits.
     await this.#sleep(0, this.#leadership.signal);

@@ -3,6 +3,7 @@ import { MemoryLog, Node } from '../../../src/index.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../../src/testing/index.js';
 import { seededRng } from '../../../src/testing/random.js';
+import { PoolSim } from '../../pool/pool-sim.js';
 import { rounds } from '../../support/rounds.js';
 import { FAULTS, playCarelessJob } from './careless-jobs.js';
 import { every, MemoryStore, range } from './stage.js';
@@ -29,7 +30,7 @@ test.each([
   [
     'a failing member keeps leading',
     'fails on one member',
-    { prepare: (pool) => Object.assign(pool, { stepDown: async () => undefined }) },
+    { prepare: (pool) => Object.assign(pool, { stepDown: () => Promise.reject(new Error('never')) }) },
     /reached no healthy member/,
   ],
 ])('mutant: %s', async (_what, fault, variation, harm) => {
@@ -37,7 +38,7 @@ test.each([
 });
 
 /** Runs nodes with a schedule that fails as `fails` says, beside a healthy one and other leader work. */
-async function onNodes(voters, minutes, fails) {
+async function onNodes(voters, minutes, fails, healthyMs = 20_000) {
   const clock = new SimulatedClock();
   const network = new MemoryNetwork({ clock });
   const stores = [new MemoryStore(), new MemoryStore()];
@@ -50,7 +51,7 @@ async function onNodes(voters, minutes, fails) {
     nodes.push(node.on('asyncError', () => undefined));
     const failing = () => (fails(id, seen.leaders) ? Promise.reject(new Error('no space left')) : seen.successes++);
     const healthy = async ({ signal }) => {
-      await timePassed(clock, 20_000);
+      await timePassed(clock, healthyMs);
       if (signal.aborted) seen.interruptions++;
     };
     void node.lead(() => void seen.leaders.push(id));
@@ -58,7 +59,7 @@ async function onNodes(voters, minutes, fails) {
     void node.schedule('failing', every(60), failing, { store: stores[1] });
   }
   await clock.advance(minutes * 60_000 + 40_000);
-  await clock.settled(Promise.all(nodes.map((node) => node.close())));
+  await clock.settled(Promise.all(nodes.map((node) => node.close())), 300_000);
   return seen;
 }
 
@@ -71,6 +72,46 @@ test('a job that fails on every node moves leadership at most once per node, and
   const { leaders } = await onNodes(['a', 'b', 'c'], 110, () => true);
   expect(leaders.length).toBeGreaterThan(3);
   expect(leaders.length).toBeLessThanOrEqual(5);
+});
+
+test('two broken nodes do not pass the job between themselves', async () => {
+  const { leaders, successes } = await onNodes(['a', 'b', 'c'], 12, (id, all) => all.slice(0, 2).includes(id));
+  expect([leaders.toSorted(), successes > 0]).toEqual([['a', 'b', 'c'], true]);
+});
+
+test('a node whose other jobs never pause hands over after an hour', async () => {
+  const { leaders } = await onNodes(['a', 'b', 'c'], 70, (id, [first]) => id === first, 61_003);
+  expect(leaders).toHaveLength(2);
+});
+
+/** Returns the members that a job has run on, which fails on the first `broken` of them. */
+async function inPool(members, broken, options = {}) {
+  const [sim, store, ranOn] = [new PoolSim(), new MemoryStore(), []];
+  for (const id of ['v1', 'v2', 'v3']) await sim.startVoter(id, { promiseMs: 6_000 });
+  for (const member of members) {
+    const job = () => {
+      ranOn.push(member);
+      if ([...new Set(ranOn)].indexOf(member) < broken) throw new Error('no space left');
+    };
+    void (await sim.join(member)).pool.schedule('report', every(20), job, { store, ...options });
+  }
+  return { sim, ranOn };
+}
+
+test('broken members of a pool leave the job to the others, and take it back when those are gone', async () => {
+  const { sim, ranOn } = await inPool(['a', 'b', 'c', 'd'], 3);
+  await sim.clock.advanceUntil(() => ranOn.length === 7, 200_000);
+  expect(new Set(ranOn).size).toBe(4);
+  const leader = () => sim.members.find(({ pool }) => pool.isLeader('report'));
+  leader().clock.pause();
+  await sim.clock.advanceUntil(() => (leader()?.pool.member ?? ranOn[6]) !== ranOn[6], 12_000);
+});
+
+test('the only member of a pool leads again in time for its retry', async () => {
+  const { sim, ranOn } = await inPool(['a'], 1, { retries: 1, retryDelayMs: 100, catchUpMs: 3_000 });
+  await sim.clock.advanceUntil(() => ranOn.length === 1, 60_000);
+  await sim.clock.advance(3_000);
+  expect(ranOn).toHaveLength(2);
 });
 
 test('a single node keeps leading while its job fails', async () => {

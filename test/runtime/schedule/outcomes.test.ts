@@ -35,6 +35,18 @@ describe('a success under an older token', () => {
     expect(stage.started).toHaveLength(what === 'has abandoned it' ? 1 : 2);
   });
 
+  test('is recorded although the store fails for a moment', async () => {
+    const { stage, first } = await running({ job: (_run, it) => it.work(5_000) });
+    first.loseLease();
+    stage.start({ pattern, job: hang }).elect();
+    await stage.until(START + 4.9);
+    stage.store.replace = fail;
+    await stage.until(START + 5.2);
+    delete stage.store.replace;
+    await stage.until(START + 9);
+    expect(stage.store.record.last.state).toBe('finished');
+  });
+
   test('does not finish a later run', async () => {
     const { stage, first } = await running({ job: (_run, it) => it.work(7_220_000) });
     first.loseLease();
@@ -123,6 +135,30 @@ describe('catchUpMs', () => {
     expect(scheduleFinding(second.status).text).toMatch(/has abandoned its last run/);
     await stage.until(2 * START + 1);
     expect(scheduleFinding(second.status)).toBeUndefined();
+  });
+
+  test('does not count the drain of a handover', async () => {
+    const { stage, first } = await running({ catchUpMs: 3_000, job: hang });
+    await first.handOver();
+    const second = stage.start({ pattern, catchUpMs: 3_000 }).elect();
+    await stage.clock.advance(100);
+    expect(second.status.last).toMatchObject({ attempt: 2, state: 'finished' });
+  });
+
+  test.each([
+    [1, 'finished'],
+    [60, 'abandoned'],
+  ])('does not count the backoff after crashes: after an outage of %d s the run is %s', async (seconds, state) => {
+    const options = { pattern, catchUpMs: 20_000 };
+    const { stage, first } = await running({ ...options, job: hang });
+    first.kill();
+    const second = stage.start({ ...options, job: hang }).elect();
+    await stage.until(START + 2);
+    second.kill();
+    await stage.clock.advance(seconds * 1_000);
+    const third = stage.start(options).elect();
+    await stage.clock.advance(40_000);
+    expect(third.status.last.state).toBe(state);
   });
 
   test.each([{ catchUpMs: 60_000 }, { missed: 'skip' }])(
