@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import type { FromGuard, ProgramEnd, RenewedRun, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
 import { ProcessTable } from './process-table.js';
-import { ProcessTree } from './process-tree.js';
+import { POLL_REUSE, ProcessTree } from './process-tree.js';
 import { Ticker, Watchdog } from './watchdog.js';
 
 const ALIVE_EVERY_MS = 1_000;
@@ -14,6 +14,7 @@ const MAX_REPORTED_PIDS = 10;
 class GuardedRun {
   readonly #send: (event: RunEvent) => void;
   readonly #watchdog: Watchdog;
+  readonly #table: ProcessTable;
   #tree: ProcessTree | undefined;
   /** Runs from the first signal until the run ends. */
   #poller: Ticker | undefined;
@@ -21,6 +22,7 @@ class GuardedRun {
   #exit: { readonly ending: ProgramEnd; readonly atMs: number } | undefined;
   #killedMs: number | undefined;
   #wasRequested = false;
+  #isPolling = false;
 
   constructor(
     { command, args, env, margins, graceMs, leaseEnd }: RunSpec,
@@ -28,7 +30,8 @@ class GuardedRun {
     send: (event: RunEvent) => void,
   ) {
     this.#send = send;
-    const [terminate, kill] = [() => this.#terminate(), () => this.kill()];
+    this.#table = table;
+    const [terminate, kill] = [() => void this.#terminate(), () => this.kill()];
     this.#watchdog = new Watchdog({ margins, graceMs, leaseEnd, terminate, kill });
     // The message may have been delayed so long that the lease is about to end. Then it is too late to start.
     if (this.#watchdog.check() !== 'live') {
@@ -42,7 +45,7 @@ class GuardedRun {
     });
     if (child.pid !== undefined) {
       const session = { id: child.pid, start: table.startOf(child.pid) };
-      this.#tree = new ProcessTree(table, [session]);
+      this.#tree = new ProcessTree(table.cached, [session]);
       send({ kind: 'started', session });
     }
     child.once('error', (error: NodeJS.ErrnoException) => {
@@ -54,7 +57,7 @@ class GuardedRun {
       // A wrapper usually dies of SIGTERM at once, and its worker keeps the grace period. What a program leaves behind
       // when it exits by itself gets none.
       if (!this.#watchdog.isTerminating) this.#killedMs ??= performance.now();
-      this.#poll();
+      void this.#poll();
     });
   }
 
@@ -73,21 +76,27 @@ class GuardedRun {
     this.#tree.freeze();
     this.#send({ kind: 'killed' });
     // The leases of other shards often end at the same time. Their programs are frozen too before processes are listed.
-    setImmediate(() => this.#poll());
+    setImmediate(() => void this.#poll());
   }
 
-  #terminate(): void {
+  async #terminate(): Promise<void> {
+    if (this.#tree !== undefined) await this.#table.refresh();
     if (this.#tree === undefined || this.#killedMs !== undefined) return;
     this.#tree.terminate();
     this.#send({ kind: 'terminated', wasRequested: this.#wasRequested, sessions: this.#tree.sessions });
-    this.#poll();
+    void this.#poll();
   }
 
   /** Sends the signals that are due, and ends the run once no process is left. Only a direct child has an exit event. */
-  #poll(): void {
+  async #poll(): Promise<void> {
     const tree = this.#tree;
-    if (tree === undefined) return;
-    this.#poller ??= new Ticker(POLL_EVERY_MS, () => this.#poll());
+    if (tree === undefined || this.#isPolling) return;
+    this.#poller ??= new Ticker(POLL_EVERY_MS, () => void this.#poll());
+    if (this.#killedMs === undefined && this.#exit === undefined && tree.isTerminated) return;
+    const hasJustExited = this.#exit !== undefined && this.#table.cached.list().begunMs < this.#exit.atMs;
+    this.#isPolling = true;
+    await this.#table.refresh(this.#killedMs !== undefined || hasJustExited ? 1 : POLL_REUSE);
+    this.#isPolling = false;
     if (this.#killedMs === undefined) tree.terminateOrphans();
     else tree.kill();
     if (this.#exit === undefined) return;

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { setImmediate } from 'node:timers/promises';
 
 export interface ProcessEntry {
   readonly pid: number;
@@ -18,41 +19,80 @@ interface ProcessListing {
   readonly entries: readonly ProcessEntry[] | undefined;
 }
 
+/** A read of all processes, which can be paused after each of them. */
+type Read = Generator<void, ProcessListing['entries']>;
+
 /** A listing is reused for at least this long. */
 const MIN_REUSE_MS = 10;
 /** Limits the passes over /proc on a machine that starts processes all the time. */
 const MAX_PASSES = 4;
+const SLICE_MS = 5;
 const PS_TIMEOUT_MS = 1_000;
 const PS_MAX_BYTES = 16 * 1024 * 1024;
 
-/**
- * The processes of this machine. Reads are synchronous, because a deposed leader must kill its program before it sends
- * another message. They are cached, because the programs of all shards are often stopped at once.
- */
+/** The processes of this machine. Reads are cached, because the programs of all shards are often stopped at once. */
 export class ProcessTable {
   #listing: ProcessListing = { begunMs: Number.NEGATIVE_INFINITY, entries: undefined };
   #costMs = 0;
+  #refreshing: Promise<void> | undefined;
 
-  /** @param reuse the maximum age of a cached listing, as a multiple of the time that it took to read. */
+  /** A view that never blocks. It returns the listing of the last {@link refresh}. */
+  readonly cached = { list: () => this.#listing, startOf: (pid: number) => this.startOf(pid) };
+
+  /**
+   * Reads synchronously, because a deposed leader must kill its program before it sends another message.
+   * @param reuse the maximum age of a cached listing, as a multiple of the time that it took to read.
+   */
   list(reuse = 1): ProcessListing {
-    const begunMs = performance.now();
-    const ageMs = begunMs - this.#listing.begunMs - this.#costMs;
-    if (ageMs < Math.max(MIN_REUSE_MS, this.#costMs * reuse)) return this.#listing;
-    this.#listing = { begunMs, entries: unlessFailing(process.platform === 'linux' ? listByProc : listByPs) };
-    this.#costMs = performance.now() - begunMs;
+    if (!this.#isFresh(reuse)) Array.from(this.#read());
     return this.#listing;
+  }
+
+  /** Like {@link list}, but lets the event loop run, so that the guard misses no deadline and no renewal. */
+  refresh(reuse = 1): Promise<void> {
+    if (!this.#isFresh(reuse)) {
+      this.#refreshing ??= this.#readInSlices().finally(() => {
+        this.#refreshing = undefined;
+      });
+    }
+    return this.#refreshing ?? Promise.resolve();
+  }
+
+  #isFresh(reuse: number): boolean {
+    const ageMs = performance.now() - this.#listing.begunMs - this.#costMs;
+    return ageMs < Math.max(MIN_REUSE_MS, this.#costMs * reuse);
+  }
+
+  async #readInSlices(): Promise<void> {
+    let resumedMs = performance.now();
+    for (const _ of this.#read()) {
+      if (performance.now() - resumedMs < SLICE_MS) continue;
+      await setImmediate();
+      resumedMs = performance.now();
+    }
+  }
+
+  *#read(): Generator<void> {
+    const begunMs = performance.now();
+    const entries = yield* listAll();
+    this.#listing = { begunMs, entries };
+    this.#costMs = performance.now() - begunMs;
   }
 
   /** Returns the start time of one process without listing all. That is only possible on Linux. */
   startOf(pid: number): string | undefined {
-    return unlessFailing(() => (process.platform === 'linux' && isOwnProc() ? readStat(pid)?.start : undefined));
+    try {
+      return process.platform === 'linux' && isOwnProc() ? readStat(pid)?.start : undefined;
+    } catch {
+      return undefined;
+    }
   }
 }
 
 /** A missing /proc or ps, or a lack of file descriptors, must not keep the caller from killing the groups it knows. */
-function unlessFailing<T>(read: () => T): T | undefined {
+function* listAll(): Read {
   try {
-    return read();
+    return process.platform === 'linux' ? yield* listByProc() : listByPs();
   } catch {
     return undefined;
   }
@@ -63,7 +103,7 @@ function isOwnProc(): boolean {
   return readlinkSync('/proc/self') === String(process.pid);
 }
 
-function listByProc(): readonly ProcessEntry[] | undefined {
+function* listByProc(): Read {
   if (!isOwnProc()) return undefined;
   const entries = new Map<number, ProcessEntry | undefined>();
   // A process may fork and exit between the listing of the directory and the read of its file. The next pass finds its child.
@@ -72,7 +112,10 @@ function listByProc(): readonly ProcessEntry[] | undefined {
       .map(Number)
       .filter((pid) => pid > 0 && !entries.has(pid));
     if (unread.length === 0) break;
-    for (const pid of unread) entries.set(pid, readStat(pid));
+    for (const pid of unread) {
+      entries.set(pid, readStat(pid));
+      yield;
+    }
   }
   return [...entries.values()].filter((entry) => entry !== undefined);
 }

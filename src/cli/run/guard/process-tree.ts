@@ -9,7 +9,9 @@ export interface ProcessSession {
 }
 
 /** While a program shuts down, at most about a tenth of the time is spent on listing processes. */
-const POLL_REUSE = 10;
+export const POLL_REUSE = 10;
+
+type ProcessSource = Pick<ProcessTable, 'list' | 'startOf'>;
 
 /**
  * All processes of one program: the session that it was started in, and the sessions of the children that it has when
@@ -17,18 +19,23 @@ const POLL_REUSE = 10;
  * creates a session. Signals go to whole groups, so that they also reach a child that was forked after the listing.
  */
 export class ProcessTree {
-  readonly #table: ProcessTable;
+  readonly #table: ProcessSource;
   /** By id, parents before children. */
   readonly #sessions = new Map<number, ProcessSession>();
   readonly #terminated = new Set<number>();
 
-  constructor(table: ProcessTable, sessions: readonly ProcessSession[]) {
+  constructor(table: ProcessSource, sessions: readonly ProcessSession[]) {
     this.#table = table;
     for (const session of sessions) this.#sessions.set(session.id, session);
   }
 
   get sessions(): readonly ProcessSession[] {
     return [...this.#sessions.values()];
+  }
+
+  /** True if every session has got SIGTERM. */
+  get isTerminated(): boolean {
+    return this.sessions.every(({ id }) => this.#terminated.has(id));
   }
 
   /** Sends SIGTERM. Call {@link terminateOrphans} regularly afterwards. */
@@ -40,7 +47,7 @@ export class ProcessTree {
 
   /** Sends SIGTERM to the sessions whose parent has exited since {@link terminate}. */
   terminateOrphans(): void {
-    if (this.sessions.every(({ id }) => this.#terminated.has(id))) return;
+    if (this.isTerminated) return;
     this.#terminate(this.#table.list(POLL_REUSE).entries ?? []);
   }
 
