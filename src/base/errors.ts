@@ -176,13 +176,19 @@ export function causeText(thrown: unknown): string {
   }
 }
 
+/** In the errors of verror, restify and others that predate the standard property, `cause` is a method. */
+export function directCause(value: unknown): unknown {
+  const { cause } = Object(value);
+  return typeof cause === 'function' ? cause.call(value) : cause;
+}
+
 function causesOf(value: unknown): readonly unknown[] {
   // The message of a GraftError has as much of its cause as is safe to show.
   if (value instanceof GraftError) return [];
-  const { cause, error, errors } = Object(value);
+  const { error, errors } = Object(value);
   const list: unknown = Array.isArray(value) ? value : errors;
-  return [cause ?? error, ...(Array.isArray(list) ? list.slice(0, MAX_CAUSES) : [])].filter(
-    (each) => each && each !== true,
+  return [directCause(value) ?? error, ...(Array.isArray(list) ? list.slice(0, MAX_CAUSES) : [])].filter(
+    (each) => each && each !== true && typeof each !== 'function',
   );
 }
 

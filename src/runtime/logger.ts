@@ -1,5 +1,13 @@
 import { Console } from 'node:console';
-import { causeText, GraftError, type GraftErrorCode, isError, MAX_CAUSES, rawMessage } from '../base/errors.js';
+import {
+  causeText,
+  directCause,
+  GraftError,
+  type GraftErrorCode,
+  isError,
+  MAX_CAUSES,
+  rawMessage,
+} from '../base/errors.js';
 import { describe } from '../base/names.js';
 import { printableStack, redacted, redactedStack } from '../base/printable.js';
 
@@ -71,7 +79,8 @@ function redactedCause(cause: unknown, budget: { remaining: number }): unknown {
   if (typeof cause !== 'object' || cause === null) return cause;
   if (budget.remaining-- <= 0) return undefined;
   try {
-    const { name = 'Error', code, message = '', stack = '', cause: inner, errors } = Object(cause);
+    const { name = 'Error', code, message = '', stack = '', errors } = Object(cause);
+    const inner = directCause(cause);
     const members: readonly unknown[] = Array.isArray(errors) ? errors : [];
     const copy = new Error(redacted(rawMessage(message)), { cause: redactedCause(inner, budget) });
     copy.stack = redactedStack({ name, message, stack }).join('');

@@ -56,6 +56,8 @@ test.each([
   ['code EPIPE', Object.assign(new Error(), { code: 'EPIPE' })],
   ['RangeError', new RangeError()],
   ['again', cyclic],
+  ['bind failed: refused', Object.assign(new Error('bind failed'), { cause: () => new Error('refused') })],
+  ['no cause', Object.assign(new Error('no cause'), { cause: () => undefined, error: () => 'a method' })],
   ['outer', new Error('outer', { cause: revoked.proxy })],
   [
     'job: invalid path',

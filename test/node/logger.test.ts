@@ -115,7 +115,7 @@ describe('what is logged', () => {
     const [sim, store, errors] = [new Sim(['a']), new MemoryStore(), []];
     const { node } = await sim.start('a', { logger: loggerOf(stream) });
     const cause = new Error(`refused ${'x'.repeat(100_000)}`, {
-      cause: new AggregateError([new Error('db://a:hunter2/@b')]),
+      cause: new AggregateError([new Error('db://a:hunter2/@b')], '', { cause: () => new Error('/?key=hunter2') }),
     });
     const thrown = new Error('https://rates.example/?key=hunter2', { cause });
     node.on('asyncError', (error) => errors.push(error));
