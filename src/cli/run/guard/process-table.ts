@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { setImmediate } from 'node:timers/promises';
 
 export interface ProcessEntry {
   readonly pid: number;
@@ -67,7 +66,7 @@ export class ProcessTable {
     let resumedMs = performance.now();
     for (const _ of this.#read()) {
       if (performance.now() - resumedMs < SLICE_MS) continue;
-      await setImmediate();
+      await new Promise((resolve) => setImmediate(resolve));
       resumedMs = performance.now();
     }
   }
