@@ -198,7 +198,9 @@ const DESCRIPTIVE_FIELDS = ['code', 'status', 'statusCode', 'statusText', 'reaso
 /** Describes a thrown value without its causes. */
 function ownText(value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value);
-  const { message } = Object(value);
+  const given: unknown = Object(value).message;
+  // Validation errors often have a list of messages.
+  const message = Array.isArray(given) || typeof given === 'number' ? String(given) : given;
   if (typeof message === 'string' && message !== '') return message;
   const fields = DESCRIPTIVE_FIELDS.flatMap((name) => {
     const field: unknown = Reflect.get(value, name);

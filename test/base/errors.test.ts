@@ -70,3 +70,7 @@ test.each([
 test('a value that throws when it is read has a text too', () => {
   expect(causeText(revoked.proxy)).toBe('something that cannot be shown');
 });
+
+test('a message that is a list or a number is shown', () => {
+  expect([causeText({ message: ['no name', 'no age'] }), causeText({ message: 42 })]).toEqual(['no name,no age', '42']);
+});

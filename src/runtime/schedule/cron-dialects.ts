@@ -36,7 +36,7 @@ export function explainQuartzWeekdays(pattern: string): string | undefined {
   const [here, quartz] = [withWeekdayNames(weekday, 0), withWeekdayNames(weekday, 1)];
   return (
     `the weekday ${weekday} is read as ${here}, but means ${quartz} in Quartz. Write ` +
-    `'${fields.with(5, quartz).join(' ')}' for the days of Quartz, or '${fields.with(5, here).join(' ')}' to keep these`
+    `'${fields.with(5, quartz).join(' ')}' for the days of Quartz, or '${fields.with(5, here).join(' ')}' to keep these, with the same time zone`
   );
 }
 

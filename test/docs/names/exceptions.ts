@@ -1,8 +1,8 @@
 // The names in the pages that no vocabulary has. An entry that no page needs fails the test.
 const BY_ORIGIN = {
   JavaScript:
-    '#private AsyncIterable Omit Pick await false implements import instanceof keyof null switch toJSON() true using yield',
-  'Node.js': `AbortError Buffer ERR_MODULE_NOT_FOUND ExperimentalWarning NODE_OPTIONS UV_THREADPOOL_SIZE dns.lookup
+    '#private AsyncIterable Omit Pick await false implements import instanceof keyof null stack switch toJSON() true using yield',
+  'Node.js': `AbortError Buffer ERR_MODULE_NOT_FOUND ExperimentalWarning NODE_OPTIONS UV_THREADPOOL_SIZE dns.lookup execFileSync
     perf_hooks.monitorEventLoopDelay() process.env process.on process.on() requestCert signal.throwIfAborted() vm.measureMemory()`,
   'npm, TypeScript and bundlers': '--external --format -g allowScripts commonjs esnext node16 nodenext prepare',
   'operating systems and supervisors': `--init CAP_DAC_OVERRIDE CAP_FOWNER EACCES ENOTEMPTY F_FULLFSYNC NO_COLOR ReadWritePaths
@@ -14,11 +14,11 @@ const BY_ORIGIN = {
   Kubernetes: 'LeaseDuration OnDelete OrderedReady emptyDir preStop volumeClaimTemplates',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace job namespace rule_files static_configs',
   'Go graft, croner and SQL': 'BIGINT Cron Cron() CurrentState GrantVote',
-  'units and time zones': 'BST EST GiB KiB MiB UTC',
-  'examples and placeholders': `DIR.SUFFIX FILE.RANDOM.part SCHEDULE _ a.old acme.com applyBatch applyBatch() b c com handle
-    largest log.old order.seq orders.eu password poll snapshots tenant.acme.com url x x.b`,
+  'units and time zones': 'EST GiB KiB MiB UTC',
+  'examples and placeholders': `DIR.SUFFIX FILE.RANDOM.part SCHEDULE _ a.old acme.com applyBatch applyBatch() attempts b c com handle
+    largest log.old order.seq orders.eu password poll snapshots tenant.acme tenant.acme.com url x x.b`,
   'ours, but described as removed or internal': 'BucketDriver VoteRequest.leadershipTransfer d0ad369 d0b6a89',
-  'ours, in input or output that has no public type': `CRON_TZ Graft GraftPoolSchedule GraftWarning HEIR TZ addresses current err exit isCurrent periods
+  'ours, in input or output that has no public type': `CRON_TZ Graft GraftPoolSchedule GraftWarning HEIR TZ addresses current err err.cause exit isCurrent periods
     reigns rejects replica.map show stay transport ttl yes`,
 };
 

@@ -13,7 +13,8 @@ import { JetstreamCluster } from '../../support/jetstream-cluster.js';
 
 const FAULTS = Number(process.env['GRAFT_SCHEDULE_FAULTS'] ?? 6);
 const EVERY_SECOND = ['--schedule', '* * * * * *'];
-const WAIT = { timeout: 30_000, interval: 10 };
+// Two kills in a row can cause a backoff of 30 s.
+const WAIT = { timeout: 120_000, interval: 10 };
 
 let server: JetstreamCluster;
 let folder: string;
@@ -151,7 +152,10 @@ test(`a job that fails, hangs and is triggered by hand runs through ${FAULTS} ki
     }
     await members.get(member)?.end('SIGKILL');
     killedIn.set(member, lines().findLast((line) => line.member === member)?.second);
+    // A finished run resets the count of crashes, so that the test does not wait for their backoff.
+    const finished = finishedIn.size;
     await start();
+    await vi.waitUntil(() => finishedIn.size > finished, WAIT);
   }
   // Ten more seconds include a run that hangs until its timeout.
   const lastDue = Math.ceil(Date.now() / 1_000) + 10;
