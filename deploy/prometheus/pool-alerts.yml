@@ -97,13 +97,15 @@ groups:
           description: '`graft status --pool` names it. See docs/operations/health.md, "Work without a candidate".'
 
       # An election that disappeared together with its member, which has not come back, while the rest of the pool runs.
-      # The members' metrics cannot tell a crash from a clean stop. An election that a running member leaves does not count.
+      # The members' metrics cannot tell a crash from a clean stop. An election that a running member leaves does not count,
+      # nor one that existed for less than one of the past two hours, such as that of a one-shot job.
       - alert: GraftPoolElectionGone
         expr: >-
           group by (namespace, pool, election) (
           max_over_time((graft_pool_is_leader offset 2m unless on (namespace, pool, member) graft_pool_voters)[1h:2m])
           unless on (namespace, pool, member) graft_pool_voters)
           unless on (namespace, pool, election) graft_pool_is_leader
+          and count_over_time((group by (namespace, pool, election) (graft_pool_is_leader))[2h:5m]) >= 12
           and on (namespace, pool) graft_pool_voters
         for: 2m
         labels:

@@ -17,7 +17,14 @@ let voter: Voter;
 let OldPool: typeof Pool;
 beforeAll(async () => {
   OldPool = (await import(pathToFileURL(join(builtRelease('d0b6a89'), 'dist/pool/index.js')).href)).Pool;
-  server = await JetstreamCluster.start(1);
+  server = await JetstreamCluster.start(
+    1,
+    `no_auth_user: service
+    authorization { users: [
+      { user: service, password: secret }
+      { user: monitor, password: secret, permissions: { publish: { deny: "$JS.API.STREAM.MSG.GET.>" } } }
+    ] }`,
+  );
   const rpc = new NatsRpcDriver({ servers: server.urls });
   voter = await Voter.start({ id: 'v1', voters: ['v1'], directory: new MemoryJournal(), rpc, promiseMs: 1_000 });
 }, 600_000);
@@ -77,11 +84,24 @@ describe.each(['voters', 'jetstream'])('on %s', (backend) => {
     await expectStatus(3, ['backup', 'tenant.acme.com']);
     const retire = ['run', ...flags, '--election', 'backup', '--on-exit', 'exit', '--', 'true'];
     expect(await graftHere(retire)).toMatchObject({ code: 0 });
+    void two.pool.lead({ name: 'tenant', shards: ['own'] }, work);
+    await two.leads('tenant.own');
     await expectStatus(3, ['tenant.acme.com']);
-    void two.pool.lead({ name: 'tenant', shards: ['acme.com'] }, work);
+    two.pool.setShards('tenant', ['acme.com']);
     await two.leads('tenant.acme.com');
     two.pool.setShards('tenant', ['other']);
     await two.leads('tenant.other');
+    await expectStatus(0);
+  });
+
+  test('a deploy that lowers the number of shards retires the rest, also without close()', async () => {
+    const { start, expectStatus } = poolOn(backend, 'fewer');
+    const [one, two] = [await start('one'), await start('two')];
+    one.pool.lead({ shards: 2 }, work).catch(ignore);
+    await one.leads('shard.0', 'shard.1');
+    await one.kill();
+    void two.pool.lead({ shards: 1 }, work);
+    await two.leads('shared', 'shard.0');
     await expectStatus(0);
   });
 
@@ -98,13 +118,40 @@ describe.each(['voters', 'jetstream'])('on %s', (backend) => {
   });
 });
 
-test('the keys of a dead member of release 0.4 do not block an upgrade', async () => {
-  const { start, expectStatus } = poolOn('jetstream', 'upgrade');
+test('a user that may not read keys gets the status without the elections of dead leaders', async () => {
+  const { start } = poolOn('jetstream', 'denied');
+  const [one, two] = [await start('one'), await start('two')];
+  void one.pool.lead('backup', work);
+  await one.leads('backup');
+  await one.pool.close();
+  await two.leads('shared');
+  const url = server.urls.join().replace('//', '//monitor:secret@');
+  const result = await graftHere(['status', '--pool', two.pool.name, '--jetstream', '--server', url]);
+  expect(result).toMatchObject({ code: 0 });
+});
+
+test.each(['voters', 'jetstream'])('a dead member of release 0.4 does not block an upgrade on %s', async (backend) => {
+  const { start, expectStatus } = poolOn(backend, 'upgrade');
   const old = await start('old', OldPool);
-  await new Promise((ran) => old.pool.schedule('backup', '* * * * * *', ran).catch(ignore));
-  await old.leads('shared');
+  if (backend === 'voters') old.pool.lead('backup', work).catch(ignore);
+  else await new Promise((ran) => old.pool.schedule('backup', '* * * * * *', ran).catch(ignore));
+  await old.leads('shared', 'backup');
   const upgraded = await start('new');
   await old.kill();
   await upgraded.leads('shared');
   await expectStatus(0);
+});
+
+test('a connection that closes during a backoff rejects lead(), and nothing else', async () => {
+  const { pool, kill } = await poolOn('voters', 'backoff').start('one');
+  const unhandled = vi.fn();
+  process.on('unhandledRejection', unhandled);
+  onTestFinished(() => void process.off('unhandledRejection', unhandled));
+  const retry = { firstPauseMs: 60_000, longestPauseMs: 60_000 };
+  const ended = pool.lead('backup', () => Promise.reject(new Error('no database')), { retry }).catch((error) => error);
+  await new Promise((resolve) => pool.once('deposed', resolve));
+  await kill();
+  expect(await ended).toMatchObject({ code: 'DRIVER_CLOSED' });
+  await new Promise(setImmediate);
+  expect(unhandled).not.toHaveBeenCalled();
 });

@@ -28,6 +28,11 @@ export interface Frame {
   readonly namedGroups?: readonly ShardOffer[] | undefined;
   /** Replaces the previous one. The runtime adds it to some heartbeats, if there is something to tell. */
   readonly profile?: MemberProfile | undefined;
+  /**
+   * Asks voters to report the elections that this member leaves behind if it dies. The runtime adds it to heartbeats with
+   * claims, and the rules ignore it. Releases before 0.5 never send it, so their work cannot block a rolling upgrade.
+   */
+  readonly tracksOrphans?: boolean | undefined;
   /** The status of some schedules as JSON, for operators. The rules ignore it. */
   readonly schedules?: string | undefined;
 }

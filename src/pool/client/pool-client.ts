@@ -4,6 +4,7 @@ import { type NodeId, parseNodeId } from '../../base/names.js';
 import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '../../core/pool/ids.js';
 import { bucketNameOf } from '../../core/pool/jetstream/bucket-identity.js';
 import { pause } from '../../runtime/timeouts.js';
+import { warn } from '../../runtime/warnings.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import type { JetstreamBucketDriver, ObservedBucket } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import {
@@ -147,6 +148,7 @@ export class BucketClient implements PoolClient {
   readonly #bucketName: string;
   #bucket: ObservedBucket | undefined;
   #orphans: BucketOrphans | undefined;
+  #hasWarned = false;
   #refusal: GraftError | undefined;
 
   private constructor(bucketName: string) {
@@ -161,7 +163,10 @@ export class BucketClient implements PoolClient {
   ): Promise<BucketClient> {
     const client = new BucketClient(bucket);
     const onError = (error: GraftError): void => {
-      if (error.code === 'DRIVER_FAILED') client.#refusal = error;
+      if (error.code !== 'DRIVER_FAILED') return;
+      // Only the search for orphans reads keys, so that permission is optional.
+      if (error.message.includes('.STREAM.MSG.GET.')) client.#orphans = undefined;
+      else client.#refusal = error;
     };
     client.#bucket = await driver.observeBucket(
       {
@@ -197,15 +202,14 @@ export class BucketClient implements PoolClient {
     const endMs = performance.now() + timeoutMs;
     const describing = this.#bucket?.describe();
     this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'rollCall', asker: this.#inbox }));
-    let bucket = (await describing) ?? { servers: [], trouble: undefined };
+    const bucket = (await describing) ?? { servers: [], trouble: undefined };
     let unreleased: readonly UnreleasedElection[] | undefined;
     for (;;) {
       const received = this.#reports.size;
       await pause(QUIET_MS, signal);
       if (findsOrphans && unreleased === undefined && bucket.isSilent !== true && this.#isBucketInUse) {
         unreleased = await this.#orphans?.find(this.#activeElections(), signal);
-        const unread = `the keys of bucket ${this.#bucketName} could not be read, so work without a candidate may be missing`;
-        if (unreleased === undefined) bucket = { ...bucket, trouble: bucket.trouble ?? unread };
+        if (unreleased === undefined) this.#warnOfUnreadKeys();
         unreleased ??= [];
       }
       signal.throwIfAborted();
@@ -217,6 +221,17 @@ export class BucketClient implements PoolClient {
           : overview.members.some((each) => each.member === member);
       if (performance.now() >= endMs || (isComplete && received === this.#reports.size)) return overview;
     }
+  }
+
+  /** This is no fault of the pool, so it does not change the verdict. */
+  #warnOfUnreadKeys(): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const cause =
+      this.#orphans === undefined
+        ? 'this user lacks the permission STREAM.MSG.GET'
+        : 'the server is slow or unavailable, or there are too many keys';
+    warn({ message: `bucket ${this.#bucketName} was not searched for work without a candidate: ${cause}` });
   }
 
   /** Whether a member that has responded uses this client's bucket. Otherwise its keys are not those of the pool. */

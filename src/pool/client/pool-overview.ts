@@ -2,7 +2,7 @@ import { quorumSize } from '../../base/quorum.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
 import type { ElectionName } from '../../core/pool/ids.js';
 import { describeBucket, isSameBucket } from '../../core/pool/jetstream/bucket-identity.js';
-import { MAX_ORPHANED } from '../../core/pool/orphans.js';
+import { isOfLiveGroup, MAX_ORPHANED } from '../../core/pool/orphans.js';
 import { givenElection } from '../../core/pool/shard-names.js';
 import { compareNames } from '../../core/pool/shards.js';
 import type { BucketServer, BucketServers } from '../../transport/nats/jetstream/stream-settings.js';
@@ -145,7 +145,9 @@ export function overviewOfMembers(
   // A live member writes a release to the key only after a delay (rule J6, handover).
   const live = new Set(reports.map(({ session }) => session));
   const orphaned = [
-    ...unreleased.filter(({ session }) => !live.has(session)).map(({ election }) => election),
+    ...unreleased
+      .filter(({ election, session }) => !live.has(session) && !isOfLiveGroup(election, spreads))
+      .map(({ election }) => election),
     ...reports.flatMap(({ profile }) => profile?.suspended ?? []),
   ].filter((election) => !newest.has(election));
   const schedules = schedulesOf(reports);

@@ -108,7 +108,8 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
     }
   }
 
-  send({ frame }: Broadcast): void {
+  send({ frame: bare }: Broadcast): void {
+    const frame = bare.claims.length === 0 ? bare : { ...bare, tracksOrphans: true };
     const { pool, runtime } = this.#settings;
     const { links } = this.rules;
     // A large heartbeat may not reach a voter of release 0.3, so the profile waits for a small one if it can.

@@ -1,6 +1,6 @@
 import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
 import type { Frame } from '../../core/pool/messages.js';
-import { ORPHANED_FOR_MS } from '../../core/pool/orphans.js';
+import { isOfLiveGroup, ORPHANED_FOR_MS } from '../../core/pool/orphans.js';
 import type { PoolStatus } from '../../core/pool/status.js';
 import type { VoterRules } from '../../core/pool/voter/voter-rules.js';
 
@@ -19,7 +19,7 @@ export class OrphanTracker {
   }
 
   /** Call it after the rules have handled the heartbeat. */
-  receive(pool: PoolName, { session, claims }: Frame, nowMs: number): void {
+  receive(pool: PoolName, { session, claims, tracksOrphans }: Frame, nowMs: number): void {
     const directory = this.#rules.directoryOf(pool);
     if (directory === undefined) return;
     const unreleased = this.#pools.get(pool) ?? new UnreleasedElections(this.#maxElections);
@@ -29,14 +29,18 @@ export class OrphanTracker {
     for (const { election, kind } of claims) if (kind === 'leaves') unreleased.release(election, session);
     // The claims alone do not tell, since the rules may have declined them or found the heartbeat out of date.
     const granted = directory.leaders(claims.map(({ election }) => election)).find((each) => each.session === session);
-    for (const { election } of granted?.elections ?? []) unreleased.grant(election, session, nowMs);
+    for (const { election } of granted?.elections ?? []) {
+      unreleased.grant(election, session, nowMs);
+      if (tracksOrphans !== true) unreleased.release(election, session);
+    }
   }
 
   addTo(status: PoolStatus, nowMs: number): PoolStatus {
     const members = this.#rules.directoryOf(status.pool)?.members(nowMs) ?? [];
+    const dead = this.#pools.get(status.pool)?.ofDeadSessions(new Set(members.map(({ session }) => session)), nowMs);
     const orphaned = new Set([
       ...members.flatMap(({ profile }) => profile?.suspended ?? []),
-      ...(this.#pools.get(status.pool)?.ofDeadSessions(new Set(members.map(({ session }) => session)), nowMs) ?? []),
+      ...(dead ?? []).filter((election) => !isOfLiveGroup(election, status.spreads)),
     ]);
     if (orphaned.size > 0) for (const { election } of status.elections) orphaned.delete(election);
     // Sorted, so that all voters report the same ones if there are too many.

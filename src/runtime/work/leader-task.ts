@@ -176,7 +176,7 @@ export class LeaderTask {
     const text = `${failure.message}; this instance campaigns again in ${delayMs} ms`;
     this.#deps.report(new GraftError('WORK_FAILED', text, { cause: failure.cause }));
     await steppedDown;
-    await within(this.#deps.timers, delayMs, this.ended);
+    await within(this.#deps.timers, delayMs, Promise.allSettled([this.ended]));
     if (this.#stopped) return;
     this.#hasFailed = false;
     if (this.#leaderTerm !== undefined) this.#run(this.#leaderTerm);

@@ -7,13 +7,13 @@ import { ROWS, STATES } from './table.js';
 const hasPromtool = await isInstalled('promtool');
 const known = (await readAlerts()).map(({ alert }) => alert);
 
-/** Makes series that are healthy for 11 minutes, and then in the state for 17. */
-function seriesOf(scrapes: readonly string[]) {
+/** Makes series that are healthy for `minutes`, and then in the state for 17. */
+function seriesOf(scrapes: readonly string[], minutes: number) {
   const [before, after] = scrapes.map((text) => {
     return new Map([...text.matchAll(/^(graft_\S+) (\S+)$/gm)].map(([, series, value]) => [series, value]));
   });
   return [...new Set([...before.keys(), ...after.keys()])].map((series) => {
-    const healthy = before.has(series) ? `${before.get(series)}x11` : '_x12';
+    const healthy = before.has(series) ? `${before.get(series)}x${minutes}` : `_x${minutes + 1}`;
     return { series, values: `${healthy} ${after.has(series) ? `${after.get(series)}x17` : 'stale'}` };
   });
 }
@@ -22,14 +22,16 @@ test.for(ROWS)('$product, $state', async ({ product, state, alerts }, { annotate
   expect(known).toEqual(expect.arrayContaining(alerts));
   if (!hasPromtool)
     return void (await annotate('promtool is not installed: only the names of the alerts were checked'));
+  // GraftPoolElectionGone ignores an election that is younger than an hour.
+  const minutes = product.startsWith('pool') ? 71 : 11;
   const fired = {
     expr: 'group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1h]))',
-    eval_time: '29m',
+    eval_time: `${minutes + 18}m`,
     exp_samples: alerts.map((alert) => ({ labels: `{alertname="${alert}"}`, value: 1 })),
   };
   const story = {
     interval: '1m',
-    input_series: seriesOf(await STATES[product][state].scrapes()),
+    input_series: seriesOf(await STATES[product][state].scrapes(), minutes),
     promql_expr_test: [fired],
   };
   const files = ALERT_FILES.filter((file) => file.endsWith('pool-alerts.yml') === product.startsWith('pool'));

@@ -686,34 +686,36 @@ tests:
         exp_alerts:
           - exp_labels: { pool: shop, schedule: report, severity: critical }
             exp_annotations: { summary: 'A run of schedule report in pool shop has failed', description: 'SMTP 451' }
-  - name: work without a candidate, beside a failover, a restart and a voter that has missed a release
+  - name: work without a candidate, beside a failover, a restart, a one-shot job and a voter that has missed a release
     interval: 1m
     input_series:
-      - { series: 'graft_pool_voters{pool="jobs",member="dead"}', values: '0x9 stale' }
-      - { series: 'graft_pool_voters{pool="jobs",member="live"}', values: '0x80' }
-      - { series: 'graft_pool_voters{pool="jobs",member="redeployed"}', values: '0x9 stale 0x70' }
-      - { series: 'graft_pool_is_leader{pool="jobs",member="dead",election="backup"}', values: '1x9 stale' }
-      - { series: 'graft_pool_is_leader{pool="jobs",member="dead",election="left-earlier"}', values: '1x3 stale' }
-      - { series: 'graft_pool_is_leader{pool="jobs",member="dead",election="mail"}', values: '1x9 stale' }
-      - { series: 'graft_pool_is_leader{pool="jobs",member="live",election="mail"}', values: '0x9 1x70' }
-      - { series: 'graft_pool_is_leader{pool="jobs",member="redeployed",election="dropped"}', values: '1x9 stale' }
-      - { series: 'graft_voter_orphaned_elections{pool="shop",voter="v1"}', values: '1x30' }
-      - { series: 'graft_voter_orphaned_elections{pool="shop",voter="v2"}', values: '0x9 1x20' }
-      - { series: 'graft_voter_orphaned_elections{pool="shop",voter="v3"}', values: '0x30' }
+      - { series: 'graft_pool_voters{pool="jobs",member="once"}', values: '_x60 0x9 stale' }
+      - { series: 'graft_pool_is_leader{pool="jobs",member="once",election="migrate"}', values: '_x60 1x9 stale' }
+      - { series: 'graft_pool_voters{pool="jobs",member="dead"}', values: '0x69 stale' }
+      - { series: 'graft_pool_voters{pool="jobs",member="live"}', values: '0x140' }
+      - { series: 'graft_pool_voters{pool="jobs",member="redeployed"}', values: '0x69 stale 0x70' }
+      - { series: 'graft_pool_is_leader{pool="jobs",member="dead",election="backup"}', values: '1x69 stale' }
+      - { series: 'graft_pool_is_leader{pool="jobs",member="dead",election="left-earlier"}', values: '1x63 stale' }
+      - { series: 'graft_pool_is_leader{pool="jobs",member="dead",election="mail"}', values: '1x69 stale' }
+      - { series: 'graft_pool_is_leader{pool="jobs",member="live",election="mail"}', values: '0x69 1x70' }
+      - { series: 'graft_pool_is_leader{pool="jobs",member="redeployed",election="dropped"}', values: '1x69 stale' }
+      - { series: 'graft_voter_orphaned_elections{pool="shop",voter="v1"}', values: '1x90' }
+      - { series: 'graft_voter_orphaned_elections{pool="shop",voter="v2"}', values: '0x69 1x20' }
+      - { series: 'graft_voter_orphaned_elections{pool="shop",voter="v3"}', values: '0x90' }
     alert_rule_test:
-      - { eval_time: 9m, alertname: GraftPoolWithoutCandidate, exp_alerts: [] }
-      - eval_time: 15m
+      - { eval_time: 69m, alertname: GraftPoolWithoutCandidate, exp_alerts: [] }
+      - eval_time: 75m
         alertname: GraftPoolWithoutCandidate
         exp_alerts:
           - exp_labels: { pool: shop, severity: critical }
             exp_annotations:
               summary: 'The last candidate of an election of pool shop is dead or drained'
               description: '`graft status --pool` names it. See docs/operations/health.md, "Work without a candidate".'
-      - eval_time: 15m
+      - eval_time: 75m
         alertname: GraftPoolElectionGone
         exp_alerts:
           - exp_labels: { pool: jobs, election: backup, severity: warning }
             exp_annotations:
               summary: 'The last member that took part in backup in pool jobs is gone'
               description: 'Start it again, unless you have retired the work. This alert ends after an hour in either case.'
-      - { eval_time: 75m, alertname: GraftPoolElectionGone, exp_alerts: [] }
+      - { eval_time: 135m, alertname: GraftPoolElectionGone, exp_alerts: [] }
