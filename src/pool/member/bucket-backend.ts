@@ -120,6 +120,10 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     this.scheduleStore.use(this.#bucket);
   }
 
+  get allTurnsMs(): number {
+    return this.rules.allTurnsMs(this.#settings.runtime.clock.nowMs());
+  }
+
   /** Every member reads the key of every shard, which limits their number (rule J10, limits). */
   addGroup({ group, shards, names }: ShardGroup): void {
     const others = [...this.#groups.values()].filter((each) => each.group !== group);

@@ -13,10 +13,13 @@ import type { LeaderHint } from './leaders/leader-source.js';
 
 /** The interval at which a member on standby checks for a leader. It is longer than a handover between two others takes. */
 const STANDBY_CHECK_MS = 400;
+/** Limits the delay of a failover in a large pool, if a member on standby is the last candidate. */
+const MAX_WAIT_FOR_TURNS_MS = 30_000;
 
 /** The part of `PoolMember` that work needs. The warm-up supplies its own. */
 export interface WorkMember {
   readonly timers: Timers;
+  readonly allTurnsMs?: number;
   isLeader(election: ElectionName): boolean;
   post(call: MemberCall): void;
   flush(): Promise<void>;
@@ -132,16 +135,17 @@ export class ElectionWork {
   }
 
   /**
-   * Campaigns again only once nobody else is known to lead. Voters invite members in a fixed order, so the first two would
+   * Campaigns again only once nobody else is known to lead. Members are elected in a fixed order, so the first two would
    * otherwise pass failing work between themselves, and never let a third one try.
    */
   async standBy(findLeader: (fresh: boolean) => Promise<LeaderHint | undefined>): Promise<void> {
     this.#isOnStandby = true;
     this.#update();
-    for (let misses = 0; misses < 2 && this.state !== 'none'; ) {
+    const patienceMs = () => STANDBY_CHECK_MS + Math.min(this.#member.allTurnsMs ?? 0, MAX_WAIT_FOR_TURNS_MS);
+    for (let vacantMs = 0; vacantMs <= patienceMs() && this.state !== 'none'; ) {
       await timePassed(this.#member.timers, STANDBY_CHECK_MS);
-      const leader = await findLeader(misses > 0).catch(() => undefined);
-      misses = leader?.isSelf === false ? 0 : misses + 1;
+      const leader = await findLeader(vacantMs > 0).catch(() => undefined);
+      vacantMs = leader?.isSelf === false ? 0 : vacantMs + STANDBY_CHECK_MS;
     }
     this.#isOnStandby = false;
     this.#update();

@@ -75,6 +75,8 @@ export interface PoolBackend<Event, Message> extends TriggerLink {
   readonly shortestPromiseMs?: number;
   /** The remedy for a blocked event loop, which depends on where `promiseMs` is set. */
   readonly blockRemedy: Remedy;
+  /** How long a vacant election may wait for its only candidate, if all members take turns at it. */
+  readonly allTurnsMs?: number;
   /** Where schedules are recorded, if the backend has a place for that. */
   readonly scheduleStore?: ScheduleStore;
   /** Resolves once messages can be exchanged. {@link close} is called if it rejects. */
@@ -140,6 +142,10 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
       throw error;
     }
     this.post({ kind: 'start' });
+  }
+
+  get allTurnsMs(): number {
+    return this.#backend.allTurnsMs ?? 0;
   }
 
   get scheduleStore(): ScheduleStore | undefined {

@@ -9,10 +9,10 @@ const BY_ORIGIN = {
     TMPDIR chown http_proxy kill_timeout localhost maxslewrate mv nohup`,
   HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT connection',
   gRPC: 'Check NOT_SERVING SERVING ServerCredentials.createSsl() Watch forceShutdown grpc.health.v1.Health tryShutdown',
-  NATS: `ackAck() allow_responses credsAuthenticator() domain handshake_first max_bytes max_deliver max_subscriptions nsc
+  NATS: `STREAM.MSG.GET ackAck() allow_responses credsAuthenticator() domain handshake_first max_bytes max_deliver max_subscriptions nsc
     response_type sync_interval tls_first urls`,
   Kubernetes: 'LeaseDuration OnDelete OrderedReady emptyDir preStop volumeClaimTemplates',
-  Prometheus: 'PodMonitor __meta_kubernetes_namespace job namespace rule_files static_configs',
+  Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
   'Go graft, croner and SQL': 'BIGINT Cron Cron() CurrentState GrantVote',
   'units and time zones': 'EST GiB KiB MiB UTC',
   'examples and placeholders': `DIR.SUFFIX FILE.RANDOM.part SCHEDULE _ a.old acme.com applyBatch applyBatch() attempts b c com handle

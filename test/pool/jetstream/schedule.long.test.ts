@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { connect } from 'nats';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { builtRelease } from '../../../scripts/built-release.mjs';
+import { placeInOrder } from '../../../src/core/pool/ids.js';
+import { Pool } from '../../../src/pool/index.js';
 import { DEFAULT_BUCKET } from '../../../src/pool/member/options.js';
 import { graftHere } from '../../cli/graft-here.js';
 import { GraftProcess } from '../../cli/graft-process.js';
@@ -103,6 +105,27 @@ test(`a job due every second runs through ${FAULTS} kills and handovers`, { time
     `${FAULTS} faults, ${killedIn.size} of them kills: ${due.length} runs, ${attempts.length - due.length} further ` +
       `attempts, ${repeated.length} of them after the job's last line`,
   );
+});
+
+test('a broken member waits for a healthy one whose turn comes after members with other jobs', async () => {
+  const members = [...'abcdef'].sort((one, other) => placeInOrder('report', one) - placeInOrder('report', other));
+  const ranOn = [];
+  const pools = [];
+  for (const member of members) {
+    const pool = await Pool.join({ name: 'crontab', member, jetstream: { servers: server.urls }, promiseMs: 3_000 });
+    onTestFinished(() => pool.close());
+    pools.push(pool.on('asyncError', () => undefined));
+    void pool.lead(`job-${member}`, () => undefined);
+  }
+  let isBroken = false;
+  const broken = () => ranOn.push('broken') && isBroken && Promise.reject(new Error('no space left'));
+  void pools[0].schedule('report', '* * * * * *', broken);
+  await vi.waitUntil(() => ranOn.length > 0, WAIT);
+  void pools[5].schedule('report', '* * * * * *', () => ranOn.push('healthy'));
+  ranOn.length = 0;
+  isBroken = true;
+  await vi.waitUntil(() => ranOn.length >= 3, WAIT);
+  expect(ranOn[2]).toBe('healthy');
 });
 
 test(`a job that fails, hangs and is triggered by hand runs through ${FAULTS} kills`, {

@@ -3,6 +3,7 @@ import type { Rng } from '../../../base/random.js';
 import type { ElectionName, Session } from '../ids.js';
 import { MemberOutbox } from '../member-io.js';
 import type { MemberStatus } from '../status.js';
+import { TURN_MS } from './bucket-election.js';
 import { BucketElections, type BucketElectionsDeps } from './bucket-elections.js';
 import { BucketIdentity, type BucketIdentityDeps, describeBucket, OtherBuckets } from './bucket-identity.js';
 import type { BucketDeps, BucketMemberInput, BucketMemberOutcome, BucketMemberSettings } from './bucket-member-io.js';
@@ -190,6 +191,14 @@ export class BucketMemberRules {
         this.#close(input);
         break;
     }
+  }
+
+  /**
+   * The time within which every other member gets its turn at a released election (rule J7, order). A member may wait for its
+   * turn twice: after the notice of the release, and after it has read the release from the key.
+   */
+  allTurnsMs(nowMs: number): number {
+    return 2 * this.#others.countPresent(nowMs) * TURN_MS;
   }
 
   /** Notifies the others of a confirmed renewal, so that they know the session is alive. */
