@@ -13,6 +13,8 @@ import type { LeaderHint } from './leaders/leader-source.js';
 
 /** The interval at which a member on standby checks for a leader. It is longer than a handover between two others takes. */
 const STANDBY_CHECK_MS = 400;
+/** Asking whether the work has recovered costs a read of the user's store. */
+const CHECKS_PER_RECOVERY_CHECK = 25;
 /** Limits the delay of a failover in a large pool, if a member on standby is the last candidate. */
 const MAX_WAIT_FOR_TURNS_MS = 30_000;
 
@@ -135,17 +137,21 @@ export class ElectionWork {
   }
 
   /**
-   * Campaigns again only once nobody else is known to lead. Members are elected in a fixed order, so the first two would
-   * otherwise pass failing work between themselves, and never let a third one try.
+   * Campaigns again only once nobody else is known to lead, or the work has succeeded elsewhere. Members are elected in a
+   * fixed order, so the first two would otherwise pass failing work between themselves, and never let a third one try.
    */
-  async standBy(findLeader: (fresh: boolean) => Promise<LeaderHint | undefined>): Promise<void> {
+  async standBy(
+    findLeader: (fresh: boolean) => Promise<LeaderHint | undefined>,
+    hasRecovered: () => Promise<boolean>,
+  ): Promise<void> {
     this.#isOnStandby = true;
     this.#update();
     const patienceMs = () => STANDBY_CHECK_MS + Math.min(this.#member.allTurnsMs ?? 0, MAX_WAIT_FOR_TURNS_MS);
-    for (let vacantMs = 0; vacantMs <= patienceMs() && this.state !== 'none'; ) {
+    for (let vacantMs = 0, checks = 1; vacantMs <= patienceMs() && this.state !== 'none'; checks++) {
       await timePassed(this.#member.timers, STANDBY_CHECK_MS);
       const leader = await findLeader(vacantMs > 0).catch(() => undefined);
       vacantMs = leader?.isSelf === false ? 0 : vacantMs + STANDBY_CHECK_MS;
+      if (checks % CHECKS_PER_RECOVERY_CHECK === 0 && (await hasRecovered())) break;
     }
     this.#isOnStandby = false;
     this.#update();

@@ -6,6 +6,9 @@ const MAX_DOUBLINGS = 5;
 /** How long a handover waits for a moment at which no other job is running. */
 const MAX_WAIT_FOR_JOBS_MS = 3_600_000;
 
+/** @param hasRecovered reads whether the job has succeeded elsewhere since. It never rejects. */
+type HandOver = (hasRecovered: () => Promise<boolean>) => Promise<unknown>;
+
 /** What one leadership of a schedule has seen of its job. */
 export class Tenure {
   readonly electedMs: number;
@@ -33,10 +36,10 @@ export class FailureHandover {
   /** The jobs of this election that are running. A handover waits for them. */
   runningJobs = 0;
   readonly #election: keyof typeof FIRST_TENURE_MS;
-  readonly #handOver: () => Promise<unknown>;
+  readonly #handOver: HandOver;
   #count = 0;
 
-  constructor(election: keyof typeof FIRST_TENURE_MS, handOver: () => Promise<unknown>) {
+  constructor(election: keyof typeof FIRST_TENURE_MS, handOver: HandOver) {
     this.#election = election;
     this.#handOver = handOver;
   }
@@ -51,8 +54,8 @@ export class FailureHandover {
   }
 
   /** Rejects if no other node can take over. This one then keeps leading. */
-  async start(): Promise<void> {
+  async start(hasRecovered: () => Promise<boolean>): Promise<void> {
     this.#count += 1;
-    await this.#handOver();
+    await this.#handOver(hasRecovered);
   }
 }

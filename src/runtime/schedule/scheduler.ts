@@ -204,8 +204,10 @@ export class Scheduler {
   async #handOver(): Promise<void> {
     this.#tenure.failuresInARow = 0;
     this.#log.handsOver();
+    const hasRecovered = async (): Promise<boolean> =>
+      (await this.#stored.hasChanged(new AbortController().signal)) && this.#stored.latest?.error === undefined;
     // The handover aborts `signal`, and then waits for this scheduler to return.
-    await untilAborted(this.#schedule.handover.start(), this.#leadership.signal).catch(() => undefined);
+    await untilAborted(this.#schedule.handover.start(hasRecovered), this.#leadership.signal).catch(() => undefined);
   }
 
   // ---------------------------------------------------------------- runs

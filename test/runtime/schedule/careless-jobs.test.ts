@@ -107,6 +107,13 @@ test('broken members of a pool leave the job to the others, and take it back whe
   await sim.clock.advanceUntil(() => (leader()?.pool.member ?? ranOn[6]) !== ranOn[6], 12_000);
 });
 
+test('a member is an ordinary candidate again once the job has succeeded elsewhere', async () => {
+  const { sim, ranOn } = await inPool(['a', 'b'], 1);
+  await sim.clock.advanceUntil(() => ranOn.length === 4, 200_000);
+  const { pool } = sim.members.find((each) => each.pool.member === ranOn[0]);
+  expect(pool.status().elections).toMatchObject([{ election: 'report', role: 'waiting' }]);
+});
+
 test('the only member of a pool leads again in time for its retry', async () => {
   const { sim, ranOn } = await inPool(['a'], 1, { retries: 1, retryDelayMs: 100, catchUpMs: 3_000 });
   await sim.clock.advanceUntil(() => ranOn.length === 1, 60_000);
