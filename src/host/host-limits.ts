@@ -1,4 +1,5 @@
 import type { ReplicaLimits } from '../replica/limits.js';
+import { DatabaseSpace } from '../replica/persistent/database-space.js';
 import { TransferPermits } from '../replica/transfer-permits.js';
 import type { Clock } from '../runtime/clock.js';
 import { Permits } from '../runtime/concurrency.js';
@@ -23,6 +24,7 @@ export class HostLimits implements ReplicaLimits {
   readonly sending = new TransferPermits(MAX_SNAPSHOTS);
   readonly caches: CacheSweeper;
   readonly heaps: HostHeaps;
+  readonly databases = new DatabaseSpace();
 
   constructor(clock: Clock) {
     this.caches = new CacheSweeper(clock);

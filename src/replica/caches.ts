@@ -16,6 +16,7 @@ interface CacheDeps {
   readonly proposals: Pick<Proposals<unknown>, 'forgetAccepted'>;
   readonly taker: Pick<SnapshotTaker, 'takeSoon' | 'settled' | 'grownBytes' | 'growthRatio'>;
   readonly guard: Pick<Guard, 'ifRoom' | 'sizedState'>;
+  readonly persistence: { readonly stateBytes: number } | undefined;
   /** Undefined if checksums are not compared. */
   readonly comparison: Pick<ReplicaComparison, 'status'> | undefined;
 }
@@ -106,6 +107,9 @@ export class ReplicaCaches implements Reclaimable {
   }
 
   get #worthwhileEntries(): number {
-    return Math.max(IDLE_ENTRIES, Math.floor((this.#deps.log.snapshot?.bytes ?? 0) / SNAPSHOT_BYTES_PER_ENTRY));
+    const { log, persistence } = this.#deps;
+    // A checkpoint is cheap, but a follower that needs the dropped entries is sent the whole database.
+    const stateBytes = Math.max(log.snapshot?.bytes ?? 0, persistence?.stateBytes ?? 0);
+    return Math.max(IDLE_ENTRIES, Math.floor(stateBytes / SNAPSHOT_BYTES_PER_ENTRY));
   }
 }

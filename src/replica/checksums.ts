@@ -99,6 +99,11 @@ export class Checksums {
     return { since: this.#since, value: this.#outcomes };
   }
 
+  /** What {@link outcomes} will be if the next command returns this result. */
+  outcomesAfter(result: unknown): NonNullable<StateHeader['outcomes']> {
+    return { since: this.#since, value: mixChecksum(this.#outcomes, codeOf(result)) };
+  }
+
   /** Adds the outcome of a command. */
   add(hasThrown: boolean, result: unknown): void {
     this.#outcomes = mixChecksum(this.#outcomes, hasThrown ? 1 : codeOf(result));

@@ -1,5 +1,5 @@
 import { GraftError } from '../base/errors.js';
-import type { NodeId } from '../base/names.js';
+import { describe, type NodeId } from '../base/names.js';
 import { diagnose } from '../base/remedies.js';
 import type { ReplicaStatus } from '../base/states.js';
 import type { Quarantine } from '../core/membership/seats.js';
@@ -14,6 +14,7 @@ export interface ComparisonDeps extends MachineVersionDeps {
   readonly clock: Pick<Clock, 'setTimer'>;
   readonly channel: Pick<ReplicaChannel, 'send'>;
   readonly reporter: { report(error: GraftError): void };
+  readonly persistence?: { readonly engine: string | undefined } | undefined;
   /** This replica differs from a majority, and must close. */
   readonly onFailure: (error: GraftError, verdict: Quarantine) => void;
 }
@@ -46,6 +47,7 @@ export class ReplicaComparison {
   #timer: Timer | undefined;
   #isClosed = false;
   #hasReported = false;
+  #hasReportedEngine = false;
   #isReplaying = false;
   #applied: LogIndex = 0;
   #verified: LogIndex = 0;
@@ -131,6 +133,7 @@ export class ReplicaComparison {
 
   receive(message: Comparison): void {
     const round = this.#round;
+    this.#compareEngines(message);
     if (!message.isAnswer) {
       const checksums = this.#deps.state.checksums.atEach(message.checksums.map(({ index }) => index));
       this.#send(message.from, this.#describe(checksums, { round: message.round, isAnswer: true }));
@@ -201,7 +204,7 @@ export class ReplicaComparison {
   }
 
   #describe(checksums: readonly Checksum[], { round, isAnswer }: Pick<Comparison, 'round' | 'isAnswer'>): Comparison {
-    const { group, state } = this.#deps;
+    const { group, persistence, state } = this.#deps;
     return {
       from: group.elector.settings.id,
       machineVersion: state.codeVersion,
@@ -209,7 +212,21 @@ export class ReplicaComparison {
       checksums,
       round,
       isAnswer,
+      engine: persistence?.engine,
     };
+  }
+
+  /** Checksums cover the outcomes of commands, but not the values that a database computes and stores. */
+  #compareEngines({ from, engine }: Comparison): void {
+    const { group, persistence, reporter } = this.#deps;
+    const own = persistence?.engine;
+    if (!own || !engine || engine === own || this.#hasReportedEngine) return;
+    this.#hasReportedEngine = true;
+    const text = `replica ${group.elector.settings.id} runs ${describe(own)}, and ${from} runs ${describe(engine)}`;
+    const advice = 'It keeps serving. Give all the same version (docs/guide/sqlite.md#versions-of-sqlite)';
+    reporter.report(
+      new GraftError('REPLICAS_DIFFER', `${text}, so the values that they compute may differ. ${advice}`),
+    );
   }
 
   #send(to: NodeId, comparison: Comparison): void {

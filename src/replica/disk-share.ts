@@ -10,7 +10,7 @@ import { toGraftError } from './replica-log.js';
 import { BACKOFF_MS } from './snapshots.js';
 
 export interface DiskShareDeps extends DiskSpaceDeps {
-  readonly limits: Pick<ReplicaLimits, 'pending'>;
+  readonly limits: Pick<ReplicaLimits, 'pending' | 'databases'>;
 }
 
 /** A disk that many replicas share, with one guard for all of them. */
@@ -75,7 +75,7 @@ export class DiskShare implements ReplicaSpace, Guard {
   }
 
   get status(): ReplicaSpace['status'] {
-    return usageStatus(this.budget);
+    return usageStatus(this.#deps.limits.databases.tighterOf(this.budget));
   }
 
   get shortage(): number {

@@ -1,15 +1,18 @@
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { ReplicaStatus } from '../base/states.js';
-import { type DiskVerdict, quorumShortage, SHORTAGE } from '../core/replication/disk-budget.js';
+import { quorumShortage, SHORTAGE } from '../core/replication/disk-budget.js';
 import type { SpaceNotice } from '../core/replication/messages.js';
 import { instantOf, type Timer } from '../runtime/clock.js';
 import type { Reporter } from '../runtime/reporter.js';
 import { DiskGuard, type DiskGuardDeps, type Guard, type MeasuringGuard } from './disk-guard.js';
+import type { ReplicaLimits } from './limits.js';
+import type { SpaceDemand } from './persistent/database-space.js';
 import type { ReplicaChannel } from './replica-channel.js';
 
 export interface DiskSpaceDeps extends DiskGuardDeps {
   readonly channel: Pick<ReplicaChannel, 'send'>;
+  readonly limits: Pick<ReplicaLimits, 'databases'>;
   readonly reporter: Pick<Reporter, 'report' | 'log'>;
   /** Transfers leadership. */
   readonly handOver: (to: NodeId) => void;
@@ -65,7 +68,7 @@ export class DiskSpace {
   }
 
   get status(): Pick<ReplicaStatus, 'diskUsage'> {
-    return usageStatus(this.guard.budget);
+    return usageStatus(this.#deps.limits.databases.tighterOf(this.guard.budget));
   }
 
   /** Returns the error for a command of unknown effect, if there is no room for it. */
@@ -106,6 +109,7 @@ export class DiskSpace {
     if (this.#isClosed) return;
     this.#timer = this.#deps.clock.setTimer(TICK_MS, () => this.#tick());
     this.#update({ repeats: true });
+    void this.#deps.limits.databases.measure();
     void this.guard.check();
   }
 
@@ -149,16 +153,18 @@ export class DiskSpace {
   }
 
   #log(): void {
-    const { reporter } = this.#deps;
+    const { limits, reporter } = this.#deps;
     const { budget } = this.guard;
     if (budget === undefined) return;
+    const demand = limits.databases.tighterOf(budget) ?? budget;
     const threshold = this.#logged === 'roomy' ? WARNING.from : WARNING.until;
-    const unlessFull = usageOf(budget) > threshold ? 'nearly full' : 'roomy';
+    const unlessFull = usageOf(demand) > threshold ? 'nearly full' : 'roomy';
     const state = budget.shortage > SHORTAGE.none ? 'full' : unlessFull;
     if (state === this.#logged) return;
     this.#logged = state;
-    const [needed, usable] = [budget.neededBytes, budget.usableBytes].map((bytes) => Math.round(bytes / 1_048_576));
-    const sizes = `log, snapshots and reserve need ${needed} MiB, and can use ${usable} MiB`;
+    const [needed, usable] = [demand.neededBytes, demand.usableBytes].map((bytes) => Math.round(bytes / 1_048_576));
+    const what = demand === budget ? 'log, snapshots and reserve' : 'the data in SQLite and a copy for backups';
+    const sizes = `${what} need ${needed} MiB, and can use ${usable} MiB`;
     if (state === 'roomy') reporter.log('info', `the disk has room again: ${sizes}`);
     else reporter.log('warn', `the disk is ${state}: ${sizes}. Free space or enlarge it (${RUNBOOK})`);
   }
@@ -183,11 +189,11 @@ export class HandOver {
   }
 }
 
-export function usageStatus(budget: DiskVerdict | undefined): Pick<ReplicaStatus, 'diskUsage'> {
+export function usageStatus(budget: SpaceDemand | undefined): Pick<ReplicaStatus, 'diskUsage'> {
   return budget === undefined ? {} : { diskUsage: Math.floor(100 * usageOf(budget)) / 100 };
 }
 
-function usageOf({ neededBytes, usableBytes }: DiskVerdict): number {
+function usageOf({ neededBytes, usableBytes }: SpaceDemand): number {
   return neededBytes / usableBytes;
 }
 

@@ -3,6 +3,7 @@ import type { NodeId } from '../base/names.js';
 import type { Clock } from '../runtime/clock.js';
 import { Permits } from '../runtime/concurrency.js';
 import { nextTurn } from '../runtime/timeouts.js';
+import { DatabaseSpace } from './persistent/database-space.js';
 import { TransferPermits } from './transfer-permits.js';
 
 /** How long entries are applied before the event loop gets a turn. */
@@ -51,6 +52,7 @@ export interface ReplicaLimits {
   readonly sending: TransferPermits;
   readonly caches: CacheBudget;
   readonly heaps: Heaps;
+  readonly databases: DatabaseSpace;
 }
 
 /** The memory that a replica can give back. No method throws or rejects. */
@@ -125,6 +127,7 @@ export function ownLimits(clock: Pick<Clock, 'afterPendingInput'>): ReplicaLimit
     // Its caches and its state have bounds of their own.
     caches: { applied: () => undefined, forget: () => undefined },
     heaps: { ownLevel: HEAP_SHORTAGE.none, shortageOf: () => undefined },
+    databases: new DatabaseSpace(),
     taking: new Permits(Number.POSITIVE_INFINITY),
     sending: new TransferPermits(Number.POSITIVE_INFINITY),
   };

@@ -30,6 +30,7 @@ import type { PeerChannelDriver } from '../transport/peer-channel-driver.js';
 import type { RpcDriver } from '../transport/rpc-driver.js';
 import { checkedStorage } from './checked-storage.js';
 import { jsonCodec } from './json-codec.js';
+import { managedDatabaseOf, withMigrations } from './persistent/managed-database.js';
 import { isPersistent, type PersistentStateMachine } from './persistent/persistent-state-machine.js';
 import { type CommandCodec, isMachineVersion, type StateMachine, tagOf } from './state-machine.js';
 
@@ -241,6 +242,7 @@ export function parseReplicaOptions<Command, Result>(
   const handler = withoutVoteHooks(options.handler);
   const shell = parseShellOptions({ ...election, id, rpc, drainTimeoutMs, handler, logger, signal, clock, rng });
   const settings = settle(id, election);
+  const isManaged = managedDatabaseOf(machine) !== undefined;
   return {
     settings,
     voters,
@@ -248,13 +250,13 @@ export function parseReplicaOptions<Command, Result>(
     joinAddresses,
     initialClusterState: options.initialClusterState,
     machine,
-    codec,
+    codec: isManaged ? withMigrations(codec) : codec,
     storage,
     timeoutMs,
     snapshotAfterBytes,
     reads,
     forward: options.forward ?? true,
-    compareChecksums: options.compareChecksums,
+    compareChecksums: options.compareChecksums ?? (isManaged ? true : undefined),
     // The spread comes late. Otherwise V8 gives the settings of each replica a hidden class of their own.
     ...shell,
     rpc,

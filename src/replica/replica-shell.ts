@@ -204,7 +204,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         environment.applied();
       },
     });
-    this.#persistence = state instanceof PersistentState ? new Persistence({ clock, log, queue, state }) : undefined;
+    this.#persistence =
+      state instanceof PersistentState ? new Persistence({ clock, limits, log, queue, state }) : undefined;
     // Spread this last. V8 gives `{ ...deps, more }` a new hidden class each time, and with hundreds of replicas every read
     // of it would miss the inline caches.
     const deps = {
@@ -254,10 +255,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     });
     this.backups = new Backups({ cluster: membership.name, reads: this.reads, ...deps });
     this.#snapshotReceiver = new SnapshotReceiver(deps);
-    this.#repair = new LogRepair(deps, this.snapshotTaker, onFailure);
+    this.#repair = new LogRepair(deps, this.snapshotTaker, onFailure, (to) => void this.#handOver(to));
     const { proposals, snapshotTaker: taker } = this;
     this.#caches = new ReplicaCaches({
       ...{ group, log, queue, proposals, taker, checksums: state.checksums, guard: this.space.guard },
+      persistence: this.#persistence,
       comparison: options.compareChecksums === false ? undefined : this.#comparison,
     });
     this.#storedVerdict = content.quarantine;

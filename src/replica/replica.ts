@@ -19,6 +19,8 @@ import { EnvironmentDriver, type ReplicaEnvironment } from './environment.js';
 import type { ReplicaLimits } from './limits.js';
 import type { ReplicaMembers } from './members.js';
 import { type AnyReplicaOptions, parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
+import { managedDatabaseOf } from './persistent/managed-database.js';
+import { MigrationGate } from './persistent/migration-gate.js';
 import type { PersistentStateMachine } from './persistent/persistent-state-machine.js';
 import type { ReplicaControl } from './replica-control.js';
 import { ReplicaShell } from './replica-shell.js';
@@ -42,6 +44,7 @@ export class Replica<
   readonly #machine: Machine;
   readonly #shell: ReplicaShell<Command, Result>;
   readonly #election: Node;
+  readonly #migrations: MigrationGate | undefined;
 
   /**
    * Opens the log, connects, and joins the cluster. Resolves once this replica can receive messages. The state is
@@ -144,6 +147,13 @@ export class Replica<
     this.#machine = machine;
     this.#shell = shell;
     this.#election = Node.over(shell);
+    const database = managedDatabaseOf(machine);
+    if (!database?.hasMigrations) return;
+    this.#migrations = new MigrationGate({
+      clock: settings.clock,
+      readMissing: () => this.#read(() => database.missingMigrations(), undefined),
+      propose: (bytes) => this.#proposeLate(bytes, undefined),
+    });
   }
 
   /**
@@ -205,7 +215,10 @@ export class Replica<
       if (options !== undefined) checkWaiting('propose', options);
       this.#assertServing('propose');
       this.#shell.environment.called();
-      return this.#shell.proposals.propose(this.#encode(command), options?.signal);
+      const bytes = this.#encode(command);
+      const signal = options?.signal;
+      if (this.#migrations?.isOpen !== false) return this.#shell.proposals.propose(bytes, signal);
+      return this.#migrations.pass(() => this.#proposeLate(bytes, signal), bytes.length, signal);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -219,7 +232,12 @@ export class Replica<
    * @throws GraftError `NO_LEADER` or `NO_ANSWER` when there is no leader for `timeoutMs`, or this replica is still behind
    *   then; `NODE_CLOSED`; the reason of `options.signal` when that aborts.
    */
-  async read<Found>(query: (machine: Machine) => Found, options?: Waiting): Promise<Found> {
+  read<Found>(query: (machine: Machine) => Found, options?: Waiting): Promise<Found> {
+    if (this.#migrations?.isOpen !== false) return this.#read(query, options);
+    return this.#migrations.pass(() => this.#read(query, options), 0, options?.signal);
+  }
+
+  async #read<Found>(query: (machine: Machine) => Found, options: Waiting | undefined): Promise<Found> {
     if (options !== undefined) checkWaiting('read', options);
     this.#assertServing('read');
     const signal = options?.signal;
@@ -302,6 +320,12 @@ export class Replica<
   /** Closes the replica when an `await using` block ends. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** Proposes after a wait, during which the replica may have closed. */
+  async #proposeLate(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<Result> {
+    this.#assertServing('propose');
+    return await this.#shell.proposals.propose(bytes, signal);
   }
 
   /** A closing leader serves until its work has returned, so that the work can still record what it has done. */

@@ -52,6 +52,8 @@ export class ReplicatedState<Command, Result> {
   /** The highest version that this code can apply: the declared one, or the machine's {@link FOUNDING_VERSION}. */
   readonly codeVersion: number;
   readonly declaresVersion: boolean;
+  /** The incarnation of the process that has proposed the commands that are being applied. */
+  proposer = 0;
   #machineVersion = 1;
   readonly #machine: StateMachine<Command, Result> & { [SKIP_TIME]?(skippedMs: number): void };
   readonly #codec: CommandCodec<Command>;
@@ -142,6 +144,7 @@ export class ReplicatedState<Command, Result> {
     // A new leader's clock may be behind that of the former one (rule 27, applying).
     this.#timeMs = Math.max(this.#timeMs, timeMs);
     if (!this.hasCommands && this.hasFoundingVersion) this.#commandIndex = randomFirstIndex(origin);
+    this.proposer = origin;
     const outcome: CommandOutcome<Result>[] = [];
     while (!this.#runUntil(mustPause, { commands, outcome, index })) yield;
     this.#onApplied({ id, outcome });

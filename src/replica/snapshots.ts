@@ -205,10 +205,20 @@ export class SnapshotTaker {
   /** On a slow link, the entries after a snapshot could be gone before it has arrived, and so after each further one. */
   #retainedAfter(newest: LogIndex): LogIndex {
     const { diskBytes, snapshot } = this.#deps.log;
-    const needed = this.#catchingUp.neededAfter(newest);
+    const needed = Math.min(this.#catchingUp.neededAfter(newest), this.#neededByAbsent());
     const stateBytes = Math.max(snapshot?.bytes ?? 0, this.#deps.persistence?.stateBytes ?? 0);
     const maxBytes = Math.max(RETAINED.intervals * this.#afterBytes, RETAINED.snapshots * stateBytes);
     return diskBytes <= maxBytes ? needed : Number.POSITIVE_INFINITY;
+  }
+
+  /** Checkpoints are frequent however large a database is, so a leader keeps the log while that is the cheaper one to send. */
+  #neededByAbsent(): LogIndex {
+    const { group, log, persistence } = this.#deps;
+    const { replicator } = group;
+    if (replicator === undefined || log.diskBytes >= (persistence?.stateBytes ?? 0)) return Number.POSITIVE_INFINITY;
+    const matches = replicator.configuration.peers.flatMap((peer) => replicator.progressOf(peer)?.matchIndex ?? []);
+    // A follower that has not answered this leader yet, such as the previous leader, may need any of the entries.
+    return Math.min(...matches.filter((index) => index === 0 || replicator.termOf(index) !== undefined));
   }
 }
 

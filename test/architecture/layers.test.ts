@@ -34,6 +34,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   pool: SHARED,
   replica: [...SHARED, 'node'],
   host: [...SHARED, 'core/host', 'node', 'replica'],
+  sqlite: ['runtime', 'storage', 'replica'],
   thread: [...CORES, 'runtime', 'transport', 'node'],
   client: [...CORES, 'runtime', 'transport'],
   metrics: ['core/pool', 'node', 'pool'],

@@ -15,11 +15,12 @@ test('the library depends on protobufjs and eventemitter3 alone', () => {
   expect(manifest.optionalDependencies).toBeUndefined();
 });
 
-test('the clients of NATS, HTTP, gRPC and Prometheus, and croner, are optional peers, so installing the library installs none', () => {
+test('the clients of NATS, HTTP, gRPC and Prometheus, SQLite and croner are optional peers, so installing the library installs none', () => {
   const clients = [
     '@grpc/grpc-js',
     '@nats-io/transport-node',
     '@prometheus-io/client',
+    'better-sqlite3',
     'croner',
     'nats',
     'prom-client',

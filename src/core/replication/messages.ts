@@ -163,6 +163,8 @@ export interface Comparison {
   readonly since: LogIndex;
   /** In ascending order. An answer leaves out those that its sender does not have. */
   readonly checksums: readonly Checksum[];
+  /** The name and version of the sender's database, if it runs the SQLite machine. */
+  readonly engine?: string | undefined;
 }
 
 /**

@@ -13,7 +13,7 @@ export interface CapturedDatabase extends LogPosition {
 }
 
 export interface LiveSource {
-  stateBytes: number;
+  sentBytes: number;
   capture(): Promise<CapturedDatabase>;
 }
 
@@ -35,7 +35,7 @@ export class LiveSnapshot implements SnapshotReader {
     this.#source = source;
     this.term = newest.term;
     this.index = newest.index;
-    this.bytes = Math.max(newest.bytes, source.stateBytes);
+    this.bytes = Math.max(newest.bytes, source.sentBytes);
   }
 
   /** Captures the state, and reads it once, since every part names the total length. */
@@ -47,10 +47,10 @@ export class LiveSnapshot implements SnapshotReader {
     if (this.#isClosed) return await view.close();
     for await (const piece of view.encode(chunks)) {
       this.#digest.add(piece);
-      source.stateBytes = Math.max(source.stateBytes, this.#digest.bytes);
+      source.sentBytes = Math.max(source.sentBytes, this.#digest.bytes);
     }
     [this.term, this.index, this.bytes] = [term, index, this.#digest.bytes];
-    source.stateBytes = this.bytes;
+    source.sentBytes = this.bytes;
     this.phase = 'measured';
   }
 

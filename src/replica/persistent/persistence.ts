@@ -8,6 +8,7 @@ import type { SnapshotReader } from '../../storage/segments/log-storage.js';
 import type { StateHeader } from '../../wire/replica/codec.js';
 import { encodeCheckpointMarker, isCheckpointMarker } from '../../wire/replica/persistent-formats.js';
 import type { ApplyQueue } from '../apply-queue.js';
+import type { ReplicaLimits } from '../limits.js';
 import type { Capture } from '../machine-snapshots.js';
 import type { LogContent, ReplicaLog } from '../replica-log.js';
 import { readHeader } from '../replicated-state.js';
@@ -26,9 +27,11 @@ export interface PersistenceDeps {
   readonly clock: Clock;
   readonly log: Pick<ReplicaLog, 'snapshot'>;
   readonly queue: ApplyQueue;
+  readonly limits: Pick<ReplicaLimits, 'databases'>;
   readonly state: Pick<
     PersistentState<unknown, unknown>,
     | 'database'
+    | 'managed'
     | 'logId'
     | 'position'
     | 'voters'
@@ -47,8 +50,8 @@ const MAX_OPEN_VIEWS = 8;
 
 /** Joins a database to its log at the start, and supplies checkpoints and snapshots of it afterwards. */
 export class Persistence implements LiveSource {
-  /** The size of the state when it was last sent; 0 before that. The log may grow by a multiple of it during a transfer. */
-  stateBytes = 0;
+  /** The size of the state when it was last sent; 0 before that. */
+  sentBytes = 0;
   /** The last entry of the newest snapshot that is known to be a checkpoint. */
   checkpointIndex: LogIndex = 0;
   /**
@@ -60,6 +63,16 @@ export class Persistence implements LiveSource {
 
   constructor(deps: PersistenceDeps) {
     this.#deps = deps;
+    if (deps.state.managed !== undefined) deps.limits.databases.open.add(deps.state.managed);
+  }
+
+  /** What a transfer of the state would cost; 0 if unknown. It limits how much log is kept for followers. */
+  get stateBytes(): number {
+    return this.#deps.state.managed?.bytes() ?? this.sentBytes;
+  }
+
+  get engine(): string | undefined {
+    return this.#deps.state.managed?.engine;
   }
 
   /** Whether the log still has a whole state that the database has too. It takes space, and every start would verify it. */
@@ -120,7 +133,9 @@ export class Persistence implements LiveSource {
 
   /** Call it before the log is closed, whose lock also protects the database. Never rejects. */
   close(): Promise<void> {
-    return this.#deps.state.database.close();
+    const { limits, state } = this.#deps;
+    if (state.managed !== undefined) limits.databases.open.delete(state.managed);
+    return state.database.close();
   }
 
   async #betweenEntries<Found>(action: () => Found): Promise<Found> {

@@ -1,9 +1,11 @@
 import type { LogEntry, LogIndex, LogPosition } from '../../core/replication/log.js';
 import type { Bookmark } from '../../core/replication/resume-rules.js';
 import type { StateHeader } from '../../wire/replica/codec.js';
+import { encodeBookmark } from '../../wire/replica/persistent-formats.js';
 import { type AppliedProposal, type CommandOutcome, ReplicatedState, readHeader } from '../replicated-state.js';
 import type { CommandCodec } from '../state-machine.js';
 import { Database, type DatabaseDeps } from './database.js';
+import { type CommandPosition, type ManagedDatabase, managedDatabaseOf } from './managed-database.js';
 import type { PersistentStateMachine } from './persistent-state-machine.js';
 
 export interface PersistentStateDeps<Command, Result> extends DatabaseDeps {
@@ -22,8 +24,9 @@ const SKIPPED: CommandOutcome<never> = Object.freeze({ kind: 'threw', error: und
  *
  * Its `capture()` has only the header.
  */
-export class PersistentState<Command, Result> extends ReplicatedState<Command, Result> {
+export class PersistentState<Command, Result> extends ReplicatedState<Command, Result> implements CommandPosition {
   readonly database: Database;
+  readonly managed: ManagedDatabase | undefined;
   readonly logId: string;
   readonly #onApplied: (proposal: AppliedProposal<Result>) => void;
   /** The proposals that the open transaction has completed. */
@@ -31,6 +34,7 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
   #position: LogPosition = { term: 0, index: 0 };
   /** What the database had at the start. */
   #stored = { index: 0, commandIndex: 0 };
+  #previousCommandIndex = 0;
   #isSkipping = false;
   #expected: LogPosition | undefined;
 
@@ -51,11 +55,21 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
     this.database = new Database(machine, deps);
     this.logId = deps.logId;
     this.#onApplied = deps.onApplied;
+    this.managed = managedDatabaseOf(machine);
+    this.managed?.attach({ clock: deps.clock, position: this });
   }
 
   /** The last entry that was begun. */
   get position(): LogPosition {
     return this.#position;
+  }
+
+  bookmarkBefore(): string {
+    return encodeBookmark({ ...this.#bookmark, commandIndex: this.#previousCommandIndex });
+  }
+
+  bookmarkAfter(result: unknown): string {
+    return encodeBookmark({ ...this.#bookmark, outcomes: this.checksums.outcomesAfter(result) });
   }
 
   /** Takes the replica's own state from the header of a snapshot that the database covers. */
@@ -112,6 +126,7 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
       return SKIPPED;
     }
     this.database.assertUsable();
+    this.#previousCommandIndex = this.commandIndex;
     const outcome = super.run(bytes, entry);
     if (outcome.kind === 'threw') this.database.assertRejection(outcome.error);
     return outcome;

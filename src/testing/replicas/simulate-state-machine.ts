@@ -3,6 +3,7 @@ import { describe } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
 import type { ReplicationOptions } from '../../replica/options.js';
+import { managedDatabaseOf } from '../../replica/persistent/managed-database.js';
 import { isPersistent } from '../../replica/persistent/persistent-state-machine.js';
 import { Replica } from '../../replica/replica.js';
 import { DEFAULT_LIMIT_MS } from '../clock/simulated-clock.js';
@@ -263,6 +264,7 @@ class StateMachineWorld<Command, Machine extends TestedMachine<Command>> extends
       throw new GraftError('INVALID_OPTION', text);
     }
     const persistent = (made: Machine) => {
+      managedDatabaseOf(made)?.attach('simulator');
       if (isPersistent<Command, unknown>(made)) return made;
       throw new GraftError('INVALID_OPTION', 'machine() returned two kinds of state machine: return only one');
     };

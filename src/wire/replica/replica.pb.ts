@@ -1387,10 +1387,11 @@ export function checkSpaceNotice(what: string, m: RawSpaceNotice) {
 
 export interface Comparison {
   from: string; round: number; isAnswer: boolean; machineVersion: number; since: number; checksums: readonly Checksum[];
+  engine?: string | undefined;
 }
 export interface RawComparison {
   from: string; round: WireInteger; isAnswer: boolean; machineVersion: WireInteger; since: WireInteger;
-  checksums: RawChecksum[];
+  checksums: RawChecksum[]; engine: string;
 }
 export function writeComparison(w: WireWriter, m: Comparison): WireWriter {
   if (m.from) w.tag(10).string(m.from);
@@ -1399,10 +1400,11 @@ export function writeComparison(w: WireWriter, m: Comparison): WireWriter {
   if (m.machineVersion) w.tag(32).integer(m.machineVersion);
   if (m.since) w.tag(40).integer(m.since);
   for (const each of m.checksums) writeChecksum(w.begin(50), each).ldelim();
+  if (m.engine) w.tag(58).string(m.engine);
   return w;
 }
 export function readComparison(r: WireReader, m?: RawComparison): RawComparison {
-  m ??= { from: '', round: 0, isAnswer: false, machineVersion: 0, since: 0, checksums: [] };
+  m ??= { from: '', round: 0, isAnswer: false, machineVersion: 0, since: 0, checksums: [], engine: '' };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.from = r.text();
@@ -1411,6 +1413,7 @@ export function readComparison(r: WireReader, m?: RawComparison): RawComparison 
     else if (tag === 32) m.machineVersion = r.integer();
     else if (tag === 40) m.since = r.integer();
     else if (tag === 50) m.checksums.push(r.nested(readChecksum, undefined));
+    else if (tag === 58) m.engine = r.text();
     else r.skipField(tag);
   }
   return m;
@@ -1419,7 +1422,7 @@ export function checkComparison(what: string, m: RawComparison) {
   return {
     from: readId(what, 'From', m.from), round: readInteger(what, 'Round', m.round), isAnswer: m.isAnswer,
     machineVersion: readPositive(what, 'MachineVersion', m.machineVersion), since: readInteger(what, 'Since', m.since),
-    checksums: m.checksums.map((each) => checkChecksum(what, each)),
+    checksums: m.checksums.map((each) => checkChecksum(what, each)), ...(m.engine ? { engine: m.engine } : undefined),
   };
 }
 

@@ -1,0 +1,140 @@
+import { once } from 'node:events';
+import { open, stat } from 'node:fs/promises';
+import { Worker } from 'node:worker_threads';
+import { GraftError } from '../base/errors.js';
+import type { NativeDatabase, SqliteDriver } from './driver.js';
+
+// Work on whole database files, none of which may block the event loop for long.
+
+export const COPY_CHUNK_BYTES = 1_048_576;
+/** Large files are flushed in steps, since a backlog would delay the fsyncs of SQLite and of the log. */
+export const COPY_FLUSH_BYTES = 8 * 1_048_576;
+
+/** SQLite ends a backup with an fsync on the event loop, so the copy pauses whenever it is ahead of the disk. */
+export async function copyDatabase(reader: NativeDatabase, path: string, signal: AbortSignal): Promise<void> {
+  const pagesPerTurn = COPY_CHUNK_BYTES / Number(reader.pragma('page_size', { simple: true }));
+  const file = await open(path, 'wx');
+  let unflushed = 0;
+  let failure: unknown;
+  const flush = async (): Promise<void> => {
+    failure = await file.datasync().catch((error) => error);
+    unflushed = 0;
+  };
+  const progress = (): number => {
+    signal.throwIfAborted();
+    if (failure) throw failure;
+    if (unflushed >= COPY_FLUSH_BYTES) return 0;
+    unflushed += COPY_CHUNK_BYTES;
+    if (unflushed >= COPY_FLUSH_BYTES) void flush();
+    return pagesPerTurn;
+  };
+  await reader.backup(path, { progress }).finally(() => file.close());
+}
+
+/**
+ * SQLite copies pages without looking at them, and a snapshot gets its checksum only afterwards.
+ * @throws GraftError `STATE_MACHINE_FAILED`.
+ */
+export async function assertCopyIntact(driver: SqliteDriver, path: string): Promise<void> {
+  const job = { path, readonly: true, pragmas: ['temp_store = MEMORY', 'integrity_check'] };
+  // A host may copy thousands of small databases, and checking one takes less time than starting a thread.
+  const isSmall = (await stat(path)).size <= COPY_CHUNK_BYTES / 4;
+  const { rows = [], error } = isSmall ? runPragmas(driver, job) : await runPragmasInThread(driver, job);
+  if (error !== undefined && !/^SQLITE_(CORRUPT|NOTADB)/.test(error.code)) throw failureOf(error);
+  // A full-text index that disagrees with its table comes from the user's SQL, and would fail on every replica.
+  const findings = rows.map((row) => String(Object(row).integrity_check));
+  const finding = error?.message ?? findings.find((text) => !/^ok$|^fts5:|inverted index/.test(text));
+  if (finding === undefined) return;
+  const text = `the database is corrupt (${finding.slice(0, 200).replaceAll('\n', ' ')})`;
+  const advice = 'Take backups on another replica, and treat this one as a lost disk';
+  throw new GraftError('STATE_MACHINE_FAILED', `${text}. ${advice}`);
+}
+
+/** Commits continue meanwhile, so each round copies those that were made during the previous one. */
+export async function checkpointInThread(driver: SqliteDriver, path: string): Promise<void> {
+  const pragmas = ['fullfsync = ON', ...Array.from({ length: 5 }, () => 'wal_checkpoint(PASSIVE)')];
+  const { error } = await runPragmasInThread(driver, { path, readonly: false, pragmas });
+  if (error !== undefined) throw failureOf(error);
+}
+
+interface PragmaJob {
+  readonly path: string;
+  readonly readonly: boolean;
+  readonly pragmas: readonly string[];
+}
+
+/** The rows of the last pragma. The driver's error class would lose its message between threads. */
+interface PragmaOutcome {
+  readonly rows?: readonly unknown[];
+  readonly error?: { readonly code: string; readonly message: string };
+}
+
+function runPragmas({ Database }: SqliteDriver, { path, readonly, pragmas }: PragmaJob): PragmaOutcome {
+  const db = new Database(path, { readonly });
+  try {
+    return { rows: Object(pragmas.map((pragma) => db.pragma(pragma)).at(-1)) };
+  } catch (error) {
+    return { error: Object(error) };
+  } finally {
+    db.close();
+  }
+}
+
+/** The program is a string, so that neither a bundler nor a coverage tool changes it. */
+async function runPragmasInThread(driver: SqliteDriver, job: PragmaJob): Promise<PragmaOutcome> {
+  const program = `
+    const { parentPort, workerData: { driver, path, readonly, pragmas } } = require('node:worker_threads');
+    let db, outcome;
+    try {
+      db = require(driver)(path, { readonly, fileMustExist: true });
+      outcome = { rows: pragmas.map((pragma) => db.pragma(pragma)).at(-1) };
+    } catch ({ code, message }) {
+      outcome = { error: { code, message } };
+    }
+    db?.close();
+    parentPort.postMessage(outcome);`;
+  const worker = new Worker(program, { eval: true, execArgv: [], workerData: { driver: driver.path, ...job } });
+  const [outcome] = await once(worker, 'message');
+  return outcome;
+}
+
+function failureOf({ code, message }: NonNullable<PragmaOutcome['error']>): GraftError {
+  return new GraftError('STATE_MACHINE_FAILED', `${message} (${code})`);
+}
+
+/** Writes a snapshot to one durable file, and replaces its sender's bookmark. */
+export async function writeDatabase(
+  { Database }: SqliteDriver,
+  path: string,
+  chunks: AsyncIterable<Uint8Array>,
+  bookmark: string,
+): Promise<void> {
+  const file = await open(path, 'wx');
+  try {
+    let unflushed = 0;
+    for await (const chunk of chunks) {
+      await file.appendFile(chunk);
+      unflushed += chunk.length;
+      if (unflushed < COPY_FLUSH_BYTES) continue;
+      await file.datasync();
+      unflushed = 0;
+    }
+    await file.datasync();
+    const db = new Database(path);
+    try {
+      removeWal(db);
+      db.prepare('UPDATE graft SET bookmark = ?').run(bookmark);
+    } finally {
+      db.close();
+    }
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+/** Merges the WAL into the main file. Unlike close(), it throws if that fails or another program has the database open. */
+export function removeWal(db: NativeDatabase): void {
+  if (db.pragma('main.journal_mode = DELETE', { simple: true }) === 'delete') return;
+  throw new GraftError('STATE_MACHINE_FAILED', `${db.name} is in use: close the other program that has it open`);
+}

@@ -1,0 +1,253 @@
+import { randomUUID } from 'node:crypto';
+import { access, constants, type FileHandle, mkdir, open, rename, rm, stat } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { GraftError } from '../base/errors.js';
+import type { CommandPosition } from '../replica/persistent/managed-database.js';
+import type { PersistentSnapshot } from '../replica/persistent/persistent-state-machine.js';
+import type { Clock, Timer } from '../runtime/clock.js';
+import { untilAborted } from '../runtime/timeouts.js';
+import { nodeFileSystem } from '../storage/files/node-file-system.js';
+import {
+  assertCopyIntact,
+  COPY_CHUNK_BYTES,
+  COPY_FLUSH_BYTES,
+  checkpointInThread,
+  copyDatabase,
+  removeWal,
+  writeDatabase,
+} from './database-copies.js';
+import type { NativeDatabase, SqliteDriver } from './driver.js';
+import { SqliteReaders } from './readers.js';
+import { SqliteWriter } from './writer.js';
+
+const CHECKPOINT_PAGES = 1_000;
+/** Page caches are emptied this long after their first use. Refilling one is cheap, and a host may have thousands. */
+const RELEASE_AFTER_MS = 2_000;
+
+export interface DatabaseFolderDeps {
+  readonly driver: SqliteDriver;
+  readonly clock: Pick<Clock, 'setTimer'> | undefined;
+  readonly position: CommandPosition | undefined;
+  /** Fills a new database. */
+  readonly initialize: (writer: SqliteWriter) => void;
+}
+
+interface Connections {
+  readonly writer: SqliteWriter;
+  readonly readers: SqliteReaders;
+  readonly wal: FileHandle;
+}
+
+/** The files of one database, and the connections to it: opens, syncs, copies and replaces them. */
+export class DatabaseFolder {
+  readonly #deps: DatabaseFolderDeps;
+  readonly #file: string;
+  /** Holds the copies that are being sent or received. */
+  readonly #scratch: string;
+  readonly #copies = new Set<string>();
+  #connections: Connections | undefined;
+  #releaseTimer: Timer | undefined;
+  #hasTemporaryFolder = true;
+  #runningCopies = 0;
+  #bytes = 0;
+
+  constructor(folder: string, deps: DatabaseFolderDeps) {
+    this.#deps = deps;
+    this.#file = resolve(folder, 'state.db');
+    this.#scratch = `${this.#file}-scratch`;
+  }
+
+  /** @throws GraftError `BUSY` while the database is closed. */
+  get connections(): Connections {
+    const connections = this.#connections;
+    if (connections === undefined) throw databaseClosed();
+    this.#releaseLater(connections);
+    return connections;
+  }
+
+  /** The size of a copy. Only a database that was used recently is measured again. */
+  get bytes(): number {
+    const writer = this.#releaseTimer && this.#connections?.writer;
+    try {
+      const size = 'SELECT page_count * page_size FROM pragma_page_count, pragma_page_size';
+      if (writer?.isInBatch === false) this.#bytes = Number(writer.db.prepare(size).pluck().get());
+    } catch {
+      // The next command reports what is wrong with the disk.
+    }
+    return this.#bytes;
+  }
+
+  /** Includes the space of the present copies, or every backup would raise the disk warning. */
+  async freeBytes(): Promise<number> {
+    const sizes = [...this.#copies].map(async (path) => (await stat(path).catch(() => undefined))?.size ?? 0);
+    const freeBytes = (await nodeFileSystem(process.platform).freeBytes?.(this.#scratch)) ?? Number.POSITIVE_INFINITY;
+    return (await Promise.all(sizes)).reduce((sum, size) => sum + size, freeBytes);
+  }
+
+  /** Returns the bookmark. */
+  async open(): Promise<string | undefined> {
+    const folder = dirname(this.#file);
+    const firstCreated = (await mkdir(folder, { recursive: true, mode: 0o700 })) ?? folder;
+    for (let path = folder; path.length >= firstCreated.length && path !== dirname(path); path = dirname(path)) {
+      await syncFolder(dirname(path));
+    }
+    await rm(this.#scratch, { recursive: true, force: true });
+    await mkdir(this.#scratch);
+    this.#hasTemporaryFolder = await hasTemporaryFolder();
+    return await this.#connect();
+  }
+
+  /** A commit is either in the WAL, or in the main file, which SQLite syncs before it reuses the WAL. */
+  async sync(): Promise<void> {
+    await this.connections.wal.datasync();
+    // Writes to a deleted file succeed, and the log would then drop the entries from which it can be rebuilt.
+    await access(this.#file);
+  }
+
+  /** Streams a temporary copy, because the WAL would grow for as long as a slow peer kept the read transaction open. */
+  snapshot(): PersistentSnapshot {
+    const reader = this.#openReader();
+    try {
+      // BEGIN alone captures nothing: the first read does.
+      reader.exec('BEGIN; SELECT * FROM graft');
+    } catch (error) {
+      reader.close();
+      throw error;
+    }
+    const path = this.#newCopy();
+    const { driver } = this.#deps;
+    const copy = (signal: AbortSignal): Promise<void> => this.#copy(reader, path, signal);
+    let copied: Promise<void> | undefined;
+    let checked: Promise<void> | undefined;
+    return {
+      async *read(signal) {
+        copied ??= copy(signal);
+        await copied;
+        // The check runs beside the first reading, which only measures the snapshot.
+        checked ??= assertCopyIntact(driver, path);
+        checked.catch(() => undefined);
+        yield* (await open(path)).createReadStream({ highWaterMark: COPY_CHUNK_BYTES });
+        await untilAborted(checked, signal);
+      },
+      close: async () => {
+        reader.close();
+        await this.#removeCopy(path);
+      },
+    };
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>, bookmark: string): Promise<void> {
+    const path = this.#newCopy();
+    try {
+      await writeDatabase(this.#deps.driver, path, chunks, bookmark);
+      const { readers, writer } = this.connections;
+      readers.close();
+      // A WAL that survived the rename would be replayed into the new file, and corrupt it.
+      removeWal(writer.db);
+      await this.close();
+      await syncFolder(dirname(this.#file));
+      await rename(path, this.#file);
+      await syncFolder(dirname(this.#file));
+      await this.#connect();
+    } finally {
+      await this.#removeCopy(path);
+    }
+  }
+
+  async close(): Promise<void> {
+    const connections = this.#connections;
+    this.#connections = undefined;
+    this.#releaseTimer?.cancel();
+    this.#releaseTimer = undefined;
+    connections?.readers.close();
+    connections?.writer.close();
+    await connections?.wal.close();
+  }
+
+  async #connect(): Promise<string | undefined> {
+    const { driver, position, initialize } = this.#deps;
+    const db = new driver.Database(this.#file);
+    try {
+      const names = db.prepare('SELECT name FROM sqlite_schema').pluck().all();
+      if (names.length > 0 && !names.includes('graft')) {
+        const text = `${this.#file} was not created by a replica: use an empty folder, and import it with commands`;
+        throw new GraftError('STATE_MACHINE_FAILED', text);
+      }
+      // Commits need no fsync, since the log has their commands. Only macOS needs fullfsync.
+      db.exec('PRAGMA fullfsync = ON; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL');
+      db.exec(`PRAGMA wal_autocheckpoint = ${CHECKPOINT_PAGES}; PRAGMA journal_size_limit = ${COPY_FLUSH_BYTES}`);
+      const writer = new SqliteWriter(driver, this.#withTemporaryStore(db), position);
+      if (names.length === 0) initialize(writer);
+      // A read creates the WAL. Never open the other files like this: closing them would release SQLite's POSIX locks.
+      const bookmark = db.prepare('SELECT bookmark FROM graft').pluck().get();
+      await syncFolder(dirname(this.#file));
+      const wal = await open(`${this.#file}-wal`, 'r+');
+      this.#connections = { writer, wal, readers: new SqliteReaders(() => this.#openReader()) };
+      this.#releaseLater(this.#connections);
+      return bookmark === null ? undefined : String(bookmark);
+    } catch (error) {
+      db.close();
+      throw error;
+    }
+  }
+
+  #openReader(): NativeDatabase {
+    return this.#withTemporaryStore(new this.#deps.driver.Database(this.#file, { readonly: true }));
+  }
+
+  /** Savepoints and sorts spill to temporary files, for which a container with a read-only root has no place. */
+  #withTemporaryStore(db: NativeDatabase): NativeDatabase {
+    return this.#hasTemporaryFolder ? db : db.exec('PRAGMA temp_store = MEMORY');
+  }
+
+  #releaseLater(connections: Connections): void {
+    this.#releaseTimer ??= this.#deps.clock?.setTimer(RELEASE_AFTER_MS, () => {
+      this.#bytes = this.bytes;
+      this.#releaseTimer = undefined;
+      connections.writer.releaseMemory();
+      connections.readers.releaseMemory(RELEASE_AFTER_MS);
+      if (connections.readers.isIterating) this.#releaseLater(connections);
+    });
+  }
+
+  /** The WAL grows during the copy, and the next commit would block the event loop to checkpoint all of it. */
+  async #copy(reader: NativeDatabase, path: string, signal: AbortSignal): Promise<void> {
+    const { writer, wal } = this.connections;
+    writer.db.pragma('wal_autocheckpoint = 0');
+    this.#runningCopies += 1;
+    try {
+      await copyDatabase(reader, path, signal).finally(() => reader.close());
+      if ((await wal.stat()).size > COPY_FLUSH_BYTES) await checkpointInThread(this.#deps.driver, this.#file);
+    } finally {
+      if (--this.#runningCopies === 0) writer.db.pragma(`wal_autocheckpoint = ${CHECKPOINT_PAGES}`);
+    }
+  }
+
+  #newCopy(): string {
+    const path = join(this.#scratch, randomUUID());
+    this.#copies.add(path);
+    return path;
+  }
+
+  async #removeCopy(path: string): Promise<void> {
+    await Promise.all(['', '-wal', '-shm'].map((suffix) => rm(path + suffix, { force: true })));
+    this.#copies.delete(path);
+  }
+}
+
+export function databaseClosed(): GraftError {
+  return new GraftError('BUSY', 'the database is closed, or a snapshot is replacing it: run the statement in a read()');
+}
+
+/** Tries the folders that SQLite tries. */
+async function hasTemporaryFolder(): Promise<boolean> {
+  const folders = [process.env['SQLITE_TMPDIR'], process.env['TMPDIR'], '/var/tmp', '/usr/tmp', '/tmp', '.'];
+  const tries = await Promise.allSettled(folders.map((path = '') => access(path, constants.W_OK | constants.X_OK)));
+  return tries.some(({ status }) => status === 'fulfilled');
+}
+
+async function syncFolder(path: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  const folder = await open(path);
+  await folder.sync().finally(() => folder.close());
+}

@@ -1,0 +1,8 @@
+/**
+ * `graft-election/sqlite`: a replicated SQLite database, as the state machine of a `Replica`. It needs better-sqlite3.
+ *
+ * @packageDocumentation
+ */
+
+export { Rejection, type SqliteOptions, SqliteStateMachine } from './sqlite-state-machine.js';
+export type { SqliteStatement } from './statements.js';

@@ -1,0 +1,80 @@
+import { createHash } from 'node:crypto';
+import { causeText, GraftError } from '../base/errors.js';
+import type { Migration } from '../replica/persistent/managed-database.js';
+import type { Entry } from '../replica/state-machine.js';
+import type { NativeDatabase } from './driver.js';
+import { type ScriptStatement, splitScript } from './sql-text.js';
+import type { SqliteWriter } from './writer.js';
+
+/** Migration tools wrap their scripts in these. The script as a whole gets their effect. */
+const IMPLIED = /^(BEGIN|COMMIT|END|PRAGMA ((DEFER_)?FOREIGN_KEYS|JOURNAL_MODE)) /;
+/**
+ * With foreign keys on, the DROP TABLE of a table rebuild would cascade. Scripts that were written for SQLite's shell do
+ * not turn them off, since that is its default, and some tools turn them on again after the first of several rebuilds.
+ */
+const SUSPENDS_FOREIGN_KEYS = /^(DROP TABLE |PRAGMA FOREIGN_KEYS [=(] (?!"?(ON|1|TRUE|YES) ))/;
+const DEFERS_FOREIGN_KEYS = /^PRAGMA DEFER_FOREIGN_KEYS [=(] "?(ON|1|TRUE|YES) /;
+
+/** Returns those that the database lacks. It may have later ones, from a newer instance. @throws GraftError `INVALID_OPTION`. */
+export function missingMigrations(db: NativeDatabase, migrations: readonly Migration[]): readonly Migration[] {
+  const hasTable = db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'graft_migrations'").get() !== undefined;
+  const digests = hasTable ? db.prepare('SELECT digest FROM graft_migrations ORDER BY position').pluck().all() : [];
+  const edited = migrations.find(
+    ({ position, sql }) => position < digests.length && digests[position] !== digestOf(sql),
+  );
+  if (edited === undefined) return migrations.filter(({ position }) => position >= digests.length);
+  const text = `migrations[${edited.position}] differs from the migration that the database has at that position`;
+  throw new GraftError('INVALID_OPTION', `${text}: restore its text, and append your change as a new one`);
+}
+
+/** Applies a migration as a command, unless another instance was first. @throws GraftError `INVALID_OPTION`. */
+export function applyMigration(writer: SqliteWriter, migration: Migration, entry: Entry): void {
+  const { db } = writer;
+  const statements = splitScript(migration.sql);
+  const suspendsForeignKeys = statements.some(({ outline }) => SUSPENDS_FOREIGN_KEYS.test(outline));
+  const migrate = (): void => {
+    if (missingMigrations(db, [migration]).length === 0) return;
+    runScript(writer, statements);
+    if (suspendsForeignKeys) assertForeignKeys(db);
+    db.exec('CREATE TABLE IF NOT EXISTS graft_migrations (position INTEGER PRIMARY KEY, digest TEXT NOT NULL)');
+    db.prepare('INSERT INTO graft_migrations VALUES (?, ?)').run(migration.position, digestOf(migration.sql));
+  };
+  try {
+    writer.command(migrate, entry, suspendsForeignKeys ? 'withoutForeignKeys' : 'ownTransaction');
+  } catch (cause) {
+    if (writer.hasLocalFailure) throw cause;
+    const text = `migrations[${migration.position}] has failed, and changed nothing: ${causeText(cause)}`;
+    throw new GraftError('INVALID_OPTION', `${text}. Correct it or the data`, { cause });
+  }
+}
+
+/** For a new database of the simulator. */
+export function migrateWithoutLog(writer: SqliteWriter, migrations: readonly Migration[]): void {
+  writer.db.exec('PRAGMA foreign_keys = OFF');
+  writer.transaction(() => {
+    for (const migration of migrations) applyMigration(writer, migration, { index: migration.position, timeMs: 0 });
+    return null;
+  });
+  writer.db.exec('PRAGMA foreign_keys = ON');
+}
+
+export function runScript(writer: SqliteWriter, statements: readonly ScriptStatement[]): void {
+  for (const { text, outline } of statements) {
+    // It lasts until the commit. Turning it off earlier would forget the violations.
+    if (DEFERS_FOREIGN_KEYS.test(outline)) writer.db.exec('PRAGMA defer_foreign_keys = ON');
+    else if (!IMPLIED.test(outline)) writer.execute({ text }, 'run', []);
+  }
+}
+
+function assertForeignKeys(db: NativeDatabase): void {
+  const violation = db.prepare('PRAGMA foreign_key_check').get();
+  if (violation === undefined) return;
+  const { table, parent } = Object(violation);
+  const text = `rows of ${table} would refer to missing rows of ${parent}`;
+  throw new GraftError('INVALID_VALUE', `${text}. Nothing cascades in a migration that drops a table`);
+}
+
+/** Whitespace is left out, since a formatter or a checkout on Windows changes it. */
+function digestOf(sql: string): string {
+  return createHash('sha256').update(sql.replace(/\s+/g, '')).digest('hex');
+}

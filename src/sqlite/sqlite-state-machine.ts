@@ -1,0 +1,187 @@
+import { GraftError } from '../base/errors.js';
+import { checkOptions, checkValue, type OptionTable, ofType, required } from '../base/options.js';
+import {
+  type DatabaseOwner,
+  isMigration,
+  type Migration,
+  manageDatabase,
+} from '../replica/persistent/managed-database.js';
+import { type PersistentSnapshot, PersistentStateMachine } from '../replica/persistent/persistent-state-machine.js';
+import { describeRefused, type Entry } from '../replica/state-machine.js';
+import { DatabaseFolder, databaseClosed } from './database-folder.js';
+import { loadSqliteDriver, type SqliteDriver } from './driver.js';
+import { applyMigration, migrateWithoutLog, missingMigrations, runScript } from './migrations.js';
+import { splitScript } from './sql-text.js';
+import { type SqlExecutor, type SqliteStatement, StatementHandle } from './statements.js';
+import type { SqliteWriter } from './writer.js';
+
+// Replicated SQLite (docs/internals/sqlite.md). Read on in this order:
+//
+//   writer.ts            runs commands, with deterministic-functions.ts, and migrations.ts
+//   readers.ts           runs everything else
+//   statements.ts        what `sql()` returns; sql-text.ts has the statements that are refused
+//   database-folder.ts   opens, syncs and replaces the files, with database-copies.ts
+
+export interface SqliteOptions {
+  /** Returns a folder for this database alone. On a `ReplicaHost`, name it after `id`, which identifies the group's log. */
+  readonly folderOf: (id: string) => string;
+  /**
+   * SQL scripts, oldest first. Before its first `propose()` or `read()`, a replica has the cluster apply those that the
+   * database lacks, each once and atomically. Only ever append to the list.
+   */
+  readonly migrations?: readonly string[] | undefined;
+  /**
+   * SQL that each replica runs when it creates its database, with the time 0. It must never change, and nothing checks
+   * that, so give a new database its tables in `migrations`.
+   */
+  readonly schema?: string | undefined;
+  /** The absolute path of better-sqlite3, if this package cannot resolve it, as after `npm link`. */
+  readonly driver?: string | undefined;
+}
+
+const OPTIONS: OptionTable<SqliteOptions> = {
+  folderOf: required(ofType('function', 'give a function that returns the folder of the database')),
+  migrations: {
+    accepts: (list) => Array.isArray(list) && [...list].every((sql) => typeof sql === 'string'),
+    advice: "give an array of SQL strings, and read files with 'utf8'",
+  },
+  schema: ofType('string', 'give SQL'),
+  driver: ofType('string', 'give the path of better-sqlite3'),
+};
+
+/** An error for `execute` to throw when it refuses a command on purpose, which the proposer can tell from a bug. */
+export class Rejection extends Error {}
+
+/**
+ * A state machine whose state is an SQLite database. By default a command is a statement with its parameters. Override
+ * {@link execute} for commands of your own.
+ *
+ * @example
+ * const machine = new SqliteStateMachine({ folderOf: () => './db', migrations: ['CREATE TABLE notes (text TEXT)'] });
+ * const replica = await Replica.start({ ...options, machine });
+ * await replica.propose(['INSERT INTO notes VALUES (?)', 'hello']);
+ * await replica.read((db) => db.sql('SELECT * FROM notes').all());
+ */
+export class SqliteStateMachine<
+  Command = readonly [sql: string, ...params: unknown[]],
+  Result = unknown,
+> extends PersistentStateMachine<Command, Result> {
+  readonly #options: SqliteOptions;
+  readonly #migrations: readonly Migration[];
+  readonly #driver: SqliteDriver;
+  #owner: DatabaseOwner | 'simulator' | undefined;
+  #folder: DatabaseFolder | undefined;
+  /** The error of the last command that was undone. */
+  #rejection: { readonly error: unknown } | undefined;
+
+  /** @throws GraftError `INVALID_OPTION`; `MISSING_PACKAGE` unless better-sqlite3 12.8 or newer is installed. */
+  constructor(options: SqliteOptions) {
+    super();
+    checkValue('options', options, ofType('object', 'give { folderOf, migrations }'));
+    checkOptions(options, { prefix: '', names: OPTIONS });
+    this.#options = { ...options };
+    this.#migrations = (options.migrations ?? []).map((sql, position) => ({ position, sql }));
+    this.#driver = loadSqliteDriver(options.driver ?? 'better-sqlite3');
+    manageDatabase(this, {
+      engine: `SQLite ${this.#driver.sqliteVersion}`,
+      hasMigrations: this.#migrations.length > 0,
+      attach: (owner) => {
+        this.#owner = owner;
+      },
+      missingMigrations: () => missingMigrations(this.#writer.db, this.#migrations),
+      bytes: () => this.#folder?.bytes ?? 0,
+      freeBytes: async () => await this.#openFolder.freeBytes(),
+    });
+  }
+
+  /**
+   * Applies a command with {@link sql}, synchronously and in the same way on every replica. If it throws, the command is
+   * undone, and the proposer gets the error. The default returns the statement's rows, or else how many it has changed.
+   */
+  execute(command: Command, _entry: Entry): Result {
+    if (!Array.isArray(command)) {
+      const text = `the command is ${describeRefused(command)}: give [sql, ...parameters], or override execute()`;
+      throw new GraftError('INVALID_VALUE', text);
+    }
+    const [statement, params] = [this.sql(command[0]), command.slice(1)];
+    return (statement.reader ? statement.all(...params) : statement.run(...params).changes) as Result;
+  }
+
+  /** Returns one statement. It can write only inside {@link execute}. Statements are cached, so bind values as parameters. */
+  sql<Row = unknown>(text: string): SqliteStatement<Row> {
+    if (typeof text === 'string') return new StatementHandle(text, this.#executor);
+    throw new GraftError('INVALID_VALUE', `the SQL is ${describeRefused(text)}: give one statement as a string`);
+  }
+
+  async open(id: string): Promise<string | undefined> {
+    if (this.#folder !== undefined || (this.#owner === undefined && this.#migrations.length > 0)) {
+      throw new GraftError('INVALID_OPTION', 'give each Replica.start() a new SqliteStateMachine, without a wrapper');
+    }
+    const { clock, position } = typeof this.#owner === 'object' ? this.#owner : {};
+    const path = checkValue('folderOf()', this.#options.folderOf(id), ofType('string', 'return a path'));
+    const initialize = (writer: SqliteWriter): void => this.#initialize(writer);
+    this.#folder = new DatabaseFolder(path, { driver: this.#driver, clock, position, initialize });
+    try {
+      return await this.#folder.open();
+    } catch (error) {
+      this.#folder = undefined;
+      throw error;
+    }
+  }
+
+  transaction(applyBatch: () => string): void {
+    this.#writer.transaction(applyBatch);
+  }
+
+  apply(command: Command, entry: Entry): Result {
+    const writer = this.#writer;
+    try {
+      if (isMigration(command)) return applyMigration(writer, command, entry) as Result;
+      return writer.command(() => this.execute(command, entry), entry);
+    } catch (error) {
+      this.#rejection = writer.hasLocalFailure ? undefined : { error };
+      throw error;
+    }
+  }
+
+  override isRejection(error: unknown): boolean {
+    return this.#rejection !== undefined && Object.is(this.#rejection.error, error);
+  }
+
+  sync(): Promise<void> {
+    return this.#openFolder.sync();
+  }
+
+  snapshot(): PersistentSnapshot {
+    return this.#openFolder.snapshot();
+  }
+
+  restore(chunks: AsyncIterable<Uint8Array>, bookmark: string): Promise<void> {
+    return this.#openFolder.restore(chunks, bookmark);
+  }
+
+  async close(): Promise<void> {
+    const folder = this.#folder;
+    this.#folder = undefined;
+    await folder?.close();
+  }
+
+  get #openFolder(): DatabaseFolder {
+    if (this.#folder === undefined) throw databaseClosed();
+    return this.#folder;
+  }
+
+  get #writer(): SqliteWriter {
+    return this.#openFolder.connections.writer;
+  }
+
+  readonly #executor = (): SqlExecutor => {
+    const { writer, readers } = this.#openFolder.connections;
+    return writer.isInBatch ? writer : readers;
+  };
+
+  #initialize(writer: SqliteWriter): void {
+    writer.initialize(() => runScript(writer, splitScript(this.#options.schema ?? '')));
+    if (this.#owner === 'simulator') migrateWithoutLog(writer, this.#migrations);
+  }
+}
