@@ -1,4 +1,4 @@
-// Installs better-sqlite3 for the long tests and the benchmark of examples/sqlite. It is no devDependency, because
+// Installs better-sqlite3 for the long tests and the benchmark of SQLite. It is no devDependency, because
 // `npm ci` and every install from git would then need a compiler wherever its prebuilt binaries cannot be downloaded.
 import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -4,12 +4,14 @@ import { createServer } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { HttpRpcDriver } from 'graft-election/http';
 import { Replica } from 'graft-election/replica';
-import { Rejection, SqliteStateMachine } from './sqlite-state-machine.mjs';
+import { Rejection, SqliteStateMachine } from 'graft-election/sqlite';
 
-const schema = `
-  CREATE TABLE accounts (name TEXT PRIMARY KEY, balance INTEGER NOT NULL CHECK (balance >= 0)) STRICT, WITHOUT ROWID;
-  CREATE TABLE transfers (id TEXT PRIMARY KEY, payer TEXT, payee TEXT, amount INTEGER, time_ms REAL) STRICT;
-  INSERT INTO accounts VALUES ('bank', 1000000);`;
+const tables = `
+  CREATE TABLE IF NOT EXISTS accounts
+    (name TEXT PRIMARY KEY, balance INTEGER NOT NULL CHECK (balance >= 0)) STRICT, WITHOUT ROWID;
+  CREATE TABLE IF NOT EXISTS transfers
+    (id TEXT PRIMARY KEY, payer TEXT, payee TEXT, amount INTEGER, time_ms REAL) STRICT;
+  INSERT OR IGNORE INTO accounts VALUES ('bank', 1000000);`;
 
 class Bank extends SqliteStateMachine {
   /** Returns false for a transfer that was made before, so a client can safely retry. */
@@ -49,12 +51,10 @@ const replica = await Replica.start({
   id,
   rpc: new HttpRpcDriver({ peers }),
   directory: `./bank-${id}-log`,
-  machine: new Bank({ folderOf: () => `./bank-${id}-db`, schema }),
-  compareChecksums: true,
+  machine: new Bank({ folderOf: () => `./bank-${id}-db`, migrations: [tables] }),
   logger: console,
 });
 
-/** Checks a command before it is in the log, where an unexpected error would stop every replica. */
 async function transfer(query) {
   const [id, from, to] = ['id', 'from', 'to'].map((name) => query.get(name));
   const amount = Number(query.get('amount'));
