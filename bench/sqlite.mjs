@@ -16,7 +16,7 @@ const TINY = { largeMb: 2, smallMb: 1, keys: 100, turns: 1, loadMs: 20, loggedWr
 /** Three processes over HTTP with default settings. The variable GRAFT_SQLITE_MB sets the size of the large database. */
 export const sqlite = {
   name: 'sqlite',
-  about: 'the state machine of examples/sqlite with 1 GB and a 256 MB heap: joining, restart, writes beside the map',
+  about: 'graft-election/sqlite with 1 GB and a 256 MB heap: joining, restart, writes beside the map',
   async run({ tiny, progress }) {
     const sizes = tiny ? TINY : { ...FULL, largeMb: Number(process.env.GRAFT_SQLITE_MB ?? FULL.largeMb) };
     if (!(sizes.largeMb >= 2)) throw new Error(`GRAFT_SQLITE_MB is ${process.env.GRAFT_SQLITE_MB}: give at least 2`);

@@ -20,8 +20,8 @@ const ENTRIES = Object.values(manifest.exports)
   .map((path) => path.replace(/^\.\/dist\/|\.js$/g, ''));
 /** These are started as a process or a thread, and always run as ES modules. */
 const PROGRAMS = ['cli/main', 'thread/worker/main'];
-/** The guard of `graft run` is bundled alone, so that it loads nothing but what it uses. */
-const GUARD = 'cli/run/guard/guard';
+/** The guard of `graft run` and SQLite's thread are bundled alone, so that they load nothing but what they use. */
+const ALONE = ['cli/run/guard/guard', 'sqlite/pragma-worker'];
 /**
  * The shared chunks, each with the paths below src/ that it takes. They follow the layers, lowest first, so a service
  * loads only the products and transports that it imports.
@@ -52,7 +52,7 @@ await bundle([...ENTRIES, ...PROGRAMS], {
   format: 'esm',
   codeSplitting: sharedChunks(['thread/user/threaded-node', 'chunks/cli']),
 });
-await bundle([GUARD], { dir: dist, format: 'esm' });
+for (const program of ALONE) await bundle([program], { dir: dist, format: 'esm' });
 // For `require` in tools that cannot load ES modules (Jest), and for TypeScript projects that compile to CommonJS.
 await bundle(ENTRIES, {
   dir: join(dist, 'cjs'),

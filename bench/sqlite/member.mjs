@@ -1,4 +1,4 @@
-// One process of a `Trio`: a table of keys and values on the state machine of examples/sqlite, or a ReplicatedMap.
+// One process of a `Trio`: a table of keys and values on graft-election/sqlite, or a ReplicatedMap.
 import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';

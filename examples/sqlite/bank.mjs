@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { HttpRpcDriver } from 'graft-election/http';
 import { Replica } from 'graft-election/replica';
-import { Rejection, SqliteStateMachine } from 'graft-election/sqlite';
+import { SqliteStateMachine } from 'graft-election/sqlite';
 
 const tables = `
   CREATE TABLE IF NOT EXISTS accounts
@@ -12,6 +12,8 @@ const tables = `
   CREATE TABLE IF NOT EXISTS transfers
     (id TEXT PRIMARY KEY, payer TEXT, payee TEXT, amount INTEGER, time_ms REAL) STRICT;
   INSERT OR IGNORE INTO accounts VALUES ('bank', 1000000);`;
+
+class Rejection extends Error {}
 
 class Bank extends SqliteStateMachine {
   /** Returns false for a transfer that was made before, so a client can safely retry. */

@@ -2,7 +2,8 @@
 import { createRequire } from 'node:module';
 import * as sqlite from 'graft-election/sqlite';
 
-export { Rejection } from 'graft-election/sqlite';
+/** Like any other error of `execute`, it undoes the command. */
+export class Rejection extends Error {}
 
 /** Uses the better-sqlite3 that is installed beside this file, also where graft-election is only linked. */
 export class SqliteStateMachine extends sqlite.SqliteStateMachine {

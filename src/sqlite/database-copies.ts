@@ -3,6 +3,7 @@ import { open, stat } from 'node:fs/promises';
 import { Worker } from 'node:worker_threads';
 import { GraftError } from '../base/errors.js';
 import type { NativeDatabase, SqliteDriver } from './driver.js';
+import { type PragmaJob, type PragmaOutcome, runPragmas } from './pragma-job.js';
 
 // Work on whole database files, none of which may block the event loop for long.
 
@@ -39,7 +40,7 @@ export async function assertCopyIntact(driver: SqliteDriver, path: string): Prom
   const job = { path, readonly: true, pragmas: ['temp_store = MEMORY', 'integrity_check'] };
   // A host may copy thousands of small databases, and checking one takes less time than starting a thread.
   const isSmall = (await stat(path)).size <= COPY_CHUNK_BYTES / 4;
-  const { rows = [], error } = isSmall ? runPragmas(driver, job) : await runPragmasInThread(driver, job);
+  const { rows = [], error } = isSmall ? runPragmas(driver.Database, job) : await runPragmasInThread(driver, job);
   if (error !== undefined && !/^SQLITE_(CORRUPT|NOTADB)/.test(error.code)) throw failureOf(error);
   // A full-text index that disagrees with its table comes from the user's SQL, and would fail on every replica.
   const findings = rows.map((row) => String(Object(row).integrity_check));
@@ -57,43 +58,8 @@ export async function checkpointInThread(driver: SqliteDriver, path: string): Pr
   if (error !== undefined) throw failureOf(error);
 }
 
-interface PragmaJob {
-  readonly path: string;
-  readonly readonly: boolean;
-  readonly pragmas: readonly string[];
-}
-
-/** The rows of the last pragma. The driver's error class would lose its message between threads. */
-interface PragmaOutcome {
-  readonly rows?: readonly unknown[];
-  readonly error?: { readonly code: string; readonly message: string };
-}
-
-function runPragmas({ Database }: SqliteDriver, { path, readonly, pragmas }: PragmaJob): PragmaOutcome {
-  const db = new Database(path, { readonly });
-  try {
-    return { rows: Object(pragmas.map((pragma) => db.pragma(pragma)).at(-1)) };
-  } catch (error) {
-    return { error: Object(error) };
-  } finally {
-    db.close();
-  }
-}
-
-/** The program is a string, so that neither a bundler nor a coverage tool changes it. */
 async function runPragmasInThread(driver: SqliteDriver, job: PragmaJob): Promise<PragmaOutcome> {
-  const program = `
-    const { parentPort, workerData: { driver, path, readonly, pragmas } } = require('node:worker_threads');
-    let db, outcome;
-    try {
-      db = require(driver)(path, { readonly, fileMustExist: true });
-      outcome = { rows: pragmas.map((pragma) => db.pragma(pragma)).at(-1) };
-    } catch ({ code, message }) {
-      outcome = { error: { code, message } };
-    }
-    db?.close();
-    parentPort.postMessage(outcome);`;
-  const worker = new Worker(program, { eval: true, execArgv: [], workerData: { driver: driver.path, ...job } });
+  const worker = new Worker(driver.worker, { execArgv: [], workerData: { driver: driver.path, job } });
   const [outcome] = await once(worker, 'message');
   return outcome;
 }

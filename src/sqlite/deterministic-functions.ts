@@ -16,7 +16,7 @@ const TIME_ARGUMENTS = {
 } as const;
 /** The parts of an ISO timestamp that the keywords stand for. */
 const KEYWORDS = { current_timestamp: [0, 19], current_date: [0, 10], current_time: [11, 19] } as const;
-const LOCAL_FUNCTIONS = [
+const LOCAL_FUNCTIONS: readonly string[] = [
   'total_changes',
   'sqlite_version',
   'sqlite_source_id',

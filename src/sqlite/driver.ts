@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { causeText, GraftError } from '../base/errors.js';
 
@@ -31,8 +32,9 @@ export interface NativeDatabase {
 export interface SqliteDriver {
   /** The file from which a worker thread loads the same driver. */
   readonly path: string;
+  readonly worker: URL;
   readonly sqliteVersion: string;
-  readonly Database: new (file: string, options?: { readonly readonly: boolean }) => NativeDatabase;
+  readonly Database: new (file: string, options?: { readonly: boolean; fileMustExist?: boolean }) => NativeDatabase;
 }
 
 /** Earlier versions can corrupt a database whose WAL is reset while another connection checkpoints it, as ours does. */
@@ -41,14 +43,19 @@ const INSTALL_ADVICE = 'npm install better-sqlite3, in version 12.8 or newer';
 
 /** @throws GraftError `MISSING_PACKAGE`. */
 export function loadSqliteDriver(specifier: string): SqliteDriver {
+  // A bundle would otherwise work until its first large snapshot. One in CommonJS has no `import.meta.url`.
+  const worker = import.meta.url ? new URL('./pragma-worker.js', import.meta.url) : undefined;
+  if (worker === undefined || !existsSync(worker)) {
+    const text = 'graft-election/sqlite cannot be bundled: mark it as external, and install it beside the bundle';
+    throw new GraftError('MISSING_PACKAGE', text);
+  }
   let driver: SqliteDriver;
   try {
-    // A bundle in CommonJS has no `import.meta.url`.
-    const load = createRequire(import.meta.url ?? process.argv[1]);
+    const load = createRequire(import.meta.url);
     const path = load.resolve(specifier);
     const Database: SqliteDriver['Database'] = load(path);
     const probe = new Database(':memory:');
-    driver = { path, Database, sqliteVersion: String(probe.prepare('SELECT sqlite_version()').pluck().get()) };
+    driver = { path, worker, Database, sqliteVersion: String(probe.prepare('SELECT sqlite_version()').pluck().get()) };
     probe.close();
   } catch (cause) {
     const text = `${specifier} cannot be loaded: ${INSTALL_ADVICE}. ${causeText(cause)}`;

@@ -4,5 +4,5 @@
  * @packageDocumentation
  */
 
-export { Rejection, type SqliteOptions, SqliteStateMachine } from './sqlite-state-machine.js';
+export { type SqliteOptions, SqliteStateMachine } from './sqlite-state-machine.js';
 export type { SqliteStatement } from './statements.js';

@@ -28,11 +28,13 @@ export function splitScript(script: string): ScriptStatement[] {
 function outlineToken(token: string): string {
   if (/^(--|\/\*)/.test(token)) return '';
   if (token.startsWith("'")) return "' ";
-  return `${/^["`[]/.test(token) ? `"${token.slice(1, -1).replace(/\W/g, '_')}` : token} `.toUpperCase();
+  const isQuoted = /^["`[]/.test(token);
+  const name = isQuoted ? `"${token.slice(1, -1).replace(/\W/g, '_')}` : token;
+  return `${name.toUpperCase()} `;
 }
 
 /** Returns the outline of the first statement. The driver refuses a text that has several. */
-export function outlineOf(text: string): string {
+export function sqlOutline(text: string): string {
   return splitScript(text)[0]?.outline.replace(/^EXPLAIN (QUERY PLAN )?/, '') ?? '';
 }
 

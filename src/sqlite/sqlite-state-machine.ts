@@ -49,9 +49,6 @@ const OPTIONS: OptionTable<SqliteOptions> = {
   driver: ofType('string', 'give the path of better-sqlite3'),
 };
 
-/** An error for `execute` to throw when it refuses a command on purpose, which the proposer can tell from a bug. */
-export class Rejection extends Error {}
-
 /**
  * A state machine whose state is an SQLite database. By default a command is a statement with its parameters. Override
  * {@link execute} for commands of your own.

@@ -1,5 +1,5 @@
 import type { NativeDatabase, NativeStatement } from './driver.js';
-import { assertReplicable, needsOwnTransaction, outlineOf } from './sql-text.js';
+import { assertReplicable, needsOwnTransaction, sqlOutline } from './sql-text.js';
 
 /** A statement with the methods of better-sqlite3's. It may be kept: each call runs in the command or read of that moment. */
 export interface SqliteStatement<Row = unknown> {
@@ -127,7 +127,7 @@ export class StatementCache {
     const key = rows === undefined && !hasBigInts ? text : `\0${rows} ${hasBigInts} ${text}`;
     const cached = this.#prepared.get(key);
     if (cached !== undefined) return cached;
-    const outline = outlineOf(text);
+    const outline = sqlOutline(text);
     assertReplicable(outline, this.#place);
     const statement = this.db.prepare(text);
     if (rows !== undefined) statement[rows]();

@@ -3,7 +3,7 @@ import type { CommandPosition } from '../replica/persistent/managed-database.js'
 import { describeRefused, type Entry, isThenable } from '../replica/state-machine.js';
 import { DeterministicFunctions } from './deterministic-functions.js';
 import { isLocalFailure, type NativeDatabase, type NativeStatement, type SqliteDriver } from './driver.js';
-import { functionsInDerivedData, needsOwnTransaction, outlineOf, statementRejected } from './sql-text.js';
+import { functionsInDerivedData, needsOwnTransaction, sqlOutline, statementRejected } from './sql-text.js';
 import {
   type PreparedSql,
   type SqlExecutor,
@@ -214,7 +214,7 @@ export class SqliteWriter implements SqlExecutor {
 
   #inspectSchema(): void {
     const texts = this.#own('SELECT sql FROM sqlite_schema WHERE sql NOT NULL').pluck().all();
-    const outlines = texts.map((text) => outlineOf(String(text)));
+    const outlines = texts.map((text) => sqlOutline(String(text)));
     // A trigger or a view could otherwise read the change count of the previous command.
     const mustIsolate = outlines.some((outline) => needsOwnTransaction(outline) || outline.includes(' CHANGES ( )'));
     this.#schemaIsolation = mustIsolate ? 'ownTransaction' : undefined;

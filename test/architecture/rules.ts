@@ -65,7 +65,7 @@ function mentioning(file: SourceFile, words: readonly string[]): readonly string
 }
 
 /** The files that a process or a worker thread begins with. What they make belongs to that process alone. */
-const PROCESS_STARTS = ['src/thread/worker/main.ts', 'src/cli/run/guard/guard.ts'];
+const PROCESS_STARTS = ['src/thread/worker/main.ts', 'src/cli/run/guard/guard.ts', 'src/sqlite/pragma-worker.ts'];
 
 export const RULES: readonly Rule[] = [
   {
@@ -192,8 +192,8 @@ export const RULES: readonly Rule[] = [
     innocent: { path: 'src/transport/nats/a.ts', text: "const names = ['nats']; await import(name);" },
   },
   {
-    claim: 'threads are started, and spoken to, in src/thread only',
-    binds: (path) => inSource(path) && !inFolder('src/thread')(path),
+    claim: 'threads are started, and spoken to, in src/thread and src/sqlite only',
+    binds: (path) => inSource(path) && !inFolder('src/thread')(path) && !inFolder('src/sqlite')(path),
     breaches: (file) => [
       ...importing(file, ({ target }) => /^(?:node:)?worker_threads$/.test(target)),
       ...mentioning(file, ['SharedArrayBuffer', 'Atomics']),

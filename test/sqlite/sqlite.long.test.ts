@@ -1,35 +1,62 @@
-// examples/sqlite on real SQLite. It is one file, so that a fresh checkout compiles better-sqlite3 only once.
+// graft-election/sqlite and its example on real SQLite. It is one file, so that a fresh checkout compiles better-sqlite3 only once.
 // The variable GRAFT_SQLITE_KILLS sets how many processes are killed.
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { restoreSnapshot } from '../../../src/host/index.js';
-import { simulateStateMachine } from '../../../src/testing/index.js';
+import { NatsServer } from '../../scripts/harness/nats-server.mjs';
+import { restoreSnapshot } from '../../src/host/index.js';
+import { simulateStateMachine } from '../../src/testing/index.js';
+import { codeBlocks } from '../docs/code-blocks.js';
+import { readPage } from '../docs/pages.js';
+import { RunningService } from '../docs/running-service.js';
 import { BankCluster, IDS } from './bank-cluster.js';
-import { insert, loadMachine, MACHINE_RULES } from './machine-rules.js';
+import { CLUSTER_RULES } from './cluster-rules.js';
+import { COMMAND_RULES } from './command-rules.js';
+import { packages } from './example-copy.js';
+import { FILE_RULES } from './file-rules.js';
+import { GENERATED_SQL } from './generated-sql.js';
+import { insert, loadMachine, NUMBERS } from './machines.js';
 
-describe.each(MACHINE_RULES)('the state machine', ({ title, check, mutants }) => {
-  test(title, async () => {
-    await using example = loadMachine();
-    await check(example);
-  });
+describe.each([...FILE_RULES, ...COMMAND_RULES, ...CLUSTER_RULES, ...GENERATED_SQL])(
+  'the state machine',
+  ({ title, check, mutants }) => {
+    test(title, async () => {
+      await using example = loadMachine();
+      await check(example);
+    });
 
-  test.each(mutants)('mutant: %j replaced by %j is caught', async (from, to) => {
-    await using example = loadMachine([from, to]);
-    await expect(check(example)).rejects.toMatchObject({ name: 'AssertionError' });
-  });
-});
+    test.each(mutants)('mutant: %j replaced by %j is caught', async (from, to) => {
+      await using example = loadMachine([from, to]);
+      await expect(check(example)).rejects.toMatchObject({ name: 'AssertionError' });
+    });
+  },
+);
 
 test('the state machine passes simulateStateMachine', async () => {
   await using example = loadMachine();
   const { seeds } = await simulateStateMachine({
-    machine: () => example.create(),
+    machine: () => example.create(undefined, { migrations: [NUMBERS] }),
     command: (random) => [insert(Math.floor(random.next() * 200)), insert(Math.floor(random.next() * 200))],
     state: (machine) => machine.values(),
     check: (machine) => expect(machine.values().length % 2).toBe(0),
     seeds: 1,
   });
   expect(seeds).toBe(1);
+});
+
+test("the guide's first program runs on three processes", async () => {
+  await using example = loadMachine();
+  const { folder } = example;
+  const { path, text } = await readPage('docs/guide/sqlite.md');
+  const { code } = codeBlocks(path, text).find(({ mark }) => mark === 'runs: three databases');
+  await using server = await NatsServer.start();
+  await writeFile(join(folder, 'todos.mjs'), code.replace('nats://127.0.0.1:4222', server.url));
+  const run = (id) => new RunningService('todos.mjs', [id], folder, { NODE_PATH: join(packages.sqlite, '..') });
+  await using a = run('a');
+  await using b = run('b');
+  await using c = run('c');
+  await Promise.all([a, b, c].map((service, at) => service.prints(new RegExp(`hello from ${IDS[at]}`))));
+  expect(await a.end('SIGTERM'), a.output).toBe(0);
 });
 
 /** Kills processes and restarts them. Resolves with the number of kills. */

@@ -2,9 +2,9 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, vi } from 'vitest';
-import { freePort } from '../../../scripts/harness/ports.mjs';
-import { seededRandom } from '../../support/seeded-random.js';
-import { RunningService } from '../running-service.js';
+import { freePort } from '../../scripts/harness/ports.mjs';
+import { RunningService } from '../docs/running-service.js';
+import { seededRandom } from '../support/seeded-random.js';
 import { copyExample, Database } from './example-copy.js';
 
 export const IDS = ['a', 'b', 'c'];
@@ -16,8 +16,8 @@ const WAIT = { timeout: 60_000, interval: 25 };
 export class BankCluster implements AsyncDisposable {
   readonly folder = copyExample({
     bank: [
-      ['import { Rejection', "import './probe.mjs';\n$&"],
-      ['CREATE TABLE accounts', 'CREATE TABLE applied (command); $&'],
+      ['import { SqliteStateMachine', "import './probe.mjs';\n$&"],
+      ['CREATE TABLE IF NOT EXISTS accounts', 'CREATE TABLE applied (command); $&'],
       ['Replica.start({', '$& snapshotAfterBytes: 4096,'],
       ['return [404', "if (route === 'GET /compact') return [200, await replica.takeSnapshot()]; $&"],
     ],

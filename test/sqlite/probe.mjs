@@ -3,7 +3,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 import Database from 'better-sqlite3';
 import { faults } from './fault-points.mjs';
-import { SqliteStateMachine } from './sqlite-state-machine.mjs';
+import { SqliteStateMachine } from './sqlite.mjs';
 
 // These processes are too short-lived to gain from optimizing the HTTP parser.
 setFlagsFromString('--liftoff-only');
@@ -23,13 +23,13 @@ const { apply, transaction } = SqliteStateMachine.prototype;
 Object.assign(SqliteStateMachine.prototype, {
   apply(command, entry) {
     // Transfers are idempotent, so only this table shows a command that is applied twice.
-    this.sql('INSERT INTO applied VALUES (?)').run(entry.index);
+    if (command.id !== undefined) this.sql('INSERT INTO applied VALUES (?)').run(entry.index);
     const result = apply.call(this, command, entry);
     faults.at('batch');
     return result;
   },
   transaction(applyBatch) {
-    if (isArmed('full disk')) this.sql('PRAGMA max_page_count = 1').get();
+    if (isArmed('full disk')) faults.writer.pragma('max_page_count = 1');
     transaction.call(this, applyBatch);
     faults.at('commit');
   },

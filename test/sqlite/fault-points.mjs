@@ -1,10 +1,11 @@
-// Stands in for node:fs/promises in a copy of the example. It does the real I/O, and reports the steps of a restore.
+// Stands in for node:fs/promises in a copy of the entry point. It does the real I/O, and reports the steps of a restore.
 import * as fs from 'node:fs/promises';
 import { basename } from 'node:path';
 
 export * from 'node:fs/promises';
 
-export const faults = { at: (_point) => undefined };
+/** `writer` is the writing connection that was opened last. */
+export const faults = { at: (_point) => undefined, writer: undefined };
 
 export async function rename(from, to) {
   faults.at('before rename');
@@ -20,4 +21,9 @@ export async function open(path, flags) {
     file[method] = (...args) => original(...args).then(() => faults.at(`${verb} ${name}`));
   }
   return file;
+}
+
+export async function access(path, mode) {
+  if (faults.isRootReadOnly && mode & fs.constants.W_OK) throw new Error('EROFS');
+  await fs.access(path, mode);
 }

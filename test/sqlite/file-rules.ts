@@ -1,106 +1,14 @@
-// What SqliteStateMachine promises, checked on real files. Each rule lists edits of the example that must break it.
-import { cpSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { createRequire } from 'node:module';
+// What SqliteStateMachine promises about batches and files. Each rule lists edits of the built code that must break it.
+import { closeSync, mkdirSync, openSync, rmSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { copyExample, Database, type Edit } from './example-copy.js';
+import { Database } from './example-copy.js';
+import { drain, insert, type Rule } from './machines.js';
 
-export const insert = (value: number, bytes = 0) => `INSERT INTO numbers VALUES (${value}, zeroblob(${bytes}))`;
-
-/** Loads a copy of the example, with a machine whose commands are lists of SQL statements. */
-export function loadMachine(...edits: Edit[]) {
-  const folder = copyExample({ machine: edits });
-  const load = createRequire(join(folder, 'bank.mjs'));
-  const { SqliteStateMachine, Rejection } = load('./sqlite-state-machine.mjs');
-
-  class Numbers extends SqliteStateMachine {
-    execute(statements: string[]): void {
-      for (const text of statements) {
-        if (text === 'reject') throw new Rejection('rejected');
-        this.sql(text).run();
-      }
-    }
-
-    /** Applies a batch as a replica does. */
-    commit(bookmark: string, ...commands: string[][]): void {
-      this.transaction(() => {
-        for (const command of commands) {
-          try {
-            this.apply(command);
-          } catch (error) {
-            if (!this.isRejection(error)) throw error;
-          }
-        }
-        return bookmark;
-      });
-    }
-
-    values(): number[] {
-      return this.sql('SELECT value FROM numbers ORDER BY value').pluck().all();
-    }
-  }
-
-  const machines: Numbers[] = [];
-  const create = (name?: string) => {
-    const machine = new Numbers({
-      folderOf: (id: string) => join(folder, name ?? id),
-      schema: 'CREATE TABLE numbers (value INTEGER PRIMARY KEY, padding)',
-    });
-    machines.push(machine);
-    return machine;
-  };
-  let images = 0;
-  return {
-    folder,
-    create,
-    faults: load('./fault-points.mjs').faults,
-    /** Opens a machine that has one value, and its name as the bookmark. */
-    async filled(name: string, value: number, bytes = 0) {
-      const machine = create(name);
-      await machine.open();
-      machine.commit(name, [insert(value, bytes)]);
-      return machine;
-    },
-    /** Copies the files as `kill -9` would leave them. */
-    crashImage(name: string): string {
-      cpSync(join(folder, name), join(folder, `image-${++images}`), { recursive: true });
-      return `image-${images}`;
-    },
-    async stateOf(name: string): Promise<string> {
-      const machine = create(name);
-      return await machine
-        .open()
-        .then((bookmark) => `${bookmark}: ${machine.values()}`)
-        .catch(String);
-    },
-    scratchOf: (name: string) => readdirSync(join(folder, name, 'state.db-scratch')),
-    async [Symbol.asyncDispose]() {
-      for (const machine of machines) await machine.close();
-      rmSync(folder, { recursive: true });
-    },
-  };
-}
-
-async function drain(snapshot, signal = new AbortController().signal): Promise<Uint8Array[]> {
-  const chunks = [];
-  try {
-    for await (const chunk of snapshot.read(signal)) chunks.push(chunk);
-  } finally {
-    await snapshot.close();
-  }
-  return chunks;
-}
-
-interface Rule {
-  readonly title: string;
-  readonly mutants: readonly Edit[];
-  check(example: ReturnType<typeof loadMachine>): Promise<void>;
-}
-
-export const MACHINE_RULES: readonly Rule[] = [
+export const FILE_RULES: readonly Rule[] = [
   {
     title: 'a rejected command is undone, and the rest of its batch is stored',
-    mutants: [['ROLLBACK TO command; ', '']],
+    mutants: [['ROLLBACK TO graft_command; ', '']],
     async check({ filled, crashImage, stateOf }) {
       const machine = await filled('a', 1);
       machine.commit('next', [insert(2)], [insert(3), 'reject'], [insert(4), insert(1)], [insert(5)]);
@@ -108,24 +16,67 @@ export const MACHINE_RULES: readonly Rule[] = [
     },
   },
   {
-    title: 'a full database, a bug and a rollback by SQLite each fail the whole batch',
+    title: 'a full database fails the whole batch, even if the command catches or wraps the error',
     mutants: [
-      ['^SQLITE_CONSTRAINT', '^SQLITE_'],
-      ['return this.#db.inTransaction && ', 'return '],
-      ["exec('ROLLBACK')", "exec('COMMIT')"],
+      ['!DETERMINISTIC_CODES.test(code)', 'false'],
+      ['if (this.db.inTransaction) this.db.exec("ROLLBACK")', 'if (this.db.inTransaction) this.db.exec("COMMIT")'],
     ],
-    async check({ filled, crashImage, stateOf }) {
+    async check({ filled, faults, crashImage, stateOf }) {
       const machine = await filled('a', 1);
-      machine.sql('PRAGMA max_page_count = 10').get();
-      const failures = {
-        full: insert(3, 1e6),
-        syntax: 'nonsense',
-        UNIQUE: insert(1).replace('INTO', 'OR ROLLBACK INTO'),
+      faults.writer.pragma('max_page_count = 10');
+      const fill = (onError) => () => {
+        try {
+          machine.sql(`${insert(3, 1e6)}, (9, 0)`).run();
+        } catch (error) {
+          onError(error);
+        }
       };
-      for (const [message, text] of Object.entries(failures)) {
-        expect(() => machine.commit('next', [insert(2)], [text], [insert(4)])).toThrow(message);
+      const wrap = () => {
+        throw new Error('invalid request');
+      };
+      for (const command of [[insert(3, 1e6)], fill(() => undefined), fill(wrap)]) {
+        expect(() => machine.commit('next', [insert(2)], command, [insert(4)])).toThrow('full');
         expect(await stateOf(crashImage('a'))).toBe('a: 1');
       }
+    },
+  },
+  {
+    title: 'a corrupt page fails the snapshot and the batch, in a small database and in a large one',
+    mutants: [['await untilAborted(checked, signal);', '']],
+    async check({ filled, folder, scratchOf }) {
+      for (const bytes of [1e5, 1e6]) {
+        const machine = await filled(`${bytes}`, 1, bytes);
+        await machine.close();
+        const file = openSync(join(folder, `${bytes}/state.db`), 'r+');
+        writeSync(file, Buffer.alloc(4_096), 0, 4_096, 10 * 4_096);
+        closeSync(file);
+        await machine.open();
+        expect(await drain(machine.snapshot()).then(() => 'complete', String)).toContain('the database is corrupt');
+        expect(() => machine.commit('next', ['SELECT hex(padding) FROM numbers'])).toThrow('malformed');
+        expect(scratchOf(`${bytes}`)).toEqual([]);
+      }
+    },
+  },
+  {
+    title: 'a deleted database cannot be synced, so its log is not compacted',
+    mutants: [['await access(this.#file);', '']],
+    async check({ filled, folder }) {
+      const machine = await filled('a', 1);
+      rmSync(join(folder, 'a'), { recursive: true });
+      expect(await machine.sync().then(() => 'synced', String)).toContain('ENOENT');
+    },
+  },
+  {
+    title: 'temporary data stays in memory only if no folder for it is writable',
+    mutants: [['db.exec("PRAGMA temp_store = MEMORY")', 'db']],
+    async check({ filled, faults }) {
+      const storesOf = (machine) => [
+        faults.writer.pragma('temp_store', { simple: true }),
+        machine.sql('SELECT * FROM pragma_temp_store').pluck().get(),
+      ];
+      expect(storesOf(await filled('a', 1))).toEqual([0, 0]);
+      faults.isRootReadOnly = true;
+      expect(storesOf(await filled('b', 1))).toEqual([2, 2]);
     },
   },
   {
@@ -142,14 +93,6 @@ export const MACHINE_RULES: readonly Rule[] = [
       } finally {
         other.close();
       }
-    },
-  },
-  {
-    title: 'a write outside a command is refused',
-    mutants: [['!statement.readonly', 'false']],
-    async check({ filled }) {
-      const machine = await filled('a', 1);
-      expect(() => machine.sql(insert(2)).run()).toThrow('only a command may write');
     },
   },
   {
@@ -179,16 +122,16 @@ export const MACHINE_RULES: readonly Rule[] = [
   {
     title: 'a WAL that has grown during a snapshot is checkpointed before the next commit',
     mutants: [
-      ['await checkpointInThread(this.#file)', ''],
+      ['await checkpointInThread(this.#deps.driver, this.#file)', ''],
       ['--this.#runningCopies === 0', 'false'],
     ],
-    async check({ filled, folder }) {
+    async check({ filled, faults, folder }) {
       const machine = await filled('a', 1, 9e6);
       const snapshot = machine.snapshot();
-      machine.commit('later', [insert(2, 5e6)]);
+      machine.commit('later', [insert(2, 9e6)]);
       await drain(snapshot);
-      expect(statSync(join(folder, 'a/state.db')).size).toBeGreaterThan(14e6);
-      expect(machine.sql('PRAGMA wal_autocheckpoint').pluck().get()).toBe(1000);
+      expect(statSync(join(folder, 'a/state.db')).size).toBeGreaterThan(18e6);
+      expect(faults.writer.pragma('wal_autocheckpoint', { simple: true })).toBe(1000);
     },
   },
   {
@@ -209,9 +152,9 @@ export const MACHINE_RULES: readonly Rule[] = [
   {
     title: 'a restore syncs around its rename, and a crash at any step leaves the old state or the new one',
     mutants: [
-      ['removeWal(this.#db);\n      await this.close();', 'await this.#wal.close();'],
-      ["db.prepare('UPDATE graft SET bookmark = ?').run(bookmark);", ''],
-      ['return this.#wal.datasync();', ''],
+      ['removeWal(writer.db);\n\t\t\tawait this.close();', 'await this.connections.wal.close();'],
+      ['db.prepare("UPDATE graft SET bookmark = ?").run(bookmark);', ''],
+      ['await this.connections.wal.datasync();', ''],
     ],
     async check({ filled, faults, crashImage, stateOf, scratchOf }) {
       const chunks = await drain((await filled('source', 2, 1.2e6)).snapshot());
@@ -240,7 +183,7 @@ export const MACHINE_RULES: readonly Rule[] = [
   {
     title:
       'a broken stream, a snapshot of something else and an open reader each fail a restore, and keep the old state',
-    mutants: [['removeWal(this.#db);', '']],
+    mutants: [['removeWal(writer.db);', '']],
     async check({ filled, folder, crashImage, stateOf, scratchOf }) {
       const chunks = await drain((await filled('source', 2, 1.2e6)).snapshot());
       const target = await filled('old', 1);
@@ -258,7 +201,7 @@ export const MACHINE_RULES: readonly Rule[] = [
   },
   {
     title: "another program's database is refused, and a WAL without its database counts as empty",
-    mutants: [["!names.includes('graft')", 'false']],
+    mutants: [['!names.includes("graft")', 'false']],
     async check({ filled, folder, crashImage, stateOf }) {
       mkdirSync(join(folder, 'other'));
       new Database(join(folder, 'other/state.db')).exec('CREATE TABLE precious (data)').close();

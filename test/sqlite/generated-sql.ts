@@ -1,0 +1,105 @@
+// Generated commands on three replicas with restarts, and on plain SQLite. GRAFT_SQLITE_SEEDS sets the number of seeds.
+import { expect } from 'vitest';
+import { seededRng } from '../../src/testing/index.js';
+import { Database } from './example-copy.js';
+import type { Rule } from './machines.js';
+
+const SEEDS = Number(process.env['GRAFT_SQLITE_SEEDS'] ?? 2);
+const VALUES = [null, '', 'ada', 'ÄÖ', '{"a":1}', '2024-01-31', -1, 0.1, 1e300, true, {}, [], [1, 2]];
+
+/** Only the table `stamps` uses the time and random numbers, so plain SQLite is compared in all others. */
+const schemaOf = (isIsolated: boolean) => `
+  CREATE TABLE users (id INTEGER PRIMARY KEY, name UNIQUE, score CHECK (score >= 0));
+  CREATE TABLE posts (id INTEGER PRIMARY KEY AUTOINCREMENT, body TEXT NOT NULL,
+    author INTEGER REFERENCES users ON DELETE CASCADE ${isIsolated ? 'DEFERRABLE INITIALLY DEFERRED' : ''}) STRICT;
+  CREATE TABLE tags (name PRIMARY KEY, uses) WITHOUT ROWID;
+  CREATE TABLE stamps (at DEFAULT CURRENT_TIMESTAMP, exactly DEFAULT (unixepoch('subsec')), token);
+  CREATE TRIGGER stamp AFTER INSERT ON posts BEGIN
+    INSERT INTO stamps (token) VALUES (hex(randomblob(4)) || random());
+    SELECT RAISE(${isIsolated ? 'ROLLBACK' : 'FAIL'}, 'empty post') WHERE new.body = '';
+  END;`;
+
+function commandGenerator(seed: number) {
+  const rng = seededRng(seed);
+  const below = (limit) => Math.floor(rng.next() * limit);
+  const pick = (list) => list[below(list.length)];
+  const expression = () => pick(['?', '?', '?', 'abs(?)', "? ->> 'a'", "date(?, '+1 month')", '1 / ?', "? || 'x'"]);
+  const conflict = () => pick(['', '', 'OR IGNORE', 'OR REPLACE', 'OR FAIL']);
+  const schemaChange = (n) =>
+    pick([
+      ...[`ALTER TABLE users ADD extra${n} DEFAULT ${n}`, `ALTER TABLE users DROP extra${n}`, `DROP INDEX by${n}`],
+      ...[`CREATE UNIQUE INDEX by${n} ON posts (body, author)`, `CREATE TABLE copy${n} AS SELECT * FROM users`],
+      ...[`DROP TABLE copy${n}`, `SAVEPOINT s${n}`, `ROLLBACK TO s${n}`, 'SELEKT 1'],
+    ]);
+  const statement = () => {
+    const text = pick([
+      `INSERT ${conflict()} INTO users (id, name, score) VALUES (?, ${expression()}, ?)`,
+      `INSERT ${conflict()} INTO users (name) VALUES (?), (${expression()}) RETURNING *`,
+      `INSERT ${conflict()} INTO posts (author, body) VALUES (?, ${expression()})`,
+      'INSERT INTO posts (author, body) SELECT id, name FROM users WHERE id > ? ORDER BY id LIMIT 3',
+      `INSERT INTO tags VALUES (${expression()}, 1) ON CONFLICT DO UPDATE SET uses = uses + 1`,
+      `UPDATE ${conflict()} users SET ${pick(['id', 'name', 'score', 'extra0'])} = ${expression()} WHERE id < ?`,
+      `DELETE FROM ${pick(['users', 'posts'])} WHERE id = ?`,
+      'SELECT * FROM users ORDER BY id LIMIT ?',
+      schemaChange(below(2)),
+    ]);
+    return [
+      text,
+      ...text
+        .split('?')
+        .slice(1)
+        .map(() => (below(4) === 0 ? pick(VALUES) : below(20))),
+    ];
+  };
+  return () => Array.from({ length: 1 + below(3) }, statement);
+}
+
+function runPlain(db, command) {
+  const run = ([text, ...params]) => {
+    const statement = db.prepare(text);
+    return statement.reader ? statement.all(...params) : statement.run(...params).changes;
+  };
+  try {
+    return db.transaction(() => command.map(run).at(-1))();
+  } catch (error) {
+    return String(error);
+  }
+}
+
+function tablesOf(prepare) {
+  const names = prepare("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'graft*'").pluck().all();
+  return Object.fromEntries(names.map((name) => [name, prepare(`SELECT * FROM ${name}`).safeIntegers().all()]));
+}
+
+export const GENERATED_SQL: readonly Rule[] = Array.from({ length: SEEDS }, (_, seed) => ({
+  title: `generated SQL has the outcomes and tables of plain SQLite, through restarts (seed ${seed})`,
+  mutants: seed === 0 ? [['ROLLBACK TO graft_command; ', '']] : [],
+  async check({ create, start, reports }) {
+    const [schema, nextCommand, ids] = [schemaOf(seed % 2 === 1), commandGenerator(seed), ['a', 'b', 'c']];
+    const plain = new Database(':memory:').exec(schema);
+    const open = (id) => start(id, create(id, { migrations: [schema] }), { snapshotAfterBytes: 4_096 });
+    const replicas = await Promise.all(ids.map(open));
+    const outcomes = [];
+    for (let round = 0; round < 6; round++) {
+      await Promise.all(replicas.map((replica) => replica.read(() => undefined)));
+      const [away, proposer] = [round % 3, replicas[(round + 1) % 3]];
+      await replicas[away].close();
+      for (const length of [1, 2, 7, 30, 60]) {
+        const commands = Array.from({ length }, nextCommand);
+        const found = await Promise.all(commands.map((command) => proposer.propose(command).catch(String)));
+        for (const [at, command] of commands.entries()) {
+          expect(found[at], JSON.stringify(command)).toEqual(runPlain(plain, command));
+        }
+        outcomes.push(...found);
+      }
+      replicas[away] = await open(ids[away]);
+    }
+    const states = await Promise.all(replicas.map((replica) => replica.read((db) => tablesOf((text) => db.sql(text)))));
+    const [expected, { stamps }] = [tablesOf((text) => plain.prepare(text)), states[0]];
+    for (const state of states) expect(state).toEqual({ ...expected, stamps });
+    expect(stamps).toHaveLength(expected.stamps.length);
+    const failed = outcomes.filter((outcome) => typeof outcome === 'string').length;
+    expect(Math.min(failed, outcomes.length - failed)).toBeGreaterThan(100);
+    expect(reports.filter((report) => /MACHINE|DIVERGED|DIFFER/.test(report))).toEqual([]);
+  },
+}));
