@@ -1,4 +1,4 @@
-import { constants, statSync } from 'node:fs';
+import { constants, type StatsFs, statSync } from 'node:fs';
 import nodeFs, { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isError } from '../../base/errors.js';
@@ -98,13 +98,7 @@ export function nodeFileSystem(
       }
     },
     readdir: (path) => nodeFs.readdir(path),
-    async freeBytes(path) {
-      const { blocks, bfree, bavail, bsize } = await nodeFs.statfs(path);
-      // A file system without a size, such as ramfs or some FUSE daemons, reports zeros.
-      if (blocks === 0) return Number.POSITIVE_INFINITY;
-      // Root can run on the reserved blocks, but not in every container. So they count only once nothing else is left.
-      return bsize * (bavail === 0 && process.geteuid?.() === 0 ? bfree : bavail);
-    },
+    freeBytes: async (path) => freeBytesOf(await nodeFs.statfs(path)),
     rename: nodeFs.rename,
     rm: nodeFs.rm,
     // Writes check that their file still has its name. On a local file system, the kernel answers from memory, faster
@@ -148,4 +142,15 @@ export async function syncDirectory(path: string): Promise<void> {
   if (process.platform === 'win32') return;
   const directory = await nodeFs.open(path, 'r');
   await directory.sync().finally(() => directory.close());
+}
+
+/**
+ * Blocks are counted in units of `frsize`. `bsize` is the preferred size of a transfer, which is usually the same, but far
+ * larger on virtiofs. Older versions of Node.js report only `bsize`.
+ */
+function freeBytesOf({ blocks, bfree, bavail, bsize, frsize }: StatsFs & { readonly frsize?: number }): number {
+  // A file system without a size, such as ramfs or some FUSE daemons, reports zeros.
+  if (blocks === 0) return Number.POSITIVE_INFINITY;
+  // Root can run on the reserved blocks, but not in every container. So they count only once nothing else is left.
+  return (frsize || bsize) * (bavail === 0 && process.geteuid?.() === 0 ? bfree : bavail);
 }

@@ -182,3 +182,13 @@ test.each([
   expect(await fs.stat(path, { bigint: true })).toMatchObject({ size: 0n });
   expect(stat.mock.calls.filter(([asked]) => asked === path)).toHaveLength(callsInThread);
 });
+
+test.each([
+  ['frsize, which is far below bsize on virtiofs', { bsize: 1_048_576, frsize: 4_096 }],
+  ['bsize where Node.js reports no frsize', { bsize: 4_096 }],
+  ['bsize where frsize is 0', { bsize: 4_096, frsize: 0 }],
+])('free space is in units of %s', async (_unit, sizes) => {
+  const statfs = vi.spyOn(nodeFs, 'statfs').mockResolvedValue({ blocks: 100, bfree: 20, bavail: 10, ...sizes });
+  onTestFinished(() => statfs.mockRestore());
+  expect(await nodeFileSystem('linux').freeBytes('.')).toBe(40_960);
+});
