@@ -99,7 +99,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
-          # Alive: its event loop turns. A pod that knows no leader is alive; to kill it would make a bad hour worse.
+          # Alive: its node has not closed. A pod that knows no leader is alive; to kill it would make a bad hour worse.
           livenessProbe:
             httpGet:
               path: /alive

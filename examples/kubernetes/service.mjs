@@ -25,8 +25,10 @@ const server = createServer(async (request, response) => {
     response.setHeader('content-type', registry.contentType).end(await registry.metrics());
   } else if (request.url === '/ready') {
     response.writeHead(node.leader === undefined ? 503 : 200).end(`${node.leader ?? 'no leader is known'}\n`);
+  } else if (request.url === '/alive') {
+    response.writeHead(node.state === 'CLOSED' ? 503 : 200).end();
   } else {
-    response.writeHead(request.url === '/alive' ? 200 : 404).end();
+    response.writeHead(404).end();
   }
 }).listen(Number(PORT));
 
