@@ -20,6 +20,8 @@ export interface LogWriterDeps {
 
 /** The disk is reported as stalled when a pending write takes longer than this. */
 const STALL_MS = 5000;
+/** The last part of that time has its own timer, so that a process that was frozen can finish its write before the report. */
+const STALL_GRACE_MS = 1000;
 /**
  * Without a limit, a peer that invents ids could exhaust the memory of a node whose disk is stalled. Every rule
  * tolerates message loss.
@@ -122,10 +124,13 @@ export class LogWriter {
   }
 }
 
-/** Reports a stalled disk, unless the returned timer is cancelled when a write of term and vote ends. */
+/** Reports a stalled disk, unless the returned timer is cancelled when a write ends. */
 export function watchForStall(timers: Timers, report: (error: GraftError) => void): Timer {
-  return timers.setTimer(STALL_MS, () => {
-    const text = `a write to the log has been pending for ${STALL_MS} ms: this node neither votes nor responds until it ends; check the disk`;
-    report(new GraftError('LOG_WRITE_HANGS', text));
+  let timer = timers.setTimer(STALL_MS - STALL_GRACE_MS, () => {
+    timer = timers.setTimer(STALL_GRACE_MS, () => {
+      const text = `a write to the log has been pending for ${STALL_MS} ms: this node can store neither votes nor entries until it ends; check the disk`;
+      report(new GraftError('LOG_WRITE_HANGS', text));
+    });
   });
+  return { cancel: () => timer.cancel() };
 }

@@ -13,6 +13,7 @@ import type { Comparison, ReplicaMessage } from '../core/replication/messages.js
 import { watchForStall } from '../node/log-writer.js';
 import { CLOSE_TIMEOUT_MS, closeSafely, Shell } from '../node/shell.js';
 import type { NodeStatus } from '../node/status.js';
+import type { Timer } from '../runtime/clock.js';
 import { drawIncarnation, ownLocation } from '../runtime/process-identity.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
 import { logIdOf } from '../wire/replica/persistent-formats.js';
@@ -89,6 +90,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly #hardStateWrites: HardStateWrite[] = [];
   /** Resolves when the newest of them has finished. */
   #hardStateWritten: Promise<void> = Promise.resolve();
+  #newestWrite: WriteNumber = 0;
+  /** Set while a write is pending. It restarts whenever one finishes, so a disk that is only behind is not reported. */
+  #stallAlarm: Timer | undefined;
   #phase: 'starting' | 'running' | 'stopped' = 'starting';
   /** The error that has ended this replica. */
   #failure: GraftError | undefined;
@@ -420,12 +424,15 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   logWritten(write: WriteNumber): void {
+    this.#cancelStallAlarm();
+    if (write < this.#newestWrite) this.#startStallAlarm();
     while ((this.#hardStateWrites[0]?.write ?? Infinity) <= write) this.#hardStateWrites.shift()?.finish(undefined);
     this.proposals.pacer.beforeWritten();
     this.loop.post({ kind: 'written', write, applied: this.queue.applied });
   }
 
   logFailed(error: GraftError): void {
+    this.#cancelStallAlarm();
     for (const { finish } of this.#hardStateWrites.splice(0)) finish(error);
     this.backups.logFailed();
     this.loop.post({ kind: 'logFailed' });
@@ -544,17 +551,26 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     // A write that is queued behind a failure never reaches the log, and so never ends.
     if (first?.kind === 'hardState' && this.#log.isOpen) {
       const ended = this.observeWrite(first);
-      const alarm = watchForStall(this.loop.timer, this.reporter.report);
       this.#hardStateWritten = new Promise((resolve) => {
         const finish = (error: GraftError | undefined): void => {
-          alarm.cancel();
           ended(error);
           resolve();
         };
         this.#hardStateWrites.push({ write, finish });
       });
     }
+    this.#newestWrite = write;
+    this.#startStallAlarm();
     this.#log.write(write, records);
+  }
+
+  #startStallAlarm(): void {
+    if (this.#log.isOpen) this.#stallAlarm ??= watchForStall(this.loop.timer, this.reporter.report);
+  }
+
+  #cancelStallAlarm(): void {
+    this.#stallAlarm?.cancel();
+    this.#stallAlarm = undefined;
   }
 
   async #load(to: NodeId, from: LogIndex, maxBytes: number): Promise<void> {

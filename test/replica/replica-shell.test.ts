@@ -22,6 +22,44 @@ test('a write of term and vote that stalls is reported', async () => {
   expect(follower.errors).toEqual(['LOG_WRITE_HANGS']);
 });
 
+test('a follower whose disk hangs under entries reports each stall once', async () => {
+  const { world, leader, follower, other } = await start();
+  for (const stalls of [1, 2]) {
+    follower.isDiskHanging = true;
+    for (let second = 1; second <= 12; second++) {
+      await world.settled(leader.replica.propose('x'));
+      await world.clock.advance(1_000);
+      if (second === 4) expect(follower.errors).toHaveLength(stalls - 1);
+    }
+    expect(follower.errors).toEqual(Array(stalls).fill('LOG_WRITE_HANGS'));
+    follower.isDiskHanging = false;
+    await world.clock.advance(6_000);
+  }
+  expect([follower.errors.length, leader.errors, other.errors]).toEqual([2, [], []]);
+});
+
+test('a process that was frozen during a write does not blame its disk', async () => {
+  const { world, leader, follower } = await start();
+  follower.isDiskHanging = true;
+  await world.settled(leader.replica.propose('x'));
+  await world.clock.advance(10);
+  follower.clock.pause();
+  await world.clock.advance(10_000);
+  follower.clock.resume();
+  await world.clock.advance(100);
+  follower.isDiskHanging = false;
+  await world.clock.advance(6_000);
+  expect(follower.errors).not.toContain('LOG_WRITE_HANGS');
+});
+
+test('a write that has failed is not reported as hanging', async () => {
+  const { world, leader, follower } = await start();
+  follower.isDiskFull = true;
+  await world.settled(leader.replica.propose('x'));
+  await world.clock.advance(7_000);
+  expect(new Set(follower.errors)).toEqual(new Set(['LOG_WRITE_FAILED']));
+});
+
 test('the work runs again after concurrent transfers have expired', async () => {
   const { world, leader, follower } = await start();
   let runs = 0;
