@@ -1,6 +1,6 @@
 // The size of a map, and its limit (docs/internals/replication.md, rule 48, map size).
-import { getHeapStatistics } from 'node:v8';
 import { GraftError } from '../../base/errors.js';
+import { type MemoryLimits, processLimits } from '../../runtime/memory-limits.js';
 
 /** How large a map is. Sizes are estimates of heap memory, and equal on all replicas. */
 export interface MapUsage {
@@ -65,32 +65,15 @@ const RESERVED_BYTES = 16 * MIB;
 const HEAP_SHARE = 0.45;
 const MAX_DEFAULT_BYTES = 768 * MIB;
 
-/** The memory that a process may use. */
-interface MemoryLimits {
-  readonly heapBytes: number;
-  /** The limit of its container, if it has one. */
-  readonly containerBytes: number | undefined;
-}
-
 export function defaultMaxBytes(limits?: MemoryLimits): number {
   return Math.min(safeMaxBytes(limits), MAX_DEFAULT_BYTES);
 }
 
 /** The largest map that the process can hold. */
-export function safeMaxBytes({ heapBytes, containerBytes = Infinity }: MemoryLimits = processLimits()): number {
-  const bytes = Math.min(HEAP_SHARE * (heapBytes - RESERVED_BYTES), containerBytes / 4);
+export function safeMaxBytes(limits: MemoryLimits = processLimits()): number {
+  const { nominalHeapBytes = limits.heapBytes, containerBytes = Infinity } = limits;
+  const bytes = Math.min(HEAP_SHARE * (nominalHeapBytes - RESERVED_BYTES), containerBytes / 4);
   return Math.max(1, Math.floor(bytes / MIB)) * MIB;
-}
-
-/** V8 reports only a total that includes the young generation. That holds no state, and can be most of a small heap. */
-export function processLimits(): MemoryLimits {
-  const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
-  const flagged = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
-  const oldSpaceMib = Number(flagged) || Infinity;
-  return {
-    heapBytes: Math.min(getHeapStatistics().heap_size_limit, oldSpaceMib * MIB),
-    containerBytes: process.constrainedMemory() || undefined,
-  };
 }
 
 export function mapFull({ bytes, maxBytes }: MapUsage, growth: number): GraftError {
