@@ -188,7 +188,7 @@ const REPLICA_OPTIONS: OptionTable<ReplicaOptions<unknown, unknown>> = {
 export const REPLICA_CLUSTER: OptionGroup = { prefix: 'cluster.', names: { name: true, voters: true } };
 
 const PERSISTENT_METHODS = ['open', 'transaction', 'sync', 'close'] as const;
-const DEFAULT_TIMEOUT_MS = 10_000;
+export const DEFAULT_TIMEOUT_MS = 10_000;
 const DEFAULT_SNAPSHOT_BYTES = 32 * 1_048_576;
 
 /** Checks the names of a replica's options and those of `more`, and the values that have a rule. */

@@ -7,6 +7,8 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { checkOptions, checkValue, invalidOption, milliseconds, type OptionTable, ofType } from '../../base/options.js';
+import { systemClock } from '../../runtime/clock.js';
+import { KeyUpdates } from '../../runtime/key-updates.js';
 import {
   checkKey,
   LIST_OPTIONS,
@@ -26,7 +28,7 @@ import {
   WATCH_OPTIONS,
   type WatchOptions,
 } from '../../runtime/map-calls.js';
-import { checkWaiting, untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import { checkWaiting, type Waiting } from '../../runtime/timeouts.js';
 import { HTTP, parseUrl } from '../../transport/peers/addresses.js';
 import { type KvCall, KvEndpoints } from './kv-endpoints.js';
 import {
@@ -67,6 +69,7 @@ const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, ti
  */
 export class KvClient implements AsyncDisposable {
   readonly #endpoints: KvEndpoints;
+  readonly #updates: KeyUpdates;
   /** Writes wait for this, so that a watcher sees those that were called after `watch()`. */
   #watchersStarted: Promise<unknown> = Promise.resolve();
 
@@ -84,6 +87,7 @@ export class KvClient implements AsyncDisposable {
       );
     const urls = endpoints.map((url, at) => parseUrl(`endpoints[${at}]`, url, HTTP).href.replace(/[/?#]+$/, ''));
     this.#endpoints = new KvEndpoints(urls, token?.trim(), timeoutMs);
+    this.#updates = new KeyUpdates({ clock: systemClock, rng: { next: Math.random }, timeoutMs });
   }
 
   /** Returns the newest value of a key. */
@@ -133,7 +137,8 @@ export class KvClient implements AsyncDisposable {
 
   /**
    * Replaces a value by one that is computed from it. `change` is called again whenever another client was quicker.
-   * Undefined stands for a key that does not exist. Nothing is written if it returns the same value.
+   * Undefined stands for a key that does not exist. Nothing is written if it returns the same value. Concurrent
+   * updates of one key queue up for their writes, as those of a `ReplicatedMap` do.
    * @returns the value that the key has now.
    * @throws GraftError `INVALID_OPTION` for a key that expires, unless `ttlMs` is given: a PUT cannot keep a deadline.
    */
@@ -145,15 +150,17 @@ export class KvClient implements AsyncDisposable {
     checkValue('the second argument of update()', change, ofType('function', 'give a function, or use set()'));
     const signal = checkWaiting('update', options, SET_OPTIONS);
     const { ttlMs } = options;
-    for (;;) {
-      const now = await this.getEntry(key, { signal });
-      const value = await untilAborted(Promise.resolve(change(now?.value)), signal);
-      if (value === now?.value) return value;
-      if (value !== undefined && ttlMs === undefined && now?.expiresAtMs !== undefined)
-        throw invalidOption('ttlMs', ttlMs, `give one, since ${describe(key)} expires and would become permanent`);
-      const write = value === undefined ? { key } : { key, value: checkText(value), ttlMs };
-      if ((await this.#change(write, now?.version ?? 0, signal)) !== undefined) return value;
-    }
+    return await this.#updates.run<string>(key, {
+      change,
+      signal,
+      read: () => this.getEntry(key, { signal }),
+      prepare: (now, value) => {
+        if (value !== undefined && ttlMs === undefined && now?.expiresAtMs !== undefined)
+          throw invalidOption('ttlMs', ttlMs, `give one, since ${describe(key)} expires and would become permanent`);
+        const write = value === undefined ? { key } : { key, value: checkText(value), ttlMs };
+        return async () => (await this.#change(write, now?.version ?? 0, signal)) !== undefined;
+      },
+    });
   }
 
   /**

@@ -6,6 +6,7 @@ import { describe } from '../../base/names.js';
 import type { NodeEvents } from '../../base/node-events.js';
 import type { NodeStatus } from '../../node/status.js';
 import type { Listener } from '../../runtime/events.js';
+import { KeyUpdates } from '../../runtime/key-updates.js';
 import {
   checkKey,
   LIST_OPTIONS,
@@ -20,11 +21,12 @@ import {
   WATCH_OPTIONS,
   type WatchOptions,
 } from '../../runtime/map-calls.js';
-import { checkWaiting, untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import { Runtime } from '../../runtime/runtime.js';
+import { checkWaiting, type Waiting } from '../../runtime/timeouts.js';
 import type { SnapshotOptions } from '../backups.js';
 import { JsonCheck } from '../json-codec.js';
+import { DEFAULT_TIMEOUT_MS } from '../options.js';
 import { Replica } from '../replica.js';
-import { isThenable } from '../state-machine.js';
 import type { MapChange } from './change-history.js';
 import { HistoryWatcher, type MapWatcher, openChangeFeed } from './change-readers.js';
 import { type KeyCommand, MAP_LIMITS, type TransactionCommand } from './commands.js';
@@ -50,19 +52,25 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   > &
     Partial<Pick<Replica<unknown, unknown>, 'trigger'>>;
   readonly #store: MapStore<Value>;
+  readonly #updates: KeyUpdates;
   readonly #json = new JsonCheck('value');
 
   /** Starts a replica of the map, as {@link Replica.start} does. */
   static async start<Value>(options: MapOptions): Promise<ReplicatedMap<Value>> {
-    const map = new ReplicatedMap(await MapStore.start<Value>(options));
+    const map = new ReplicatedMap(await MapStore.start<Value>(options), options);
     // A host would take an earlier read for one that its `start` function waits for, and commit a restore (rule G27).
     Replica.whenReleased(map.#store.replica, () => void map.#catchUp());
     return map;
   }
 
-  private constructor(store: MapStore<Value>) {
+  private constructor(store: MapStore<Value>, { clock, rpc, rng, timeoutMs }: MapOptions) {
     this.replica = store.replica;
     this.#store = store;
+    this.#updates = new KeyUpdates({
+      clock: Runtime.of(clock, rpc.shared).clock,
+      rng: rng ?? { next: Math.random },
+      timeoutMs: timeoutMs ?? DEFAULT_TIMEOUT_MS,
+    });
   }
 
   /**
@@ -135,8 +143,10 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * Nothing is written if it returns the same value, so `ttlMs` does not renew the key then: use {@link renew}. Otherwise
    * those who wait for a lock with `(now) => now ?? me` would keep it alive after its holder has died.
    *
+   * Concurrent updates of one key queue up for their writes. `timeoutMs` limits each read and write, not the whole call.
+   *
    * @returns the value that the key has now.
-   * @throws GraftError as {@link set}; whatever `change` throws.
+   * @throws GraftError as {@link set}; `BUSY` if the key's queue is full or keeps failing; whatever `change` throws.
    */
   async update(
     key: string,
@@ -150,14 +160,15 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
       );
     }
     const { ttlMs, waiting } = parseSetOptions('update', options);
-    for (;;) {
-      const now = await this.#store.get(checkKey(key), waiting);
-      const changed = change(now?.value);
-      const value = isThenable(changed) ? await untilAborted(Promise.resolve(changed), waiting?.signal) : changed;
-      if (value === now?.value) return value;
-      const command = replacement(key, now, value === undefined ? undefined : this.#copyValue(value), ttlMs);
-      if ((await this.#store.write(command, waiting)).outcome === 'changed') return value;
-    }
+    return await this.#updates.run<Value>(checkKey(key), {
+      change,
+      signal: waiting?.signal,
+      read: () => this.#store.get(key, waiting),
+      prepare: (now, value) => {
+        const command = replacement(key, now, value === undefined ? undefined : this.#copyValue(value), ttlMs);
+        return async () => (await this.#store.write(command, waiting)).outcome === 'changed';
+      },
+    });
   }
 
   /**

@@ -56,10 +56,12 @@ describe('the methods', () => {
     expect((await kv.list()).entries).toEqual([{ key: 'l', value: 'v', version: 5, expiresAtMs: 7 }]);
   });
 
-  test('lose no concurrent update', async () => {
+  test('lose no concurrent update, and compute each at most twice', async () => {
     const kv = clientOf([(await serve()).server]);
-    await Promise.all([1, 2, 3, 4].map(() => kv.update('n', (now = '') => `${now}x`)));
-    expect(await kv.get('n')).toBe('xxxx');
+    const change = vi.fn((now = '') => `${now}x`);
+    await Promise.all(Array.from({ length: 20 }, () => kv.update('n', change)));
+    expect(await kv.get('n')).toBe('x'.repeat(20));
+    expect(change.mock.calls.length).toBeLessThan(40);
   });
 
   test('page through whatever a ReplicatedMap member has stored', async () => {
