@@ -1,7 +1,8 @@
 // How much memory this thread may use. V8 reports only the sum of its two generations. The young one holds no lasting
-// state, and can be most of a small heap, so its size is derived from the flags of `node` or from V8's defaults.
+// state, and can be most of a small heap, so its size is derived from whatever has configured the heap.
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
+import { resourceLimits } from 'node:worker_threads';
 
 const MIB = 1_048_576;
 /** The young generation has two semi-spaces, and as much as one of them for large objects. */
@@ -42,9 +43,11 @@ function configuredOldMib(containerBytes = Infinity): number | undefined {
   return Math.floor((Math.min(totalmem(), containerBytes) / MIB) * (percentage / 100));
 }
 
+/** A worker's `maxOldGenerationSizeMb` is of no use: a flag of the process that the worker cannot see may override it. */
 function configuredYoungMib(): number | undefined {
-  const semiSpaceMib = numberFlag('max-semi-space-size');
-  return semiSpaceMib === undefined ? undefined : youngMibOf(semiSpaceMib);
+  const semiSpaceMib =
+    numberFlag('max-semi-space-size') ?? (resourceLimits.maxYoungGenerationSizeMb ?? 0) / SEMI_SPACES;
+  return semiSpaceMib > 0 ? youngMibOf(semiSpaceMib) : undefined;
 }
 
 /** What V8 chooses when it divides the heap itself, as observed on Node.js 20 (V8 11) and Node.js 24 (V8 13). */

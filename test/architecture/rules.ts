@@ -195,7 +195,10 @@ export const RULES: readonly Rule[] = [
     claim: 'threads are started, and spoken to, in src/thread and src/sqlite only',
     binds: (path) => inSource(path) && !inFolder('src/thread')(path) && !inFolder('src/sqlite')(path),
     breaches: (file) => [
-      ...importing(file, ({ target }) => /^(?:node:)?worker_threads$/.test(target)),
+      ...importing(
+        file,
+        ({ target, names }) => /^(?:node:)?worker_threads$/.test(target) && names.join() !== 'resourceLimits',
+      ),
       ...mentioning(file, ['SharedArrayBuffer', 'Atomics']),
     ],
     mutants: [

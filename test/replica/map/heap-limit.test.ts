@@ -31,7 +31,7 @@ test.each([
   ['--max-old-space-size=256', undefined],
   ['--max-heap-size=448 --max-semi-space-size=64', undefined],
   ['--max-heap-size=448 --max_semi_space_size=33', undefined],
-  ['--max-semi-space-size=64', { maxOldGenerationSizeMb: 256 }],
+  ['', { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 100 }],
   ['--max-old-space-size=256', { maxOldGenerationSizeMb: 100 }],
   ...(process.allowedNodeEnvironmentFlags.has('--max-old-space-size-percentage')
     ? [[`--max-old-space-size-percentage ${percentage} --max-old-space-size=100`, undefined]]
