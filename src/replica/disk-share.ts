@@ -230,7 +230,7 @@ export class DiskShare implements ReplicaSpace, Guard {
   }
 
   async #trim(urgentFromMs: number): Promise<void> {
-    const { clock, group, log, taker } = this.#deps;
+    const { clock, group, log, persistence, taker } = this.#deps;
     const isUrgent = Number.isFinite(urgentFromMs);
     const isUp = (peer: NodeId): boolean => this.#isRunning && this.#disk.isReachable(peer);
     await awaitFollowers(
@@ -239,8 +239,10 @@ export class DiskShare implements ReplicaSpace, Guard {
       0,
       (untilMs) => this.#nextStep(Math.min(untilMs, urgentFromMs)),
     );
+    // A database may be far larger than the entries that a host misses while it is down.
     const isBehind = (peer: NodeId): boolean =>
-      isUp(peer) && (group.replicator?.progressOf(peer)?.matchIndex ?? Infinity) < (log.snapshot?.index ?? 0);
+      (isUp(peer) || persistence !== undefined) &&
+      (group.replicator?.progressOf(peer)?.matchIndex ?? Infinity) < (log.snapshot?.index ?? 0);
     const keepsRetained = !isUrgent && group.replicator?.configuration.peers.some(isBehind) === true;
     if (this.#isRunning) await taker.trim({ keepsLastEntry: false, keepsRetained });
   }

@@ -150,7 +150,6 @@ export class Replica<
     const database = managedDatabaseOf(machine);
     if (!database?.hasMigrations) return;
     this.#migrations = new MigrationGate({
-      clock: settings.clock,
       readMissing: () => this.#read(() => database.missingMigrations(), undefined),
       propose: (bytes) => this.#proposeLate(bytes, undefined),
     });

@@ -37,23 +37,26 @@ export async function copyDatabase(reader: NativeDatabase, path: string, signal:
  * @throws GraftError `STATE_MACHINE_FAILED`.
  */
 export async function assertCopyIntact(driver: SqliteDriver, path: string): Promise<void> {
-  const job = { path, readonly: true, pragmas: ['temp_store = MEMORY', 'integrity_check'] };
+  const job = { path, readonly: true, pragmas: ['integrity_check'] };
   // A host may copy thousands of small databases, and checking one takes less time than starting a thread.
   const isSmall = (await stat(path)).size <= COPY_CHUNK_BYTES / 4;
-  const { rows = [], error } = isSmall ? runPragmas(driver.Database, job) : await runPragmasInThread(driver, job);
+  const outcome = isSmall ? runPragmas(driver.Database, job) : await runPragmasInThread(driver, job);
+  // A generated column can fail for an older row on every replica. By then the structure of all pages has been checked.
+  const error = outcome.error?.code === 'SQLITE_ERROR' && outcome.error.wasRunning ? undefined : outcome.error;
   if (error !== undefined && !/^SQLITE_(CORRUPT|NOTADB)/.test(error.code)) throw failureOf(error);
   // A full-text index that disagrees with its table comes from the user's SQL, and would fail on every replica.
-  const findings = rows.map((row) => String(Object(row).integrity_check));
+  const findings = outcome.rows.map(String);
   const finding = error?.message ?? findings.find((text) => !/^ok$|^fts5:|inverted index/.test(text));
   if (finding === undefined) return;
   const text = `the database is corrupt (${finding.slice(0, 200).replaceAll('\n', ' ')})`;
-  const advice = 'Take backups on another replica, and treat this one as a lost disk';
+  const advice =
+    'Take backups on another replica, and treat this one as a lost disk. If all name the same index, propose REINDEX';
   throw new GraftError('STATE_MACHINE_FAILED', `${text}. ${advice}`);
 }
 
 /** Commits continue meanwhile, so each round copies those that were made during the previous one. */
 export async function checkpointInThread(driver: SqliteDriver, path: string): Promise<void> {
-  const pragmas = ['fullfsync = ON', ...Array.from({ length: 5 }, () => 'wal_checkpoint(PASSIVE)')];
+  const pragmas = Array.from({ length: 5 }, () => 'wal_checkpoint(PASSIVE)');
   const { error } = await runPragmasInThread(driver, { path, readonly: false, pragmas });
   if (error !== undefined) throw failureOf(error);
 }

@@ -23,6 +23,7 @@ const LOCAL_FUNCTIONS: readonly string[] = [
   'sqlite_compileoption_get',
   'sqlite_compileoption_used',
 ];
+const CALL_WITH_PRESENT = /\b(\w+)\s*\(\s*(?:\)|'subsec|(?:'[^']*'\s*,\s*)?'now')/g;
 const MAX_RANDOM_BYTES = 64 * 1_048_576;
 
 /**
@@ -36,6 +37,9 @@ export class DeterministicFunctions {
   /** An empty database, whose date functions are still the original ones. */
   #builtins: StatementCache | undefined;
   #entry: Entry | undefined;
+  #time = { ms: Number.NaN, text: '' };
+  /** A statement often makes the same call for each row. */
+  #lastCall: { readonly name: string; readonly args: unknown[]; readonly result: unknown } | undefined;
   #salt = 0;
   #draws = 0;
 
@@ -46,7 +50,7 @@ export class DeterministicFunctions {
       db.function(name, options, (...args) => this.#callDateFunction(name, positions, args));
     }
     for (const [name, [from, to]] of Object.entries(KEYWORDS)) {
-      db.function(name, {}, () => this.#now().slice(from, to).replace('T', ' '));
+      db.function(name, {}, () => this.#now().slice(from, to));
     }
     db.function('random', {}, () => this.#randomBytes(8).readBigInt64BE());
     db.function('randomblob', {}, (bytes) => this.#randomBytes(Math.max(1, Math.trunc(Number(bytes)) || 1)));
@@ -62,6 +66,13 @@ export class DeterministicFunctions {
     this.#draws = 0;
   }
 
+  /** Rejects the definition of a table, index or trigger whose use of the present would be rejected when it runs. */
+  assertUsableIn(definition: string): void {
+    for (const [, name = ''] of definition.toLowerCase().matchAll(CALL_WITH_PRESENT)) {
+      if (Object.hasOwn(TIME_ARGUMENTS, name)) this.#assertNotDerived(name);
+    }
+  }
+
   releaseMemory(): void {
     this.#builtins?.db.close();
     this.#builtins = undefined;
@@ -71,8 +82,17 @@ export class DeterministicFunctions {
     return this.#entry ?? reject('SQL can use the time and random numbers only in execute(): bind a value instead');
   }
 
+  /** SQLite refuses the present in an index, which would not find its own rows later. We cannot see who is calling. */
+  #assertNotDerived(name: string): void {
+    if (!this.inDerivedData.has(name)) return;
+    const text = `${name}() cannot take 'now', because an index or a generated column uses that function`;
+    reject(`${text}: give it CURRENT_TIMESTAMP instead, also in defaults and triggers`);
+  }
+
   #now(): string {
-    return new Date(this.#command.timeMs).toISOString();
+    const { timeMs } = this.#command;
+    if (timeMs !== this.#time.ms) this.#time = { ms: timeMs, text: new Date(timeMs).toISOString().replace('T', ' ') };
+    return this.#time.text;
   }
 
   #randomBytes(bytes: number): Buffer {
@@ -83,6 +103,9 @@ export class DeterministicFunctions {
   }
 
   #callDateFunction(name: string, positions: readonly number[], args: unknown[]): unknown {
+    const last = this.#lastCall;
+    const isSame = last?.name === name && last.args.length === args.length;
+    if (isSame && args.every((value, at) => value === last.args[at])) return last.result;
     if (args.length === positions[0]) args.push('now');
     const words = args.map(keywordOf);
     const present = positions.filter((at) => /^(now|subsec|subsecond)$/.test(words[at] ?? ''));
@@ -91,16 +114,14 @@ export class DeterministicFunctions {
     if (modifiers.includes('localtime') || (modifiers.includes('utc') && present.length === 0)) {
       reject(`${name}() with 'localtime' or 'utc' depends on each replica's time zone: convert in a read`);
     }
-    // SQLite refuses the present in an index, which would not find its own rows later. We cannot see who is calling.
-    if (present.length > 0 && this.inDerivedData.has(name)) {
-      const text = `${name}() cannot take 'now', because an index or a generated column uses that function`;
-      reject(`${text}: give it CURRENT_TIMESTAMP instead`);
-    }
+    if (present.length > 0) this.#assertNotDerived(name);
     for (const at of present) args[at] = this.#now();
     if (positions.length === 1 && present.some((at) => words[at] !== 'now')) args.push('subsec');
     this.#builtins ??= new StatementCache(new this.#driver.Database(':memory:'), 'read');
     const text = `SELECT ${name}(${args.map(() => '?')})`;
-    return this.#builtins.prepare({ text, rows: 'pluck', hasBigInts: true }).statement.get(...args);
+    const result = this.#builtins.prepare({ text, rows: 'pluck', hasBigInts: true }).statement.get(...args);
+    if (present.length === 0) this.#lastCall = { name, args, result };
+    return result;
   }
 }
 

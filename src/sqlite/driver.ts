@@ -71,9 +71,11 @@ export function loadSqliteDriver(specifier: string): SqliteDriver {
  * disk, memory, permissions or locks.
  *
  * Despite its name, CORRUPT_VTAB is what a full-text index answers when it is told to delete a row that it never had. A
- * damaged page gives plain CORRUPT. If only one replica gets it, the comparison of outcomes closes that replica.
+ * damaged page gives plain CORRUPT. If only one replica gets it, the comparison of outcomes closes that replica. LOCKED_VTAB
+ * comes from a statement that writes an R-tree while it reads it.
  */
-const DETERMINISTIC_CODES = /^SQLITE_(ERROR|ERROR_MISSING_COLLSEQ|CONSTRAINT\w*|MISMATCH|TOOBIG|RANGE|CORRUPT_VTAB)$/;
+const DETERMINISTIC_CODES =
+  /^SQLITE_(ERROR|ERROR_MISSING_COLLSEQ|CONSTRAINT\w*|MISMATCH|TOOBIG|RANGE|(CORRUPT|LOCKED)_VTAB)$/;
 const ALLOCATION_FAILURE = /^(Array buffer allocation failed|Out of memory|Failed to allocate memory)$/;
 
 /** Whether the other replicas may have succeeded with the command that has thrown this. */

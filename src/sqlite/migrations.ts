@@ -15,8 +15,53 @@ const IMPLIED = /^(BEGIN|COMMIT|END|PRAGMA ((DEFER_)?FOREIGN_KEYS|JOURNAL_MODE))
 const SUSPENDS_FOREIGN_KEYS = /^(DROP TABLE |PRAGMA FOREIGN_KEYS [=(] (?!"?(ON|1|TRUE|YES) ))/;
 const DEFERS_FOREIGN_KEYS = /^PRAGMA DEFER_FOREIGN_KEYS [=(] "?(ON|1|TRUE|YES) /;
 
+/** The example of release 0.4 accepted these in `schema`. They never affect the content. */
+const TUNING =
+  /^PRAGMA (AUTO_VACUUM|BUSY_TIMEOUT|(CACHE|MMAP|PAGE)_SIZE|ENCODING|JOURNAL_SIZE_LIMIT|OPTIMIZE|TEMP_STORE|WAL_AUTOCHECKPOINT) /;
+/** Some tools keep the SQL that undoes a migration in the same file, below such a comment. */
+const DOWN_SECTION = /^[ \t]*--[ \t]*(migrate:down\b|\+(goose|migrate) down\b|down( migration)?\s*$)/im;
+/** Every attempt blocks all replicas, so a migration that has failed is not proposed again for each call. */
+const BACKOFF = { minMs: 10_000, durations: 10 } as const;
+
+/** The migrations of this instance. */
+export class MigrationList {
+  readonly all: readonly Migration[];
+  /** The last failure of one of them. It is recorded when it is applied, since its proposer may have timed out by then. */
+  #failure: { readonly position: number; readonly error: unknown; readonly untilMs: number } | undefined;
+  readonly #nowMs: () => number;
+
+  /** @throws GraftError `INVALID_OPTION`. */
+  constructor(scripts: readonly string[], nowMs: () => number) {
+    this.all = scripts.map((sql, position) => ({ position, sql }));
+    this.#nowMs = nowMs;
+    const at = scripts.findIndex((sql) => DOWN_SECTION.test(sql));
+    if (at < 0) return;
+    throw new GraftError('INVALID_OPTION', `migrations[${at}] has a "down" section, which would run too: cut it off`);
+  }
+
+  /** Returns those to propose. @throws GraftError `INVALID_OPTION`. */
+  missingIn(db: NativeDatabase): readonly Migration[] {
+    const [missing, failure] = [missingMigrations(db, this.all), this.#failure];
+    if (failure && failure.position === missing[0]?.position && this.#nowMs() < failure.untilMs) throw failure.error;
+    return missing;
+  }
+
+  /** Applies a migration from the log, whichever instance has proposed it. */
+  apply(writer: SqliteWriter, migration: Migration, entry: Entry): void {
+    const startMs = this.#nowMs();
+    try {
+      applyMigration(writer, migration, entry);
+    } catch (error) {
+      const [{ position, sql }, nowMs] = [migration, this.#nowMs()];
+      const untilMs = nowMs + Math.max(BACKOFF.minMs, BACKOFF.durations * (nowMs - startMs));
+      if (this.all[position]?.sql === sql) this.#failure = { position, error, untilMs };
+      throw error;
+    }
+  }
+}
+
 /** Returns those that the database lacks. It may have later ones, from a newer instance. @throws GraftError `INVALID_OPTION`. */
-export function missingMigrations(db: NativeDatabase, migrations: readonly Migration[]): readonly Migration[] {
+function missingMigrations(db: NativeDatabase, migrations: readonly Migration[]): readonly Migration[] {
   const hasTable = db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'graft_migrations'").get() !== undefined;
   const digests = hasTable ? db.prepare('SELECT digest FROM graft_migrations ORDER BY position').pluck().all() : [];
   const edited = migrations.find(
@@ -28,7 +73,7 @@ export function missingMigrations(db: NativeDatabase, migrations: readonly Migra
 }
 
 /** Applies a migration as a command, unless another instance was first. @throws GraftError `INVALID_OPTION`. */
-export function applyMigration(writer: SqliteWriter, migration: Migration, entry: Entry): void {
+function applyMigration(writer: SqliteWriter, migration: Migration, entry: Entry): void {
   const { db } = writer;
   const statements = splitScript(migration.sql);
   const suspendsForeignKeys = statements.some(({ outline }) => SUSPENDS_FOREIGN_KEYS.test(outline));
@@ -58,7 +103,12 @@ export function migrateWithoutLog(writer: SqliteWriter, migrations: readonly Mig
   writer.db.exec('PRAGMA foreign_keys = ON');
 }
 
-export function runScript(writer: SqliteWriter, statements: readonly ScriptStatement[]): void {
+export function createSchema(writer: SqliteWriter, schema: string): void {
+  const statements = splitScript(schema).filter(({ outline }) => !TUNING.test(outline));
+  writer.initialize(() => runScript(writer, statements));
+}
+
+function runScript(writer: SqliteWriter, statements: readonly ScriptStatement[]): void {
   for (const { text, outline } of statements) {
     // It lasts until the commit. Turning it off earlier would forget the violations.
     if (DEFERS_FOREIGN_KEYS.test(outline)) writer.db.exec('PRAGMA defer_foreign_keys = ON');

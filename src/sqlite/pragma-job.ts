@@ -7,20 +7,28 @@ export interface PragmaJob {
   readonly pragmas: readonly string[];
 }
 
-/** The rows of the last pragma. The driver's error class would lose its message between threads. */
+/** The first column of all rows. The driver's error class would lose its message between threads. */
 export interface PragmaOutcome {
-  readonly rows?: readonly unknown[];
-  readonly error?: { readonly code: string; readonly message: string };
+  readonly rows: readonly unknown[];
+  readonly error?: { readonly code: string; readonly message: string; readonly wasRunning: boolean };
 }
 
 export function runPragmas(Database: SqliteDriver['Database'], { path, readonly, pragmas }: PragmaJob): PragmaOutcome {
   let db: NativeDatabase | undefined;
+  let wasRunning = false;
+  const rows: unknown[] = [];
   try {
     db = new Database(path, { readonly, fileMustExist: true });
-    return { rows: Object(pragmas.map((pragma) => db?.pragma(pragma)).at(-1)) };
+    db.exec('PRAGMA fullfsync = ON; PRAGMA temp_store = MEMORY');
+    for (const pragma of pragmas) {
+      const statement = db.prepare(`PRAGMA ${pragma}`).pluck();
+      wasRunning = true;
+      for (const row of statement.iterate()) rows.push(row);
+    }
+    return { rows };
   } catch (error) {
     const { code, message } = Object(error);
-    return { error: { code, message } };
+    return { rows, error: { code, message, wasRunning } };
   } finally {
     db?.close();
   }

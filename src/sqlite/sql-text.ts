@@ -105,3 +105,8 @@ export function functionsInDerivedData(outline: string): string[] {
   }
   return names;
 }
+
+/** Returns the table of an INSERT or UPDATE, and otherwise ''. */
+export function writtenTable(outline: string): string {
+  return /(?:^| )(?:INTO|UPDATE(?: OR \w+)?) (?:\S+ \. )?"?(\w+) /.exec(outline)?.[1] ?? '';
+}

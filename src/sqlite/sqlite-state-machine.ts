@@ -1,17 +1,11 @@
 import { GraftError } from '../base/errors.js';
 import { checkOptions, checkValue, type OptionTable, ofType, required } from '../base/options.js';
-import {
-  type DatabaseOwner,
-  isMigration,
-  type Migration,
-  manageDatabase,
-} from '../replica/persistent/managed-database.js';
+import { type DatabaseOwner, isMigration, manageDatabase } from '../replica/persistent/managed-database.js';
 import { type PersistentSnapshot, PersistentStateMachine } from '../replica/persistent/persistent-state-machine.js';
 import { describeRefused, type Entry } from '../replica/state-machine.js';
 import { DatabaseFolder, databaseClosed } from './database-folder.js';
 import { loadSqliteDriver, type SqliteDriver } from './driver.js';
-import { applyMigration, migrateWithoutLog, missingMigrations, runScript } from './migrations.js';
-import { splitScript } from './sql-text.js';
+import { createSchema, MigrationList, migrateWithoutLog } from './migrations.js';
 import { type SqlExecutor, type SqliteStatement, StatementHandle } from './statements.js';
 import type { SqliteWriter } from './writer.js';
 
@@ -64,7 +58,7 @@ export class SqliteStateMachine<
   Result = unknown,
 > extends PersistentStateMachine<Command, Result> {
   readonly #options: SqliteOptions;
-  readonly #migrations: readonly Migration[];
+  readonly #migrations: MigrationList;
   readonly #driver: SqliteDriver;
   #owner: DatabaseOwner | 'simulator' | undefined;
   #folder: DatabaseFolder | undefined;
@@ -77,15 +71,16 @@ export class SqliteStateMachine<
     checkValue('options', options, ofType('object', 'give { folderOf, migrations }'));
     checkOptions(options, { prefix: '', names: OPTIONS });
     this.#options = { ...options };
-    this.#migrations = (options.migrations ?? []).map((sql, position) => ({ position, sql }));
+    const nowMs = (): number => (typeof this.#owner === 'object' ? this.#owner.clock.nowMs() : 0);
+    this.#migrations = new MigrationList(options.migrations ?? [], nowMs);
     this.#driver = loadSqliteDriver(options.driver ?? 'better-sqlite3');
     manageDatabase(this, {
       engine: `SQLite ${this.#driver.sqliteVersion}`,
-      hasMigrations: this.#migrations.length > 0,
+      hasMigrations: this.#migrations.all.length > 0,
       attach: (owner) => {
         this.#owner = owner;
       },
-      missingMigrations: () => missingMigrations(this.#writer.db, this.#migrations),
+      missingMigrations: () => this.#migrations.missingIn(this.#writer.db),
       bytes: () => this.#folder?.bytes ?? 0,
       freeBytes: async () => await this.#openFolder.freeBytes(),
     });
@@ -111,7 +106,7 @@ export class SqliteStateMachine<
   }
 
   async open(id: string): Promise<string | undefined> {
-    if (this.#folder !== undefined || (this.#owner === undefined && this.#migrations.length > 0)) {
+    if (this.#folder !== undefined || (this.#owner === undefined && this.#migrations.all.length > 0)) {
       throw new GraftError('INVALID_OPTION', 'give each Replica.start() a new SqliteStateMachine, without a wrapper');
     }
     const { clock, position } = typeof this.#owner === 'object' ? this.#owner : {};
@@ -133,7 +128,7 @@ export class SqliteStateMachine<
   apply(command: Command, entry: Entry): Result {
     const writer = this.#writer;
     try {
-      if (isMigration(command)) return applyMigration(writer, command, entry) as Result;
+      if (isMigration(command)) return this.#migrations.apply(writer, command, entry) as Result;
       return writer.command(() => this.execute(command, entry), entry);
     } catch (error) {
       this.#rejection = writer.hasLocalFailure ? undefined : { error };
@@ -178,7 +173,7 @@ export class SqliteStateMachine<
   };
 
   #initialize(writer: SqliteWriter): void {
-    writer.initialize(() => runScript(writer, splitScript(this.#options.schema ?? '')));
-    if (this.#owner === 'simulator') migrateWithoutLog(writer, this.#migrations);
+    createSchema(writer, this.#options.schema ?? '');
+    if (this.#owner === 'simulator') migrateWithoutLog(writer, this.#migrations.all);
   }
 }

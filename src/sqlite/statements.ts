@@ -15,6 +15,8 @@ export interface SqliteStatement<Row = unknown> {
    */
   iterate(...params: unknown[]): IterableIterator<Row>;
   columns(): { readonly name: string; readonly type: string | null }[];
+  /** Gives the parameters for all later calls. */
+  bind(...params: unknown[]): this;
   /** Returns only the first column of each row. */
   pluck(isOn?: boolean): this;
   /** Returns each row as an array. */
@@ -43,6 +45,7 @@ export interface SqlExecutor {
 export class StatementHandle<Row> implements SqliteStatement<Row> {
   readonly #executor: () => SqlExecutor;
   #query: SqlQuery;
+  #bound: unknown[] | undefined;
 
   constructor(text: string, executor: () => SqlExecutor) {
     this.#query = { text };
@@ -73,6 +76,11 @@ export class StatementHandle<Row> implements SqliteStatement<Row> {
     return this.#executor().prepare(this.#query).statement.columns() as ReturnType<SqliteStatement['columns']>;
   }
 
+  bind(...params: unknown[]): this {
+    this.#bound = params;
+    return this;
+  }
+
   pluck(isOn = true): this {
     return this.#setRows('pluck', isOn);
   }
@@ -96,7 +104,7 @@ export class StatementHandle<Row> implements SqliteStatement<Row> {
   }
 
   #execute<Result>(method: StatementMethod, params: unknown[]): Result {
-    return this.#executor().execute(this.#query, method, params) as Result;
+    return this.#executor().execute(this.#query, method, this.#bound?.concat(params) ?? params) as Result;
   }
 }
 
@@ -132,7 +140,8 @@ export class StatementCache {
     const statement = this.db.prepare(text);
     if (rows !== undefined) statement[rows]();
     if (hasBigInts) statement.safeIntegers();
-    const written = /^(INSERT|REPLACE|UPDATE|DELETE|WITH) /.test(outline) ? 'rows' : 'schema';
+    // SQLite loads its statistics together with the schema.
+    const written = /^(INSERT|REPLACE|UPDATE|DELETE|WITH) (?!.*SQLITE_STAT)/.test(outline) ? 'rows' : 'schema';
     const prepared: PreparedSql = {
       statement,
       outline,

@@ -3,7 +3,13 @@ import type { CommandPosition } from '../replica/persistent/managed-database.js'
 import { describeRefused, type Entry, isThenable } from '../replica/state-machine.js';
 import { DeterministicFunctions } from './deterministic-functions.js';
 import { isLocalFailure, type NativeDatabase, type NativeStatement, type SqliteDriver } from './driver.js';
-import { functionsInDerivedData, needsOwnTransaction, sqlOutline, statementRejected } from './sql-text.js';
+import {
+  functionsInDerivedData,
+  needsOwnTransaction,
+  sqlOutline,
+  statementRejected,
+  writtenTable,
+} from './sql-text.js';
 import {
   type PreparedSql,
   type SqlExecutor,
@@ -16,7 +22,7 @@ import {
 export type Isolation = 'ownTransaction' | 'withoutForeignKeys';
 
 /** Once a table has the largest rowid, SQLite draws the next ones at random, or reports a full disk. */
-const MAX_ROWID = 2 ** 63;
+const MAX_ROWID = 2n ** 63n - 2n ** 32n;
 
 /**
  * The one connection that writes. Batches and restarts differ between replicas, so it makes each command independent of
@@ -31,6 +37,7 @@ export class SqliteWriter implements SqlExecutor {
   readonly #functions: DeterministicFunctions;
   readonly #statements: StatementCache;
   readonly #ownStatements = new Map<string, NativeStatement>();
+  readonly #rowidProbes = new WeakMap<PreparedSql, NativeStatement | null>();
   #schemaIsolation: Isolation | undefined;
   #isInBatch = false;
   /** An error of this machine. It fails the batch, even if the user's code has caught it. */
@@ -83,7 +90,7 @@ export class SqliteWriter implements SqlExecutor {
     } finally {
       this.#commandFailure = undefined;
       this.#functions.setCommand(undefined);
-      if (this.#hasChangedSchema && !this.hasLocalFailure) this.#must(() => this.#inspectSchema());
+      if (this.#hasChangedSchema && !this.hasLocalFailure) this.#must(() => this.#reloadSchema());
     }
   }
 
@@ -97,7 +104,7 @@ export class SqliteWriter implements SqlExecutor {
       return null;
     });
     this.#functions.setCommand(undefined);
-    this.#inspectSchema();
+    this.#reloadSchema();
   }
 
   prepare(query: SqlQuery): PreparedSql {
@@ -114,13 +121,12 @@ export class SqliteWriter implements SqlExecutor {
     const { statement, changes } = prepared;
     try {
       this.#beforeStatement(prepared);
-      if (method === 'run') return this.#checkRowid(statement.run(...params));
       if (method === 'get' && changes === 'nothing') return statement.get(...params);
       // An unfinished statement would block the commit, or hide an error of its last step.
-      const rows = statement.all(...params);
-      if (changes === 'rows') this.#checkRowid(this.#own('SELECT 1').run());
-      if (method === 'get') return rows[0];
-      return method === 'all' ? rows : rows.values();
+      const result = method === 'run' ? statement.run(...params) : statement.all(...params);
+      if (changes === 'rows') this.#checkRowids(prepared);
+      if (method === 'all' || !Array.isArray(result)) return result;
+      return method === 'get' ? result[0] : result.values();
     } catch (error) {
       throw this.#noteFailure(error);
     }
@@ -181,7 +187,9 @@ export class SqliteWriter implements SqlExecutor {
       throw new GraftError('INVALID_OPTION', text);
     }
     this.#assertHealthy();
-    if (this.#hasChangedSchema) this.#assertNothingTemporary();
+    if (!this.#hasChangedSchema) return result;
+    this.#assertNothingTemporary();
+    this.#assertPresentUsable();
     return result;
   }
 
@@ -198,18 +206,32 @@ export class SqliteWriter implements SqlExecutor {
     for (const name of functionsInDerivedData(outline)) this.#functions.inDerivedData.add(name);
   }
 
-  #checkRowid<Info extends { readonly lastInsertRowid: number | bigint }>(info: Info): Info {
-    if (Number(info.lastInsertRowid) < MAX_ROWID) return info;
+  #checkRowids(prepared: PreparedSql): void {
+    let probe = this.#rowidProbes.get(prepared);
+    if (probe === undefined) {
+      const table = writtenTable(prepared.outline);
+      const hasRowids = this.#own("SELECT 1 FROM pragma_table_list(?) WHERE type = 'table' AND NOT wr").get(table);
+      probe = hasRowids ? this.db.prepare(`SELECT 1 FROM "${table}" WHERE _rowid_ > ${MAX_ROWID}`) : null;
+      this.#rowidProbes.set(prepared, probe);
+    }
+    if (probe?.get() === undefined) return;
     const text = 'a rowid near 2^63 was rejected, because later ones would be random: use WITHOUT ROWID for such keys';
     this.#commandFailure = new GraftError('INVALID_VALUE', text);
     throw this.#commandFailure;
   }
 
   #assertNothingTemporary(): void {
-    const names = "SELECT name FROM sqlite_temp_schema WHERE name != 'graft_command' AND name NOT GLOB 'sqlite_*'";
+    const names = "SELECT name FROM sqlite_temp_schema WHERE name != 'graft_command' AND name NOT GLOB 'sqlite_stat*'";
     const name = this.#own(names).pluck().get();
     if (name === undefined) return;
     throw new GraftError('INVALID_VALUE', `${name} is temporary, and a restart would lose it: drop it before the end`);
+  }
+
+  /** A new index could otherwise make every insert into another table fail, long after its migration has succeeded. */
+  #assertPresentUsable(): void {
+    const texts = this.#own("SELECT sql FROM sqlite_schema WHERE sql NOT NULL AND type != 'view'").pluck().all();
+    this.#inspectSchema();
+    for (const text of texts) this.#functions.assertUsableIn(String(text));
   }
 
   #inspectSchema(): void {
@@ -220,7 +242,13 @@ export class SqliteWriter implements SqlExecutor {
     this.#schemaIsolation = mustIsolate ? 'ownTransaction' : undefined;
     this.#functions.inDerivedData.clear();
     for (const name of outlines.flatMap(functionsInDerivedData)) this.#functions.inDerivedData.add(name);
+  }
+
+  /** A rollback leaves the statistics of ANALYZE loaded, and query plans would then differ from those after a restart. */
+  #reloadSchema(): void {
+    this.db.exec('PRAGMA writable_schema = RESET');
     this.#statements.clear();
+    this.#inspectSchema();
     this.#hasChangedSchema = false;
   }
 

@@ -1,5 +1,6 @@
 // What SqliteStateMachine promises about commands, migrations and reads.
 import { expect, vi } from 'vitest';
+import { managedDatabaseOf } from '../../src/replica/persistent/managed-database.js';
 import { Database } from './example-copy.js';
 import { drain, insert, migration, NOW, type Rule } from './machines.js';
 
@@ -16,13 +17,19 @@ export const COMMAND_RULES: readonly Rule[] = [
       ['assertReplicable(outline, this.#place);', ''],
       ['needsOwnTransaction && !this.#isIsolated', 'false'],
       ['this.#assertNothingTemporary();', ';'],
-      ['Number(info.lastInsertRowid) < MAX_ROWID', 'true'],
+      ['probe?.get() === void 0', 'true'],
       ['isThenable(result)', 'false'],
     ],
     async check({ filled }) {
       const machine = await filled('a', 1);
       machine.commit('fts', ["CREATE VIRTUAL TABLE words USING fts5(word, content='')"]);
+      machine.commit('tree', [
+        'CREATE VIRTUAL TABLE boxes USING rtree(id, x, y)',
+        'INSERT INTO boxes VALUES (1, 0, 1), (2, 0, 1)',
+      ]);
       const statements = [
+        'DELETE FROM boxes WHERE id = (SELECT id FROM boxes WHERE x >= 0 LIMIT 1)',
+        ['UPDATE "Numbers" SET value = ? WHERE value = 3', String(2n ** 63n - 1n)],
         ...['nonsense', '', 'SELECT 1; SELECT 2', 'SELECT * FROM missing', "SELECT json('{')", 'SELECT zeroblob(3e9)'],
         ...[['SELECT ?', true], ['SELECT ?'], ['SELECT :name', {}], [7], insert("'text'"), insert(2n ** 63n - 1n)],
         ...['/* ; */ ; commit', 'END', 'ROLLBACK', 'RELEASE graft_command', 'VACUUM', "ATTACH ':memory:' AS other"],
@@ -99,7 +106,10 @@ export const COMMAND_RULES: readonly Rule[] = [
   },
   {
     title: 'the present never gets into an index or a generated column, also after a restart',
-    mutants: [['this.inDerivedData.has(name)', 'false']],
+    mutants: [
+      ['if (present.length > 0) this.#assertNotDerived(name);', ''],
+      ['this.#assertPresentUsable();', ''],
+    ],
     async check({ filled }) {
       const machine = await filled('a', 1);
       const rejected = text("cannot take 'now'");
@@ -110,6 +120,7 @@ export const COMMAND_RULES: readonly Rule[] = [
       await machine.open();
       const add = (value) => [`INSERT INTO events (at) VALUES (${value})`];
       expect(machine.outcomes(add("'now'"), add('CURRENT_TIMESTAMP'))).toEqual([rejected, 1]);
+      expect(machine.outcomes(['CREATE INDEX hours ON numbers (time(value))'])).toEqual([rejected]);
     },
   },
   {
@@ -160,6 +171,38 @@ export const COMMAND_RULES: readonly Rule[] = [
       );
       expect(outcomes).toEqual([text('migrations[0] has failed'), undefined, undefined, text('differs')]);
       expect(machine.values()).toEqual([1, 2, 3]);
+    },
+  },
+  {
+    title: 'a migration that has failed is proposed again only after a backoff, whoever has proposed it',
+    mutants: [['throw failure.error', '']],
+    async check({ create }) {
+      expect(() => create('a', { migrations: ['SELECT 1;\r\n-- migrate:down\r\nDROP TABLE t'] })).toThrow('"down"');
+      const machine = create('a', { schema: 'PRAGMA cache_size = 10', migrations: ['nonsense'] });
+      const { missingMigrations } = managedDatabaseOf(machine);
+      await machine.open();
+      machine.outcomes(migration(0, 'the draft of another instance'));
+      expect(missingMigrations()).toHaveLength(1);
+      machine.outcomes(migration(0, 'nonsense'));
+      expect(missingMigrations).toThrow('syntax error');
+      machine.nowMs = 10_000;
+      expect(missingMigrations()).toHaveLength(1);
+    },
+  },
+  {
+    title: 'statistics that were rolled back or deleted do not affect query plans',
+    mutants: [['this.db.exec("PRAGMA writable_schema = RESET");', '']],
+    async check({ filled }) {
+      const machine = await filled('a', 1);
+      const rows = Array.from({ length: 50 }, (_, at) => `(${at}, 0)`);
+      const table = `CREATE TABLE t (a, b); CREATE INDEX a ON t (a); CREATE INDEX b ON t (b); ANALYZE; INSERT INTO t VALUES ${rows}`;
+      const plan = () =>
+        machine.sql('EXPLAIN QUERY PLAN SELECT * FROM t WHERE a = ? AND b = ?').bind(1, 0).get().detail;
+      const [, before] = machine.outcomes(migration(0, table), plan);
+      expect(before).toContain('USING INDEX');
+      expect(machine.outcomes(['ANALYZE', 'reject'], plan)[1]).toBe(before);
+      expect(machine.outcomes(['ANALYZE'], plan)[1]).not.toBe(before);
+      expect(machine.outcomes(['DELETE FROM sqlite_stat1', 'DELETE FROM sqlite_stat4'], plan)[1]).toBe(before);
     },
   },
   {

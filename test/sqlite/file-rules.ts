@@ -46,6 +46,9 @@ export const FILE_RULES: readonly Rule[] = [
     async check({ filled, folder, scratchOf }) {
       for (const bytes of [1e5, 1e6]) {
         const machine = await filled(`${bytes}`, 1, bytes);
+        // This column fails for the existing row, which must neither prevent a snapshot nor hide the corruption.
+        machine.commit('next', ["ALTER TABLE numbers ADD field TEXT AS (('{' || value) ->> 'a')"]);
+        await drain(machine.snapshot());
         await machine.close();
         const file = openSync(join(folder, `${bytes}/state.db`), 'r+');
         writeSync(file, Buffer.alloc(4_096), 0, 4_096, 10 * 4_096);

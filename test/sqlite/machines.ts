@@ -28,6 +28,7 @@ export function loadMachine(...edits: Edit[]) {
 
   class Numbers extends SqliteStateMachine {
     index = 0;
+    nowMs = 0;
 
     execute(command) {
       if (typeof command === 'function') return command();
@@ -75,7 +76,10 @@ export function loadMachine(...edits: Edit[]) {
     const machine = new Numbers({ folderOf: (id: string) => join(folder, name ?? id), ...options });
     // A replica or the simulator replaces this owner.
     managedDatabaseOf(machine).attach({
-      clock: { setTimer: (_ms, fire) => timers.add(fire) && { cancel: () => timers.delete(fire) } },
+      clock: {
+        nowMs: () => machine.nowMs,
+        setTimer: (_ms, fire) => timers.add(fire) && { cancel: () => timers.delete(fire) },
+      },
       position: { proposer: 7, bookmarkBefore: () => 'before', bookmarkAfter: () => 'after' },
     });
     machines.push(machine);

@@ -26,7 +26,7 @@ export interface CommandPosition {
 }
 
 export interface DatabaseOwner {
-  readonly clock: Pick<Clock, 'setTimer'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
   readonly position: CommandPosition;
 }
 
@@ -36,7 +36,7 @@ export interface ManagedDatabase {
   readonly hasMigrations: boolean;
   /** Called before `open`. The simulator's log has only the user's commands, so its databases are created migrated. */
   attach(owner: DatabaseOwner | 'simulator'): void;
-  /** @throws GraftError `INVALID_OPTION` if the database has had other migrations. */
+  /** @throws GraftError `INVALID_OPTION` if the database has had other migrations, or the next one has just failed. */
   missingMigrations(): readonly Migration[];
   /** The size of the database, which a snapshot needs again on the same disk. */
   bytes(): number;

@@ -1,10 +1,8 @@
 import { GraftError } from '../../base/errors.js';
-import type { Clock } from '../../runtime/clock.js';
 import { untilAborted } from '../../runtime/timeouts.js';
 import { encodeMigration, type Migration } from './managed-database.js';
 
 interface MigrationGateDeps {
-  readonly clock: Pick<Clock, 'nowMs'>;
   /** A linearizable read. */
   readMissing(): Promise<readonly Migration[]>;
   propose(command: Uint8Array): Promise<unknown>;
@@ -12,8 +10,6 @@ interface MigrationGateDeps {
 
 /** The limit for the calls that wait, and what each counts besides its command. */
 const WAITING = { maxBytes: 32 * 1_048_576, callBytes: 256 } as const;
-/** Every attempt blocks all replicas, so a migration that has failed is not repeated for each call. */
-const BACKOFF = { minMs: 10_000, durations: 10 } as const;
 
 /**
  * Holds back a replica's first calls until the cluster has applied this instance's migrations. Doing that in `start()` would
@@ -24,7 +20,6 @@ export class MigrationGate {
   readonly #deps: MigrationGateDeps;
   readonly #waiting: { run(): void; reject(error: unknown): void }[] = [];
   #waitingBytes = 0;
-  #failure: { readonly error: unknown; readonly untilMs: number } | undefined;
 
   constructor(deps: MigrationGateDeps) {
     this.#deps = deps;
@@ -33,7 +28,6 @@ export class MigrationGate {
   /** Makes the calls in their order once the gate opens. `call` must not throw, and must check `signal` itself. */
   async pass<Result>(call: () => Promise<Result>, bytes: number, signal: AbortSignal | undefined): Promise<Result> {
     signal?.throwIfAborted();
-    if (this.#failure !== undefined && this.#deps.clock.nowMs() < this.#failure.untilMs) throw this.#failure.error;
     if (this.#waitingBytes >= WAITING.maxBytes) throw stillMigrating();
     this.#waitingBytes += bytes + WAITING.callBytes;
     const result = new Promise<Result>((resolve, reject) => this.#waiting.push({ run: () => resolve(call()), reject }));
@@ -42,22 +36,15 @@ export class MigrationGate {
   }
 
   async #migrate(): Promise<void> {
-    const { clock, propose, readMissing } = this.#deps;
-    let startMs = clock.nowMs();
+    const { propose, readMissing } = this.#deps;
     try {
-      for (const migration of await readMissing()) {
-        startMs = clock.nowMs();
-        await propose(encodeMigration(migration));
-      }
+      for (const migration of await readMissing()) await propose(encodeMigration(migration));
       this.isOpen = true;
       for (const { run } of this.#waiting.splice(0)) run();
     } catch (cause) {
       const code = cause instanceof GraftError ? cause.code : undefined;
       // Whatever has become of the migration, the commands that wait for it were not sent.
       const error = code === 'OUTCOME_UNKNOWN' || code === 'NO_ANSWER' ? stillMigrating(cause) : cause;
-      const nowMs = clock.nowMs();
-      const untilMs = nowMs + Math.max(BACKOFF.minMs, BACKOFF.durations * (nowMs - startMs));
-      if (code === 'INVALID_OPTION') this.#failure = { error, untilMs };
       for (const { reject } of this.#waiting.splice(0)) reject(error);
     }
     this.#waitingBytes = 0;

@@ -14,7 +14,7 @@ const BY_ORIGIN = {
   Kubernetes: 'LeaseDuration OnDelete OrderedReady emptyDir preStop volumeClaimTemplates',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
   'Go graft, croner and SQL': 'BIGINT Cron Cron() CurrentState GrantVote',
-  SQLite: `ATTACH BEGIN COMMIT CURRENT_TIMESTAMP RAISE() ROLLBACK SQLITE_TMPDIR VACUUM datetime() dbstat graft_migrations last_insert_rowid()
+  SQLite: `ATTACH BEGIN COMMIT CURRENT_TIMESTAMP RAISE() REINDEX ROLLBACK SQLITE_TMPDIR VACUUM datetime() dbstat graft_migrations last_insert_rowid()
     localtime now randomblob() sqlite_version() state.db unhex() unixepoch() utc`,
   'units and time zones': 'EST GiB KiB MiB UTC',
   'examples and placeholders': `DIR.SUFFIX FILE.RANDOM.part SCHEDULE _ a.old acme.com applyBatch applyBatch() attempts b c com handle

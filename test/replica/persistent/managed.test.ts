@@ -1,6 +1,7 @@
 // What a replica does for the SQLite machine, with a ledger in its place, on the simulated clock.
 import { expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
+import { Replica } from '../../../src/host/index.js';
 import { DatabaseSpace } from '../../../src/replica/persistent/database-space.js';
 import {
   encodeMigration,
@@ -9,11 +10,13 @@ import {
   withMigrations,
 } from '../../../src/replica/persistent/managed-database.js';
 import { MigrationGate } from '../../../src/replica/persistent/migration-gate.js';
+import { SimulatedHostStorage, seededRng } from '../../../src/testing/index.js';
+import { Hosts } from '../../host/hosts.js';
 import { Cluster, codeOf } from '../members/cluster.js';
-import { diskFull, Ledger, memberWith } from './ledger.js';
+import { diskFull, fileIn, Ledger, memberWith } from './ledger.js';
 
-function ledgerOfSize(bytes: number) {
-  const ledger = new Ledger();
+function ledgerOfSize(bytes: number, file = undefined) {
+  const ledger = new Ledger(file);
   manageDatabase(ledger, { attach: () => undefined, bytes: () => bytes, freeBytes: async () => Infinity });
   return ledger;
 }
@@ -82,17 +85,40 @@ test("a user's command cannot pass for a migration", () => {
   expect(() => codec.encode(bytes)).toThrow('begins like an encoded migration');
 });
 
-test('calls wait for the migrations in order and within a limit, and a rejected migration is retried after a backoff', async () => {
-  let nowMs = 0;
+test('calls wait for the migrations in order and within a limit, and never end as unknown because of one', async () => {
   const [failures, calls] = [['OUTCOME_UNKNOWN', 'INVALID_OPTION'], []];
   const gate = new MigrationGate({
-    clock: { nowMs: () => nowMs },
     readMissing: async () => [{ position: 0, sql: '' }],
     propose: async () => failures.length > 0 && Promise.reject(new GraftError(failures.shift(), 'failed')),
   });
   const call = (bytes, signal) => codeOf(gate.pass(async () => calls.push(bytes), bytes, signal));
-  expect([await call(0), await call(0), await call(0)]).toEqual(['BUSY', 'INVALID_OPTION', 'INVALID_OPTION']);
-  nowMs = 10_000;
+  expect([await call(0), await call(0)]).toEqual(['BUSY', 'INVALID_OPTION']);
   const outcomes = await Promise.all([call(1, new AbortController().signal), call(2 ** 25), call(3)]);
   expect([outcomes, calls, gate.isOpen]).toEqual([['done', 'done', 'BUSY'], [1, 2 ** 25], true]);
+});
+
+test("cleaning a host's log keeps the entries that an absent host needs of a large database", async () => {
+  const [files, machines] = [new Map(), new Map()];
+  const start = (options, name) => {
+    machines.set(`${options.id} ${name}`, ledgerOfSize(name === 'large' ? 1e9 : 1, fileIn(files)));
+    return Replica.start({ ...options, machine: machines.get(`${options.id} ${name}`) });
+  };
+  const hosts = new Hosts(['a', 'b', 'c'], { start });
+  for (const [seed, id] of hosts.voters.entries()) {
+    const cleaning = { snapshotBytes: 4_096, slackBytes: 4_096 };
+    hosts.disks.set(id, new SimulatedHostStorage({ owner: { cluster: 'shop', id }, rng: seededRng(seed), cleaning }));
+  }
+  await hosts.settle(Promise.all(hosts.voters.map((id) => hosts.start(id))));
+  const write = async (name, count) => {
+    const group = await hosts.settle(hosts.host('a').open(name));
+    for (let at = 0; at < count; at++) await hosts.settle(group.propose('x'.repeat(5_000)));
+  };
+  for (const name of ['large', 'busy']) await write(name, 1);
+  await hosts.untilResting();
+  hosts.kill('c');
+  await write('large', 15);
+  await write('busy', 30);
+  await hosts.start('c');
+  await hosts.until(() => machines.get('c large').rows.length === 16 && machines.get('c busy').rows.length === 31);
+  expect(['c large', 'c busy'].map((name) => machines.get(name).count('restore'))).toEqual([0, 1]);
 });
