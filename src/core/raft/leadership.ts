@@ -3,6 +3,7 @@ import type { Message } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { decodeCandidate, isVoterOf } from './candidate.js';
 import type { RaftState } from './raft-state.js';
+import { allowsElection, StallProbe } from './stall-probe.js';
 import type { Succession } from './succession.js';
 
 /** A leadership transfer that waits until a successor has the whole log. Concurrent requests share one. */
@@ -15,6 +16,8 @@ interface PendingTransfer {
   readonly expiresAtMs: number;
   /** Whether leadership ends even if no successor catches up. */
   mustStepDown: boolean;
+  /** When the newest empty entry was appended to test the disk of a named successor. */
+  probedAtMs?: number;
 }
 
 /**
@@ -37,6 +40,8 @@ export class RaftLeadership {
   /** Set when a candidate was rejected for lacking entries. Then this replica may be the only one that can win. */
   #isNeeded = false;
   #transfer: PendingTransfer | undefined;
+  /** Set from the first stall of a leader's disk until that leadership ends. */
+  #stallProbe: StallProbe | undefined;
 
   constructor(state: RaftState, succession: Succession) {
     this.#state = state;
@@ -48,17 +53,17 @@ export class RaftLeadership {
   }
 
   nextDeadlineMs({ nowMs }: Instant): number {
-    if (this.#transfer === undefined) return Number.POSITIVE_INFINITY;
+    const probeAtMs = this.#stallProbe?.nextDeadlineMs ?? Number.POSITIVE_INFINITY;
+    if (this.#transfer === undefined) return probeAtMs;
     const { preferredUntilMs, expiresAtMs } = this.#transfer;
-    return nowMs < preferredUntilMs ? preferredUntilMs : expiresAtMs;
+    return Math.min(probeAtMs, nowMs < preferredUntilMs ? preferredUntilMs : expiresAtMs);
   }
 
   // ---------------------------------------------------------------- inputs
 
   transfer(to: NodeId | undefined, at: Instant): void {
-    if (this.#holdTransfer(to, at) === undefined || to === undefined || !this.isCaughtUp(to)) return;
-    // In an idle cluster, a successor whose disk has failed has the whole log, but could not persist its term.
-    this.#state.stepReplicator({ kind: 'propose', payloads: [new Uint8Array()], nowMs: at.nowMs }, at);
+    const transfer = this.#holdTransfer(to, at);
+    if (transfer !== undefined && to !== undefined) this.#probeSuccessor(transfer, at);
   }
 
   stepDown({ nowMs, wallMs }: Instant): void {
@@ -88,8 +93,14 @@ export class RaftLeadership {
 
   /** Runs after every input. */
   advance(at: Instant): void {
+    const state = this.#state;
+    if (state.leadsSinceMs !== undefined) {
+      if (state.replicator?.isDiskStalled) this.#stallProbe ??= new StallProbe(state);
+      this.#stallProbe?.advance(at);
+    }
     if (this.#transfer !== undefined) this.#advanceTransfer(this.#transfer, at);
     this.#syncCanLead(at);
+    if (state.leadsSinceMs === undefined) this.#stallProbe = undefined;
   }
 
   // ---------------------------------------------------------------- who may lead
@@ -98,15 +109,16 @@ export class RaftLeadership {
    * A replica does not campaign, and a leader hands over, if:
    *
    * - its log is closed after a failed write, since it could use an index twice in one term (rule 18);
-   * - its disk is stalled, since it would apply nothing;
+   * - its disk is stalled, since it would apply nothing. A leader stays while the others could not elect a successor;
    * - it is not a voter (rule 36, everybody answers);
    * - it was recovered, and its old cluster may still work (rule 43, recovery);
    * - its work has failed. It then still leads for as long as a successor needs its entries (rule 25, transfer).
    */
   #syncCanLead({ nowMs, wallMs }: Instant): void {
     const replicator = this.#state.replicator;
-    const isLogFit =
-      replicator?.configuration.isVoter === true && !replicator.isDiskStalled && !this.#succession.isYielding;
+    const staysDespiteStall = this.#state.leadsSinceMs !== undefined && this.#stallProbe?.shouldHandOver() === false;
+    const isDiskFit = replicator?.isDiskStalled === false || staysDespiteStall;
+    const isLogFit = replicator?.configuration.isVoter === true && isDiskFit && !this.#succession.isYielding;
     const canLead = isLogFit && (this.#canWork || this.#isNeeded || this.#transfer !== undefined);
     if (canLead === this.#canLead) return;
     this.#canLead = canLead;
@@ -152,6 +164,17 @@ export class RaftLeadership {
     return this.#transfer;
   }
 
+  /** A successor whose disk has failed or is slow may have the whole log, but could not persist its term in time. */
+  #probeSuccessor(transfer: PendingTransfer, at: Instant): void {
+    transfer.probedAtMs = at.nowMs;
+    this.#state.stepReplicator({ kind: 'propose', payloads: [new Uint8Array()], nowMs: at.nowMs }, at);
+  }
+
+  protected isProbeLate({ probedAtMs, mustStepDown }: PendingTransfer, nowMs: number): boolean {
+    if (probedAtMs === undefined || mustStepDown || !this.#canWork) return false;
+    return !allowsElection(nowMs - probedAtMs, this.#state.elector.settings.timings);
+  }
+
   #advanceTransfer(transfer: PendingTransfer, at: Instant): void {
     const { elector } = this.#state;
     const { nowMs, wallMs } = at;
@@ -160,7 +183,12 @@ export class RaftLeadership {
       return;
     }
     const considered = nowMs < transfer.preferredUntilMs ? transfer.preferred : transfer.successors;
-    const to = considered.find((voter) => this.isCaughtUp(voter) && elector.mayHandOver(voter));
+    let to = considered.find((voter) => this.isCaughtUp(voter) && elector.mayHandOver(voter));
+    if (to !== undefined && this.isProbeLate(transfer, nowMs)) {
+      // It may only have had a backlog, so it gets another chance.
+      this.#probeSuccessor(transfer, at);
+      to = undefined;
+    }
     if (to === undefined && nowMs < transfer.expiresAtMs) return;
     this.#transfer = undefined;
     // A leader whose work has failed hands over with a reason of its own, but always to the best successor.

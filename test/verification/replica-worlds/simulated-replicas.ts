@@ -42,6 +42,8 @@ export interface SimulatedReplica {
   isDiskFull: boolean;
   /** While true, no write of this machine ends. */
   isDiskHanging: boolean;
+  /** How long each sync of this machine takes. */
+  syncMs?: number;
 }
 
 const VOTERS = ['a', 'b', 'c'];
@@ -107,6 +109,8 @@ export class SimulatedReplicas extends StoryWorld {
         passage: async (step, land) => {
           const machine = this.replicas.find((each) => each.id === id);
           while (machine?.isDiskHanging) await new Promise<void>((resolve) => this.clock.setTimer(10, resolve));
+          if (machine?.syncMs && step.startsWith('sync'))
+            await new Promise<void>((resolve) => this.clock.setTimer(machine.syncMs, resolve));
           await Promise.resolve();
           if (machine?.isDiskFull && step !== 'close') throw new Error('no space left');
           land();

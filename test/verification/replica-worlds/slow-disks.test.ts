@@ -1,0 +1,98 @@
+// Rule 25, transfer: a leader with a stalled disk hands over only if the others can elect a successor.
+import { afterEach, expect, test, vi } from 'vitest';
+import { StallProbe } from '../../../src/core/raft/stall-probe.js';
+import { SimulatedReplicas } from './simulated-replicas.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** @param syncMs the duration of a sync on each machine, the leader's first. */
+async function withDisks(...syncMs: number[]) {
+  const world = await SimulatedReplicas.start({ timeoutMs: 15_000 });
+  const { leader } = world;
+  const followers = world.replicas.filter((machine) => machine !== leader);
+  await world.settled(leader.replica.propose('before'));
+  await world.clock.advance(100);
+  for (const [at, machine] of [leader, ...followers].entries()) machine.syncMs = syncMs[at];
+  return { world, leader, followers, term: leader.replica.election.term };
+}
+
+/** Writes and reads through every replica for a while. Resolves with the error codes. */
+async function failuresUnderLoad(world: SimulatedReplicas): Promise<string[]> {
+  const codes: string[] = [];
+  const calls: Promise<unknown>[] = [];
+  for (let round = 0; round < 30; round++) {
+    const { replica } = world.replicas[round % 3];
+    for (const call of [replica.propose('load'), replica.read(() => 0)])
+      calls.push(call.catch(({ code }) => codes.push(code)));
+    await world.clock.advance(430);
+  }
+  await world.settled(Promise.all(calls));
+  return codes;
+}
+
+test.each([
+  [1_200, 1_200, 1_200],
+  [3_000, 1_100, 1_700],
+  [1_500, 600, 600],
+  [1_500, 0, 1_400],
+])('with syncs of %i ms on the leader, and %i and %i ms on the others, it stays and serves', async (...syncMs) => {
+  const { world, leader, term } = await withDisks(...syncMs);
+  expect(await failuresUnderLoad(world)).toEqual([]);
+  expect([world.leader?.id, leader.replica.election.term]).toEqual([leader.id, term]);
+});
+
+test('mutant: if every stalled leader hands over, slow disks leave no leader', async () => {
+  vi.spyOn(StallProbe.prototype, 'shouldHandOver').mockReturnValue(true);
+  const { world } = await withDisks(1_200, 1_200, 1_200);
+  expect(await failuresUnderLoad(world)).toContain('NO_LEADER');
+});
+
+test.each([0, 200])('a single slow leader hands over to followers that sync in %i ms', async (syncMs) => {
+  const { world, followers } = await withDisks(1_500, syncMs, syncMs);
+  expect(await failuresUnderLoad(world)).toEqual([]);
+  expect(followers.map(({ id }) => id)).toContain(world.leader?.id);
+});
+
+test('mutant: if no stalled leader hands over, one with a hung disk leads and applies nothing', async () => {
+  vi.spyOn(StallProbe.prototype, 'shouldHandOver').mockReturnValue(false);
+  const { world, leader, followers } = await withDisks(0, 0, 0);
+  leader.isDiskHanging = true;
+  await world.settled(followers[0].replica.propose('hangs'));
+  await world.clock.advance(5_000);
+  expect([world.leader?.id, leader.tally.commands]).toEqual([leader.id, 1]);
+});
+
+test('a hung leader hands over once the other disks have recovered, without another write', async () => {
+  const { world, leader, followers } = await withDisks(0, 1_200, 1_200);
+  leader.isDiskHanging = true;
+  await world.settled(followers[0].replica.propose('hangs'));
+  await world.clock.advance(3_000);
+  expect(world.leader?.id).toBe(leader.id);
+  for (const follower of followers) follower.syncMs = 0;
+  await world.until(() => followers.includes(world.leader));
+});
+
+test('a hung leader beside slow followers steps down after 16 probes', async () => {
+  const { world, leader, followers } = await withDisks(0, 400, 400);
+  const { election } = leader.replica;
+  leader.isDiskHanging = true;
+  await world.settled(followers[0].replica.propose('hangs'));
+  const { lastIndex } = election.status().replica;
+  await world.clock.advanceUntil(() => !election.isLeader(), 60_000);
+  expect(election.status().replica.lastIndex).toBe(lastIndex + 16);
+});
+
+test('a slow leader stays while the quorum needs its disk', async () => {
+  const { world, leader, followers, term } = await withDisks(1_500, 0, 0);
+  followers[1].clock.kill();
+  await world.settled(leader.replica.propose('slow'));
+  expect([world.leader?.id, leader.replica.election.term]).toEqual([leader.id, term]);
+});
+
+test('probes do not keep the slow disks of an idle cluster busy', async () => {
+  const { world, leader } = await withDisks(3_000, 1_200, 1_200);
+  const { lastIndex } = leader.replica.election.status().replica;
+  await world.settled(leader.replica.propose('slow'));
+  await world.clock.advance(20_000);
+  expect(leader.replica.election.status().replica.lastIndex).toBe(lastIndex + 2);
+});
