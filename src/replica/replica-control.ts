@@ -40,6 +40,8 @@ export class ReplicaControl {
   #seenList: unknown;
   #seenSleep: unknown;
   #seenFlags = 0;
+  #mayLead = true;
+  #hasHandedOver = false;
 
   constructor(shell: ControlledShell, clock: Clock) {
     this.shell = shell;
@@ -235,9 +237,11 @@ export class ReplicaControl {
     await this.shell.transfer(this.shell.term, to);
   }
 
-  /** Gives up leadership, and never campaigns again. The replica goes on voting. */
-  stopLeading(): void {
-    this.shell.eligibility.setAvailable(false);
+  /** While it may not lead, the replica gives up leadership and does not campaign. It goes on voting. */
+  setMayLead(mayLead: boolean): void {
+    if (mayLead === this.#mayLead) return;
+    this.#mayLead = mayLead;
+    this.shell.eligibility.setAvailable(mayLead && !this.#hasHandedOver);
   }
 
   /** Stops the work under `lead()` for good, and waits up to `drainTimeoutMs` for it. */
@@ -245,10 +249,14 @@ export class ReplicaControl {
     return this.shell.leaderTasks.stop(reason, undefined);
   }
 
-  /** Like {@link stopLeading}, but only if a successor is reachable, and it waits for the transfer. */
+  /** If a successor is reachable, gives up leadership for good, and waits for the transfer. */
   async handOver(isReachable: (id: NodeId) => boolean): Promise<void> {
     const { elector, leadershipTransfer, term } = this.shell;
-    if (elector.heirs().some(isReachable)) await leadershipTransfer.stepDown(term, () => this.stopLeading());
+    if (!elector.heirs().some(isReachable)) return;
+    await leadershipTransfer.stepDown(term, () => {
+      this.#hasHandedOver = true;
+      this.setMayLead(false);
+    });
   }
 
   /** Closes the election without a transfer, where no successor could take over. Work under `lead()` is aborted. */
