@@ -105,7 +105,7 @@ test("cleaning a host's log keeps the entries that an absent host needs of a lar
   };
   const hosts = new Hosts(['a', 'b', 'c'], { start });
   for (const [seed, id] of hosts.voters.entries()) {
-    const cleaning = { snapshotBytes: 4_096, slackBytes: 4_096 };
+    const cleaning = { snapshotBytes: 4_096, afterBytes: 4_096 };
     hosts.disks.set(id, new SimulatedHostStorage({ owner: { cluster: 'shop', id }, rng: seededRng(seed), cleaning }));
   }
   await hosts.settle(Promise.all(hosts.voters.map((id) => hosts.start(id))));
@@ -118,6 +118,8 @@ test("cleaning a host's log keeps the entries that an absent host needs of a lar
   hosts.kill('c');
   await write('large', 15);
   await write('busy', 30);
+  const endMs = hosts.clock.nowMs() + 5_000;
+  await hosts.until(() => hosts.clock.nowMs() >= endMs);
   await hosts.start('c');
   await hosts.until(() => machines.get('c large').rows.length === 16 && machines.get('c busy').rows.length === 31);
   expect(['c large', 'c busy'].map((name) => machines.get(name).count('restore'))).toEqual([0, 1]);
