@@ -34,17 +34,17 @@ serveWrites(port, real.includes('proposals') ? proposeEach : batchingProposer())
 
 /** The map's codec and state machine are not exported, so this intercepts the call that would start its replica. */
 async function partsOfMap() {
-  const { start } = Replica;
+  const { startMap } = Replica;
   try {
     return await new Promise((resolve, reject) => {
-      Replica.start = ({ codec, machine }) => {
+      Replica.startMap = ({ codec, machine }) => {
         resolve({ codec, machine });
         throw new Error('intercepted');
       };
-      ReplicatedMap.start(options).then(() => reject(new Error('the map did not call Replica.start')), reject);
+      ReplicatedMap.start(options).then(() => reject(new Error('the map did not call Replica.startMap')), reject);
     });
   } finally {
-    Replica.start = start;
+    Replica.startMap = startMap;
   }
 }
 

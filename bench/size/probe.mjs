@@ -52,11 +52,14 @@ class Meter {
 
 let replica;
 let meter;
-const start = Replica.start.bind(Replica);
-Replica.start = async (options) => {
+// Up to release 0.4, a map starts its replica with the public method.
+const method = 'startMap' in Replica ? 'startMap' : 'start';
+const start = Replica[method].bind(Replica);
+Replica[method] = async (...args) => {
   meter = new Meter();
-  replica = await start(options);
-  return replica;
+  const started = await start(...args);
+  replica = started.replica ?? started;
+  return started;
 };
 
 const CALLS = {

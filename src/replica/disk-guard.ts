@@ -24,6 +24,8 @@ export interface Guard {
   readonly isPaused: boolean;
   /** On a shared disk, the unapplied bytes of other replicas that cannot commit. The disk has measured them already. */
   readonly stalledBytes?: number;
+  /** On a shared disk, whether the pending commands of all replicas exceed the room for them. */
+  readonly isOverbooked?: boolean;
   checkIfGrown(): void;
   /** Whether a snapshot of this size from the leader has to be ignored. */
   refusesSnapshot?(bytes: number): boolean;

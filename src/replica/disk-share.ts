@@ -4,7 +4,7 @@ import type { CopySize } from '../core/replication/cleaning.js';
 import { type DiskVerdict, SHORTAGE } from '../core/replication/disk-budget.js';
 import { within } from '../runtime/timeouts.js';
 import { awaitFollowers, type Backlog, type Guard } from './disk-guard.js';
-import { type DiskSpaceDeps, disksFull, HandOver, type ReplicaSpace, RUNBOOK, usageStatus } from './disk-space.js';
+import { type DiskSpaceDeps, HandOver, type ReplicaSpace, RUNBOOK, usageStatus } from './disk-space.js';
 import type { ReplicaLimits } from './limits.js';
 import { toGraftError } from './replica-log.js';
 import { BACKOFF_MS } from './snapshots.js';
@@ -148,16 +148,13 @@ export class DiskShare implements ReplicaSpace, Guard {
     await this.#disk.withRoom(size, takeIfRunning, () => Promise.resolve());
   }
 
-  refusal(): GraftError | undefined {
-    if (this.sizedState === undefined && this.shortage !== SHORTAGE.none) return disksFull('BUSY');
+  get isOverbooked(): boolean {
     // Accepted commands are applied even if the disk is full by then, and each of many replicas stays below its own limit.
     const maxBytes = 2 * (this.budget?.burstBytes ?? Infinity);
     const excessBytes = this.#deps.limits.pending.bytes - maxBytes;
-    if (excessBytes <= 0) return undefined;
+    if (excessBytes <= 0) return false;
     // Stalled commands may still be applied, so only a bounded amount of them is left out.
-    if (excessBytes <= Math.min(2 * maxBytes, this.#disk.stalls.bytesBeside(this, 'pendingBytes'))) return undefined;
-    const text = 'the write was not applied, because more writes are pending than the disk has room for';
-    return new GraftError('BUSY', `${text}: try again, or enlarge the disk (${RUNBOOK})`);
+    return excessBytes > Math.min(2 * maxBytes, this.#disk.stalls.bytesBeside(this, 'pendingBytes'));
   }
 
   start(): void {

@@ -1,4 +1,3 @@
-import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { ReplicaStatus } from '../base/states.js';
 import { type DiskVerdict, quorumShortage, SHORTAGE } from '../core/replication/disk-budget.js';
@@ -66,11 +65,6 @@ export class DiskSpace {
 
   get status(): Pick<ReplicaStatus, 'diskUsage'> {
     return usageStatus(this.guard.budget);
-  }
-
-  /** Returns the error for a command of unknown effect, if there is no room for it. */
-  refusal(): GraftError | undefined {
-    return this.guard.sizedState !== undefined || this.shortage === SHORTAGE.none ? undefined : disksFull('BUSY');
   }
 
   start(): void {
@@ -189,13 +183,4 @@ export function usageStatus(budget: DiskVerdict | undefined): Pick<ReplicaStatus
 
 function usageOf({ neededBytes, usableBytes }: DiskVerdict): number {
   return neededBytes / usableBytes;
-}
-
-/** Creates the error for a write that was refused for lack of disk space. */
-export function disksFull(code: 'BUSY' | 'MAP_FULL'): GraftError {
-  const advice = `${code === 'MAP_FULL' ? 'delete keys, ' : ''}free space or enlarge the disks, and try again (${RUNBOOK})`;
-  return new GraftError(
-    code,
-    `the write was not applied, because no majority of voters has disk space for it: ${advice}`,
-  );
 }

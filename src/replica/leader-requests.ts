@@ -5,7 +5,6 @@ import type { Proposal, ReadRequest, RequestId } from '../core/replication/messa
 import type { Clock, Timer } from '../runtime/clock.js';
 import type { ApplyQueue } from './apply-queue.js';
 import { Callers } from './callers.js';
-import type { ReplicaLimits } from './limits.js';
 import type { ReplicaConditions } from './policy.js';
 import type { ReplicaChannel } from './replica-channel.js';
 
@@ -19,7 +18,6 @@ export interface RequestDeps {
   readonly origin: Incarnation;
   readonly timeoutMs: number;
   readonly environment: ReplicaConditions;
-  readonly limits: Pick<ReplicaLimits, 'pending' | 'unapplied'>;
 }
 
 /** The result of one attempt to get a request to the leader. An error is the reason for rejecting the request. */

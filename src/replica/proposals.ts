@@ -2,30 +2,27 @@ import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { PostedRaftInput } from '../core/raft/raft-io.js';
-import type { LogIndex, LogPosition } from '../core/replication/log.js';
+import type { LogIndex } from '../core/replication/log.js';
 import type { CommandBatch, Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
 import { ProposalQueue } from '../core/replication/proposal-queue.js';
 import { instantOf } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
+import { type Backpressure, busy } from './backpressure.js';
 import { Callers } from './callers.js';
 import type { ReplicaComparison } from './comparison.js';
-import type { Backlog } from './disk-guard.js';
-import type { ReplicaSpace } from './disk-space.js';
 import { LeaderDate, type LogTime } from './leader-date.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
-import { HEAP_SHORTAGE, hasBudget, heapFull, type ReplicaLimits } from './limits.js';
 import { ProposalPacer } from './proposal-pacer.js';
 import type { Reads } from './reads.js';
 import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
 
 export interface ProposalDeps extends RequestDeps {
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
-  readonly limits: Pick<ReplicaLimits, 'pending' | 'unapplied' | 'heaps'>;
+  readonly backpressure: Backpressure;
   readonly reads: Reads;
   readonly state: LogTime;
   readonly comparison: Pick<ReplicaComparison, 'awaitsVersions' | 'takeReset'>;
-  readonly space?: Pick<ReplicaSpace, 'guard' | 'refusal'> | undefined;
   /** False if only the leader accepts proposals (rule 44, requests). */
   readonly forward: boolean;
 }
@@ -48,10 +45,6 @@ interface OwnProposal<Result> extends RequestId {
 const MAX_BATCH_COMMANDS = 128;
 /** Includes the frames of the commands. Every server between the replicas has to accept this size. */
 const MAX_BATCH_BYTES = 32 * 1_024 + MAX_BATCH_COMMANDS * COMMAND_FRAME_BYTES;
-/** The overhead that each command adds to the pending bytes (rule 29, bounds). */
-const PENDING_COMMAND_BYTES = 512;
-/** A command of up to this size may be a delete, so it is accepted until a heap is exhausted. */
-const SMALL_COMMAND_BYTES = 256;
 
 /**
  * Takes commands to the leader, and settles their callers when this replica has applied them. On the leader, it also accepts
@@ -60,22 +53,18 @@ const SMALL_COMMAND_BYTES = 256;
  * Commands that arrive together share one proposal, which becomes one entry (docs/internals/replication.md, rule 32,
  * batches). Retrying, writing, sending and deduplicating an entry cost far more than applying a small command.
  */
-export class Proposals<Result> implements Backlog {
+export class Proposals<Result> {
   readonly pacer: ProposalPacer;
   readonly #deps: ProposalDeps;
   readonly #requests: LeaderRequests<OwnProposal<Result>, ProposalOutcome<Result>>;
   readonly #appender: ProposalAppender;
   /** The batches that wait for {@link #flush}, in order. The last one is open. */
   #unsent: Batch<Result>[] = [];
-  #pendingBytes = 0;
-  /** The same count for all groups of the host. */
-  readonly #allPending: { bytes: number };
   #isClosed = false;
 
   constructor(deps: ProposalDeps) {
     this.#deps = deps;
     this.pacer = new ProposalPacer(deps, () => this.#flush());
-    this.#allPending = deps.limits.pending;
     this.#appender = new ProposalAppender(deps);
     this.#requests = new LeaderRequests(deps, {
       name: 'proposal',
@@ -85,16 +74,8 @@ export class Proposals<Result> implements Backlog {
     });
   }
 
-  get pendingBytes(): number {
-    return this.#pendingBytes;
-  }
-
-  get unappliedBytes(): number {
-    return this.#appender.unapplied.ownBytes;
-  }
-
   get isIdle(): boolean {
-    return this.#pendingBytes === 0;
+    return this.#deps.backpressure.pendingBytes === 0;
   }
 
   /**
@@ -111,19 +92,14 @@ export class Proposals<Result> implements Backlog {
       const { maxDataBytes } = this.#deps.channel;
       if (command.length > maxDataBytes) return Promise.reject(tooLarge(command.length, maxDataBytes));
     }
-    const hasLeader = this.#deps.group.elector.leader !== undefined;
-    if (!hasBudget({ ownBytes: this.#pendingBytes, totalBytes: this.#allPending.bytes, hasLeader })) {
-      return Promise.reject(busy('too many proposals of this replica are pending'));
-    }
+    const { backpressure } = this.#deps;
     if (signal?.aborted) return Promise.reject(signal.reason);
-    const refusal = this.#heapRefusal(command) ?? (fits ? undefined : this.#deps.space?.refusal());
+    const refusal = backpressure.commandRefusal(command, { opensBatch: !fits });
     if (refusal !== undefined) return Promise.reject(refusal);
     const batch = fits ? open : this.#openBatch();
     batch.commands.push(command);
     batch.freeBytes -= bytes;
-    batch.pendingBytes += command.length + PENDING_COMMAND_BYTES;
-    this.#pendingBytes += command.length + PENDING_COMMAND_BYTES;
-    this.#allPending.bytes += command.length + PENDING_COMMAND_BYTES;
+    batch.pendingBytes += backpressure.addPending(command);
     if (batch.commands.length === MAX_BATCH_COMMANDS) this.pacer.hurry();
     return batch.callers.add(signal);
   }
@@ -137,7 +113,7 @@ export class Proposals<Result> implements Backlog {
     }
     // If this replica has stopped leading, the proposer retries with the next leader.
     if (!group.elector.isLeader(instantOf(clock))) return;
-    this.#deps.space?.guard.watch?.(this);
+    this.#deps.backpressure.batchOffered();
     const delivery = this.#deliver(message);
     if (!(delivery instanceof GraftError)) return;
     const { origin, serial } = message.batch;
@@ -157,13 +133,13 @@ export class Proposals<Result> implements Backlog {
 
   /** Called after each entry, whatever it holds. */
   entryApplied(index: LogIndex): void {
-    this.#appender.unapplied.release(index);
+    this.#deps.backpressure.unapplied.release(index);
   }
 
   /** Retries after the current step of the loop, since the appender has to see the result of its own input at once. */
   leaderChanged(): void {
     this.#appender.date.leaderChanged();
-    this.#appender.unapplied.release(Number.POSITIVE_INFINITY);
+    this.#deps.backpressure.unapplied.release(Number.POSITIVE_INFINITY);
     void Promise.resolve().then(() => this.#requests.retryAll());
   }
 
@@ -171,7 +147,7 @@ export class Proposals<Result> implements Backlog {
     this.#isClosed = true;
     this.pacer.run();
     this.#requests.close();
-    this.#appender.unapplied.release(Number.POSITIVE_INFINITY);
+    this.#deps.backpressure.unapplied.release(Number.POSITIVE_INFINITY);
   }
 
   /** {@inheritDoc ProposalAppender.forgetAccepted} */
@@ -179,23 +155,8 @@ export class Proposals<Result> implements Backlog {
     this.#appender.forgetAccepted();
   }
 
-  /** A map knows which of its commands add to it, and refuses them itself. */
-  #heapRefusal({ length }: Uint8Array): GraftError | undefined {
-    const { limits, space } = this.#deps;
-    const shortage = limits.heaps.shortageOf(this.#isMember);
-    if (shortage === undefined || space?.guard.sizedState !== undefined) return undefined;
-    if (shortage.level < (length <= SMALL_COMMAND_BYTES ? HEAP_SHORTAGE.exhausted : HEAP_SHORTAGE.full))
-      return undefined;
-    return heapFull('BUSY', `the command of ${length} bytes`, shortage);
-  }
-
-  readonly #isMember = (id: NodeId): boolean => {
-    const { elector, replicator } = this.#deps.group;
-    return id === elector.settings.id || replicator?.configuration.peers.includes(id) === true;
-  };
-
   #openBatch(): Batch<Result> {
-    this.#deps.space?.guard.watch?.(this);
+    this.#deps.backpressure.batchOffered();
     const freeBytes = Math.min(MAX_BATCH_BYTES, this.#deps.channel.maxDataBytes);
     const batch = { commands: [], callers: new Callers<Result>(), freeBytes, pendingBytes: 0 };
     if (this.#unsent.length > 0 || this.#isClosed) this.pacer.hurry();
@@ -238,8 +199,7 @@ export class Proposals<Result> implements Backlog {
     } catch (error) {
       callers.rejectAll(error);
     } finally {
-      this.#pendingBytes -= batch.pendingBytes;
-      this.#allPending.bytes -= batch.pendingBytes;
+      this.#deps.backpressure.removePending(batch.pendingBytes);
     }
   }
 
@@ -296,8 +256,6 @@ const MAX_ACCEPTED_IDS = 65_536;
 /** A group of this size is appended at once, since the bounds of rule 29 see it only then. */
 const MAX_GROUP_BYTES = 128 * 1_024;
 const MAX_GROUP_PROPOSALS = 1_024;
-/** The limits for a group that waits for a compaction. */
-const MAX_HELD = { bytes: 16 * 1_048_576, proposals: 16_384 } as const;
 
 /**
  * Appends proposals to the leader's log. Those that arrive together share one write, and one message to each follower. A
@@ -308,8 +266,6 @@ class ProposalAppender {
   #term: Term = 0;
   /** The proposals that were accepted in that term, including those in the group. */
   #accepted = new ProposalQueue();
-  /** Emptied when the leader changes. */
-  readonly unapplied: UnappliedBytes;
   readonly date: LeaderDate;
   #group: CommandBatch[] = [];
   #groupBytes = 0;
@@ -319,12 +275,11 @@ class ProposalAppender {
   constructor(deps: ProposalDeps) {
     this.#deps = deps;
     this.date = new LeaderDate(deps.clock, deps.state);
-    this.unapplied = new UnappliedBytes(deps.limits.unapplied);
   }
 
   /** Adds a proposal to the group. Call {@link flush} soon afterwards. */
   accept({ from, batch }: Proposal): Delivery {
-    const { group, queue } = this.#deps;
+    const { group, backpressure } = this.#deps;
     if (group.elector.term !== this.#term) {
       this.#term = group.elector.term;
       this.#accepted = new ProposalQueue();
@@ -333,7 +288,8 @@ class ProposalAppender {
     // The command waits for the next leader (rule 25, transfer).
     if (group.isTransferring) return 'noLeader';
     if (this.#deps.comparison.awaitsVersions) return 'noLeader';
-    if (group.replicator?.isFull || this.unapplied.isFull(queue.applied) || this.#isOutrunningDisk) return busy();
+    const refusal = backpressure.appendRefusal({ bytes: this.#groupBytes, proposals: this.#group.length });
+    if (refusal !== undefined) return refusal;
     this.#accepted.add(batch);
     if (this.#accepted.size > MAX_ACCEPTED_IDS) this.#accepted.dropOldest();
     this.#group.push(batch);
@@ -348,15 +304,8 @@ class ProposalAppender {
     if (this.#group.length === 0) this.#accepted = new ProposalQueue();
   }
 
-  get #isOutrunningDisk(): boolean {
-    if (this.#groupBytes >= MAX_HELD.bytes || this.#group.length >= MAX_HELD.proposals) return true;
-    const guard = this.#deps.space?.guard;
-    const excessBytes = this.#groupBytes + this.unapplied.bytes - (guard?.budget?.burstBytes ?? Infinity);
-    return excessBytes > 0 && excessBytes > (guard?.stalledBytes ?? 0);
-  }
-
   flush(): void {
-    if (this.#group.length === 0 || this.#deps.space?.guard.isPaused) return;
+    if (this.#group.length === 0 || this.#deps.backpressure.isLogPaused) return;
     const { group, loop, channel, comparison } = this.#deps;
     const stamp = this.date.next();
     const payloads = encodeCommandBatches(this.#group, stamp.dateMs, comparison.takeReset(), stamp.stepMs);
@@ -374,60 +323,8 @@ class ProposalAppender {
       return;
     }
     this.date.appended(stamp);
-    this.unapplied.add(position, bytes);
+    this.#deps.backpressure.unapplied.add(position, bytes);
     for (const proposer of proposers) channel.expedite(proposer, position.index);
-  }
-}
-
-/** Consecutive entries are counted in runs of about this size, so that there are few counts to keep. */
-const RUN_BYTES = 65_536;
-
-/**
- * Counts the bytes that a leader has appended and not yet applied (rule 29, bounds). Its followers can commit without it, so
- * the bound on uncommitted bytes does not protect a leader whose disk or state machine is slow.
- */
-export class UnappliedBytes {
-  readonly #runs: { lastIndex: LogIndex; bytes: number }[] = [];
-  readonly #total: { bytes: number };
-  #ownBytes = 0;
-
-  /** @param total the count for all groups of a host. */
-  constructor(total = { bytes: 0 }) {
-    this.#total = total;
-  }
-
-  get bytes(): number {
-    return this.#total.bytes;
-  }
-
-  get ownBytes(): number {
-    return this.#ownBytes;
-  }
-
-  add({ index }: LogPosition, bytes: number): void {
-    this.#total.bytes += bytes;
-    this.#ownBytes += bytes;
-    const newest = this.#runs.at(-1);
-    if (newest === undefined || newest.bytes >= RUN_BYTES) this.#runs.push({ lastIndex: index, bytes });
-    else {
-      newest.lastIndex = index;
-      newest.bytes += bytes;
-    }
-  }
-
-  /** Stops counting the entries up to `applied`. */
-  release(applied: LogIndex): void {
-    while (this.#runs[0] !== undefined && this.#runs[0].lastIndex <= applied) {
-      const bytes = this.#runs.shift()?.bytes ?? 0;
-      this.#total.bytes -= bytes;
-      this.#ownBytes -= bytes;
-    }
-  }
-
-  /** Whether too many bytes are left after the entry `applied`. A log that has none of them is never full. */
-  isFull(applied: LogIndex): boolean {
-    this.release(applied);
-    return !hasBudget({ ownBytes: this.#ownBytes, totalBytes: this.#total.bytes, hasLeader: true });
   }
 }
 
@@ -439,10 +336,6 @@ function closed(): GraftError {
 function lostOutcome({ maybeApplied }: { readonly maybeApplied: boolean }): GraftError {
   if (!maybeApplied) return busy('too many other commands came first');
   return new GraftError('OUTCOME_UNKNOWN', 'the command was applied, or may have been, and its result is lost');
-}
-
-function busy(why = 'the leader has too much to write or to apply'): GraftError {
-  return new GraftError('BUSY', `the proposal was rejected because ${why}: try again later`);
 }
 
 function tooLarge(length: number | undefined, limit: number): GraftError {

@@ -18,6 +18,7 @@ import { untilAborted, within } from '../runtime/timeouts.js';
 import { logIdOf } from '../wire/replica/persistent-formats.js';
 import { administer, administeredReplica } from './admin.js';
 import { ApplyQueue } from './apply-queue.js';
+import { Backpressure, type SizedMap } from './backpressure.js';
 import { Backups } from './backups.js';
 import { ReplicaCaches } from './caches.js';
 import { ReplicaComparison } from './comparison.js';
@@ -65,6 +66,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly snapshotTaker: SnapshotTaker;
   readonly backups: Backups;
   readonly space: ReplicaSpace;
+  readonly backpressure: Backpressure;
   readonly members: MemberRequests;
   readonly group: RaftGroup;
   readonly environment: ReplicaEnvironment;
@@ -72,7 +74,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   #withheld: { isLeaderAwaited: boolean; readonly onRelease: (() => void)[] } | undefined;
   readonly control: ReplicaControl;
   /** Set if the state machine is a map, whose size the status includes. */
-  map: { readonly size: number; readonly bytes: number } | undefined;
+  readonly #map: SizedMap | undefined;
   readonly #peers: ReplicaPeers;
   readonly #drainTimeoutMs: number;
   readonly #log: ReplicaLog;
@@ -100,12 +102,13 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   static async start<Command, Result>(
     options: ReplicaSettings<Command, Result>,
     environment: ReplicaEnvironment = standaloneEnvironment(options.clock),
+    map?: SizedMap,
   ): Promise<ReplicaShell<Command, Result>> {
     const { storage, settings, membership, rng, clock, signal } = options;
     const voters = membership?.join ? undefined : options.voters;
     signal?.throwIfAborted();
     const log = new ReplicaLog({ storage, id: settings.id, voters, rng, timers: clock });
-    const shell = await log.open((content) => new ReplicaShell(options, log, content, environment));
+    const shell = await log.open((content) => new ReplicaShell(options, log, content, environment, map));
     try {
       // A replica that joined before its snapshot is restored could be elected, and would apply nothing.
       await untilAborted(shell.#persistence?.resumed ?? shell.queue.betweenEntries(() => undefined), signal);
@@ -145,6 +148,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     log: ReplicaLog,
     content: LogContent,
     environment: ReplicaEnvironment,
+    map: SizedMap | undefined,
   ) {
     const { settings, rpc, clock, rng, signal, timeoutMs } = options;
     checkLogFormat(options, content);
@@ -245,8 +249,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       handOver: (to) => void this.#handOver(to),
       ...deps,
     });
+    this.#map = map;
+    this.space.guard.sizedState ??= map;
+    this.backpressure = new Backpressure({ space: this.space, ...deps });
     this.proposals = new Proposals({
-      space: this.space,
+      backpressure: this.backpressure,
       reads: this.reads,
       comparison: this.#comparison,
       forward: options.forward,
@@ -320,7 +327,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       ...this.group.membership(this.now()),
       ...this.#comparison.status,
       ...this.space.status,
-      ...(this.map && { map: { keys: this.map.size, bytes: this.map.bytes } }),
+      ...(this.#map && { map: { keys: this.#map.keys, bytes: this.#map.bytes } }),
     };
     const { voters, size } = this.elector.electorate;
     return { ...super.status(), voters, size, replica, ...this.environment.status() };
@@ -370,6 +377,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     }
     // Until a cluster is founded, its replicas send no election messages.
     if (message.kind === 'seatNotice') this.leaderWatch.noteSender(message.voter);
+    if (!this.backpressure.mayStore(message)) return;
     switch (message.kind) {
       case 'proposal':
       case 'refusal':
@@ -385,13 +393,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       case 'readRoundAnswer':
         this.reads.receive(message);
         return;
-      case 'appendRequest':
-        // To the leader this is a lost message, which it sends again (rule 51, disk space).
-        if (message.entries.length > 0 && this.space.guard.isPaused) return;
-        this.loop.post({ kind: 'logMessage', message });
-        return;
       case 'snapshotPart':
-        if (this.space.guard.refusesSnapshot?.(message.length)) return;
         // No leader has a snapshot of a later term than its own.
         if (message.last.term <= message.term) void this.#snapshotReceiver.onPart(message);
         return;

@@ -13,10 +13,9 @@ import type { ScheduledJob, ScheduleOptions } from '../runtime/schedule/options.
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
+import type { Backpressure, SizedMap } from './backpressure.js';
 import { SNAPSHOT_OPTIONS, type SnapshotOptions } from './backups.js';
-import type { ReplicaSpace } from './disk-space.js';
 import { EnvironmentDriver, type ReplicaEnvironment } from './environment.js';
-import type { ReplicaLimits } from './limits.js';
 import type { ReplicaMembers } from './members.js';
 import { type AnyReplicaOptions, parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
 import type { PersistentStateMachine } from './persistent/persistent-state-machine.js';
@@ -76,8 +75,7 @@ export class Replica<
   >(
     options: AnyReplicaOptions<Command, Result> & { readonly machine: Machine },
   ): Promise<Replica<Command, Result, Machine>> {
-    const given = options?.rpc instanceof EnvironmentDriver ? options.rpc.environment : undefined;
-    given?.checkOptions(options);
+    const given = checkedEnvironment(options);
     const settings = parseReplicaOptions(options);
     return new Replica(settings, options.machine, await ReplicaShell.start(settings, given));
   }
@@ -96,31 +94,17 @@ export class Replica<
   }
 
   /**
-   * Returns what a replica knows of the disk space of its cluster.
+   * Starts the replica of a map.
    * @internal
    */
-  static spaceOf<Command, Result, Machine extends BasicMachine<Command, Result>>(
-    replica: Replica<Command, Result, Machine>,
-  ): ReplicaSpace {
-    return replica.#shell.space;
-  }
-
-  /**
-   * Adds the size of a map to the status of its replica.
-   * @internal
-   */
-  static reportMapSize<Command, Result, Machine extends BasicMachine<Command, Result>>(
-    replica: Replica<Command, Result, Machine>,
-    map: { readonly size: number; readonly bytes: number },
-  ): void {
-    replica.#shell.map = map;
-  }
-
-  /** @internal */
-  static limitsOf<Command, Result, Machine extends BasicMachine<Command, Result>>(
-    replica: Replica<Command, Result, Machine>,
-  ): ReplicaLimits {
-    return replica.#shell.environment.limits;
+  static async startMap<Command, Result, Machine extends StateMachine<Command, Result>>(
+    options: AnyReplicaOptions<Command, Result> & { readonly machine: Machine },
+    map: SizedMap,
+  ): Promise<{ readonly replica: Replica<Command, Result, Machine>; readonly backpressure: Backpressure }> {
+    const given = checkedEnvironment(options);
+    const settings = parseReplicaOptions(options);
+    const shell = await ReplicaShell.start(settings, given, map);
+    return { replica: new Replica(settings, options.machine, shell), backpressure: shell.backpressure };
   }
 
   /**
@@ -323,4 +307,13 @@ export class Replica<
     const text = `encode() of the codec returned ${describeRefused(encoded)}: return a Uint8Array, without await`;
     throw new GraftError('INVALID_VALUE', text);
   }
+}
+
+/** Returns the environment that a host's driver carries, after it has checked the options. */
+function checkedEnvironment<Command, Result>(
+  options: AnyReplicaOptions<Command, Result>,
+): ReplicaEnvironment | undefined {
+  const environment = options?.rpc instanceof EnvironmentDriver ? options.rpc.environment : undefined;
+  environment?.checkOptions(options);
+  return environment;
 }

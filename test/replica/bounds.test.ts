@@ -2,9 +2,10 @@
 
 import { afterEach, expect, test, vi } from 'vitest';
 import type { ReplicaMessage } from '../../src/core/replication/messages.js';
+import { Backpressure, UnappliedBytes } from '../../src/replica/backpressure.js';
 import { standaloneEnvironment } from '../../src/replica/environment.js';
 import { ownLimits } from '../../src/replica/limits.js';
-import { Proposals, UnappliedBytes } from '../../src/replica/proposals.js';
+import { Proposals } from '../../src/replica/proposals.js';
 import { Reads } from '../../src/replica/reads.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 import { A, B, C, EMPTY_LOG, replicatorOf } from '../core/replication/one-replicator.js';
@@ -41,7 +42,8 @@ function replica({ leads, isDiskSlow }: { readonly leads: boolean; readonly isDi
       send: (_to: unknown, message: ReplicaMessage) => void sent.push(message),
     },
   };
-  const proposals = new Proposals({ ...deps, reads: new Reads(deps, 'lease') });
+  const backpressure = new Backpressure({ ...deps, space: { shortage: 0, guard: {} } });
+  const proposals = new Proposals({ ...deps, backpressure, reads: new Reads(deps, 'lease') });
   let serial = 0;
   /** Forwards commands of 1 MiB, and returns the number of those that are taken. */
   const forward = (count: number): number => {

@@ -4,6 +4,7 @@ import { Replica } from '../../src/host/index.js';
 import { Backups } from '../../src/replica/backups.js';
 import { DiskGuard } from '../../src/replica/disk-guard.js';
 import { DiskSpace } from '../../src/replica/disk-space.js';
+import { ReplicaShell } from '../../src/replica/replica-shell.js';
 import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
 import { SegmentedLog } from '../../src/storage/segments/segmented-log.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
@@ -180,9 +181,11 @@ test.each([1.5, 2.5])('a tiny state keeps running on a disk of %f segments', asy
 });
 
 test('a write that waits for a compaction is applied once across two transfers, and ends with close()', async () => {
+  const started = vi.spyOn(ReplicaShell, 'start');
   const { cluster, members } = await onDisks([LARGE, LARGE, LARGE]);
+  const shellOfA = await started.mock.results[0].value;
   const [a, b] = members;
-  const paused = vi.spyOn(Replica.spaceOf(a.map.replica).guard, 'isPaused', 'get').mockReturnValue(true);
+  const paused = vi.spyOn(shellOfA.space.guard, 'isPaused', 'get').mockReturnValue(true);
   const held = a.map.set('key', 'held');
   await cluster.elect(b);
   await cluster.settled(b.map.set('key', 'later'));

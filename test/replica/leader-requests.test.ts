@@ -1,6 +1,7 @@
 // Rule 32, batches: a request that is abandoned while others are being retried.
 
 import { afterEach, expect, test, vi } from 'vitest';
+import { Backpressure } from '../../src/replica/backpressure.js';
 import { standaloneEnvironment } from '../../src/replica/environment.js';
 import { LeaderRequests } from '../../src/replica/leader-requests.js';
 import { ownLimits } from '../../src/replica/limits.js';
@@ -39,11 +40,13 @@ test('a batch without commands is not proposed, even if its request is still pen
   });
   const [clock, controller, send] = [new SimulatedClock(), new AbortController(), vi.fn()];
   const elector = { leader: undefined, settings: { id: 'a' }, isLeader: () => false };
-  const proposals = new Proposals({
+  const deps = {
     ...{ limits: ownLimits(clock), environment: standaloneEnvironment(clock) },
     ...{ clock, origin: 9, timeoutMs: 1_000, forward: true, group: { elector } },
     ...{ queue: { applied: 1 }, reads: { lastIndex: 1 }, channel: { maxDataBytes: 1_000, send } },
-  });
+  };
+  const backpressure = new Backpressure({ ...deps, space: { shortage: 0, guard: {} } });
+  const proposals = new Proposals({ ...deps, backpressure });
   const aborted = proposals.propose(Uint8Array.of(1), controller.signal);
   await clock.advance(1);
   controller.abort(new Error('enough'));

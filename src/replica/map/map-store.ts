@@ -1,12 +1,10 @@
 import { GraftError } from '../../base/errors.js';
-import { SHORTAGE } from '../../core/replication/disk-budget.js';
 import { type Clock, calendarMs } from '../../runtime/clock.js';
 import { deferred } from '../../runtime/deferred.js';
 import { Runtime } from '../../runtime/runtime.js';
 import { nextTurn, timePassed, untilAborted, type Waiting } from '../../runtime/timeouts.js';
-import { disksFull } from '../disk-space.js';
+import type { Backpressure } from '../backpressure.js';
 import { jsonCodec, stringifyData } from '../json-codec.js';
-import { HEAP_SHORTAGE, type HeapShortage, heapFull } from '../limits.js';
 import { Replica } from '../replica.js';
 import type { ChangeCursor, CursorOptions } from './change-history.js';
 import {
@@ -33,10 +31,7 @@ interface MapStoreParts<Value> {
   readonly maxBytes: number;
   /** Whether `maxBytes` is derived from the heap. A limit that the user has given is exact. */
   readonly isDefaultLimit?: boolean;
-  /** Says whether the cluster is short of disk space. */
-  readonly space?: { readonly shortage: number };
-  /** Says whether a member's host is short of heap. */
-  readonly heapShortage?: (() => HeapShortage | undefined) | undefined;
+  readonly backpressure?: Pick<Backpressure, 'growthRefusal'> | undefined;
 }
 
 type WriteCommand<Value> = KeyCommand<Value> | TransactionCommand<Value>;
@@ -64,8 +59,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   readonly #clock: Clock;
   readonly #baseBytes: number;
   readonly #isDefaultLimit: boolean;
-  readonly #space: { readonly shortage: number };
-  readonly #heapShortage: MapStoreParts<Value>['heapShortage'];
+  readonly #backpressure: MapStoreParts<Value>['backpressure'];
   #caughtUpAt: number | undefined;
   /** Resolves when all writes that wait for this replica to catch up have been proposed. Undefined if none waits. */
   #lastWaiting: Promise<unknown> | undefined;
@@ -83,28 +77,24 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     const getClock = (): Clock => Runtime.of(replication.clock, replication.rpc.shared).clock;
     const machine = new MapMachine<Value>({ historyBytes, pause: () => nextTurn(getClock()) });
     const codec = jsonCodec<MapCommand<Value>>({ stringify: stringifyData });
-    const replica: MapReplica<Value> = await Replica.start({ codec, ...replication, machine });
-    const space = Replica.spaceOf(replica);
-    // Compared by value, because a host without `start` passes the default explicitly.
-    const isDefaultMap = maxBytes === defaultMaxBytes();
-    space.guard.sizedState = {
+    const size = {
+      get keys() {
+        return machine.size;
+      },
       get bytes() {
         return machine.bytes;
       },
       history: machine.history,
-      isDefaultMap,
+      // Compared by value, because a host without `start` passes the default explicitly.
+      isDefaultMap: maxBytes === defaultMaxBytes(),
     };
-    Replica.reportMapSize(replica, machine);
-    const { heaps } = Replica.limitsOf(replica);
-    const isMember = (host: string): boolean => replica.members.peek().some(({ id }) => id === host);
-    const refusingLevel = isDefaultMap ? HEAP_SHORTAGE.tight : HEAP_SHORTAGE.full;
-    machine.history.isHeapShort = () => heaps.ownLevel >= refusingLevel;
+    const { replica, backpressure } = await Replica.startMap<MapCommand<Value>, MapOutcome, MapMachine<Value>>(
+      { codec, ...replication, machine },
+      size,
+    );
+    machine.history.isHeapShort = () => !backpressure.mayHistoryGrow;
     return new MapStore({
-      heapShortage: () => {
-        const shortage = heaps.shortageOf(isMember);
-        return shortage !== undefined && shortage.level >= refusingLevel ? shortage : undefined;
-      },
-      space,
+      backpressure,
       replica,
       machine,
       clock: getClock(),
@@ -118,15 +108,13 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     machine,
     clock,
     maxBytes,
-    heapShortage,
+    backpressure,
     isDefaultLimit = false,
-    space = { shortage: SHORTAGE.none },
   }: MapStoreParts<Value> & { readonly replica: Below }) {
     this.replica = replica;
     this.machine = machine;
     this.#clock = clock;
-    this.#space = space;
-    this.#heapShortage = heapShortage;
+    this.#backpressure = backpressure;
     this.#baseBytes = maxBytes;
     this.#isDefaultLimit = isDefaultLimit;
     const timer = new ExpiryTimer({ clock, machine, replica });
@@ -145,7 +133,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
 
   /** On full disks no growth fits (rule 51, disk space), nor in a full heap (rule G12, bounds). */
   get #limit(): number {
-    return this.#space.shortage === SHORTAGE.none && this.#heapShortage?.() === undefined ? this.#maxBytes : 0;
+    return this.#backpressure?.growthRefusal() === undefined ? this.#maxBytes : 0;
   }
 
   get usage(): MapUsage {
@@ -203,12 +191,10 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     growth: number | undefined,
     waiting: Waiting | undefined,
   ): Promise<MapResult> {
-    const { shortage } = this.#space;
-    // Even a value that keeps the size takes space in the log, which may not be compacted any more.
-    if (shortage >= SHORTAGE.exhausted && writesOf(command).some(({ value }) => value !== undefined)) {
-      throw disksFull('MAP_FULL');
+    const refusal = this.#backpressure?.growthRefusal();
+    if (refusal?.allowsOnlyDeletes && writesOf(command).some(({ value }) => value !== undefined)) {
+      throw refusal.toError();
     }
-    const heap = this.#heapShortage?.();
     const isRemoval = 'key' in command && command.value === undefined;
     const limited = isRemoval ? command : withLimit(command, this.#limitFor(command));
     let result = await (growth !== undefined
@@ -219,8 +205,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     }
     if (result.outcome === 'unsupported') throw upgradeNeeded();
     if (result.outcome !== 'full') return result;
-    if (heap !== undefined) throw heapFull('MAP_FULL', 'the write', heap);
-    throw shortage === SHORTAGE.none ? mapFull(this.usage, result.growth) : disksFull('MAP_FULL');
+    throw refusal?.toError() ?? mapFull(this.usage, result.growth);
   }
 
   /**

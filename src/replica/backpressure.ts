@@ -1,0 +1,225 @@
+import { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import { SHORTAGE } from '../core/replication/disk-budget.js';
+import type { LogIndex, LogPosition } from '../core/replication/log.js';
+import type { ReplicaMessage } from '../core/replication/messages.js';
+import type { Backlog } from './disk-guard.js';
+import { type ReplicaSpace, RUNBOOK } from './disk-space.js';
+import { HEAP_SHORTAGE, hasBudget, heapFull, type ReplicaLimits } from './limits.js';
+
+/** The size of a map. Unlike other state machines, a map knows which commands add to it, so only those are refused. */
+export interface SizedMap {
+  readonly keys: number;
+  readonly bytes: number;
+  readonly history: { readonly bytes: number };
+  /** Whether the user has left `maxBytes` at its default. */
+  readonly isDefaultMap: boolean;
+}
+
+/** Why a map must not grow. */
+export interface GrowthRefusal {
+  /** Even a value that keeps the size takes space in the log, which an exhausted disk may not compact any more. */
+  readonly allowsOnlyDeletes: boolean;
+  readonly toError: () => GraftError;
+}
+
+interface BackpressureDeps {
+  readonly group: Pick<RaftGroup, 'elector' | 'replicator'>;
+  readonly queue: { readonly applied: LogIndex };
+  readonly limits: Pick<ReplicaLimits, 'pending' | 'unapplied' | 'heaps'>;
+  readonly space: Pick<ReplicaSpace, 'guard' | 'shortage'>;
+}
+
+/** The overhead that each command adds to the pending bytes. */
+const PENDING_COMMAND_BYTES = 512;
+/** A command of up to this size may be a delete, so it is accepted until a heap is exhausted. */
+const SMALL_COMMAND_BYTES = 256;
+/** The limits for the proposals that a leader holds back during a compaction. */
+const MAX_HELD = { bytes: 16 * 1_048_576, proposals: 16_384 } as const;
+
+/**
+ * Decides which writes a replica refuses for lack of capacity (docs/internals/replication.md, rule 29, bounds, and rule 51,
+ * disk space). It counts the backlog itself, and reads the measurements of disks and heaps.
+ */
+export class Backpressure implements Backlog {
+  /** Emptied when the leader changes. */
+  readonly unapplied: UnappliedBytes;
+  readonly #deps: BackpressureDeps;
+  #pendingBytes = 0;
+
+  constructor(deps: BackpressureDeps) {
+    this.#deps = deps;
+    this.unapplied = new UnappliedBytes(deps.limits.unapplied);
+  }
+
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  get unappliedBytes(): number {
+    return this.unapplied.ownBytes;
+  }
+
+  // ---------------------------------------------------------------- may this command be proposed?
+
+  /** The disks are checked only for the first command of a batch, since that is slow on a host. */
+  commandRefusal({ length }: Uint8Array, { opensBatch }: { readonly opensBatch: boolean }): GraftError | undefined {
+    const { group, limits } = this.#deps;
+    const hasLeader = group.elector.leader !== undefined;
+    if (!hasBudget({ ownBytes: this.#pendingBytes, totalBytes: limits.pending.bytes, hasLeader })) {
+      return busy('too many proposals of this replica are pending');
+    }
+    return this.#heapRefusal(length) ?? (opensBatch ? this.#diskRefusal() : undefined);
+  }
+
+  /** Counts an accepted command. Returns the bytes to pass to {@link removePending} when it has an outcome. */
+  addPending({ length }: Uint8Array): number {
+    const bytes = length + PENDING_COMMAND_BYTES;
+    this.#pendingBytes += bytes;
+    this.#deps.limits.pending.bytes += bytes;
+    return bytes;
+  }
+
+  removePending(bytes: number): void {
+    this.#pendingBytes -= bytes;
+    this.#deps.limits.pending.bytes -= bytes;
+  }
+
+  /** Call it for each batch, local or forwarded, so that a shared disk notices a backlog that does not commit. */
+  batchOffered(): void {
+    this.#deps.space.guard.watch?.(this);
+  }
+
+  #heapRefusal(length: number): GraftError | undefined {
+    const { limits, space } = this.#deps;
+    if (space.guard.sizedState !== undefined) return undefined;
+    const shortage = limits.heaps.shortageOf(this.#isMember);
+    const refusingLevel = length <= SMALL_COMMAND_BYTES ? HEAP_SHORTAGE.exhausted : HEAP_SHORTAGE.full;
+    if (shortage === undefined || shortage.level < refusingLevel) return undefined;
+    return heapFull('BUSY', `the command of ${length} bytes`, shortage);
+  }
+
+  #diskRefusal(): GraftError | undefined {
+    const { space } = this.#deps;
+    if (space.guard.sizedState === undefined && space.shortage !== SHORTAGE.none) return disksFull('BUSY');
+    if (!space.guard.isOverbooked) return undefined;
+    const text = 'the write was not applied, because more writes are pending than the disk has room for';
+    return new GraftError('BUSY', `${text}: try again, or enlarge the disk (${RUNBOOK})`);
+  }
+
+  readonly #isMember = (id: NodeId): boolean => {
+    const { elector, replicator } = this.#deps.group;
+    return id === elector.settings.id || replicator?.configuration.peers.includes(id) === true;
+  };
+
+  // ---------------------------------------------------------------- may the map grow?
+
+  growthRefusal(): GrowthRefusal | undefined {
+    const { shortage } = this.#deps.space;
+    const allowsOnlyDeletes = shortage >= SHORTAGE.exhausted;
+    const heap = this.#deps.limits.heaps.shortageOf(this.#isMember);
+    if (!allowsOnlyDeletes && heap !== undefined && heap.level >= this.#mapHeapLevel) {
+      return { allowsOnlyDeletes, toError: () => heapFull('MAP_FULL', 'the write', heap) };
+    }
+    return shortage === SHORTAGE.none ? undefined : { allowsOnlyDeletes, toError: () => disksFull('MAP_FULL') };
+  }
+
+  /** The history of changes is local, so only the heap of this process limits it. */
+  get mayHistoryGrow(): boolean {
+    return this.#deps.limits.heaps.ownLevel < this.#mapHeapLevel;
+  }
+
+  get #mapHeapLevel(): number {
+    return this.#deps.space.guard.sizedState?.isDefaultMap ? HEAP_SHORTAGE.tight : HEAP_SHORTAGE.full;
+  }
+
+  // ---------------------------------------------------------------- may the leader append this batch?
+
+  /** @param held what the leader has accepted, and not yet appended. */
+  appendRefusal(held: { readonly bytes: number; readonly proposals: number }): GraftError | undefined {
+    const { group, queue, space } = this.#deps;
+    const isFull = group.replicator?.isFull || this.unapplied.isFull(queue.applied);
+    if (isFull || held.bytes >= MAX_HELD.bytes || held.proposals >= MAX_HELD.proposals) return busy();
+    const excessBytes = held.bytes + this.unapplied.bytes - (space.guard.budget?.burstBytes ?? Infinity);
+    return excessBytes > 0 && excessBytes > (space.guard.stalledBytes ?? 0) ? busy() : undefined;
+  }
+
+  /** Whether new entries have to wait for a compaction. */
+  get isLogPaused(): boolean {
+    return this.#deps.space.guard.isPaused;
+  }
+
+  // ---------------------------------------------------------------- may a follower store this message?
+
+  /** To the leader, a message that is not stored looks lost, so it sends it again. */
+  mayStore(message: ReplicaMessage): boolean {
+    if (message.kind === 'appendRequest') return message.entries.length === 0 || !this.isLogPaused;
+    return message.kind !== 'snapshotPart' || !this.#deps.space.guard.refusesSnapshot?.(message.length);
+  }
+}
+
+/** Consecutive entries are counted in runs of about this size, so that there are few counts to keep. */
+const RUN_BYTES = 65_536;
+
+/**
+ * Counts the bytes that a leader has appended and not yet applied (rule 29, bounds). Its followers can commit without it, so
+ * the bound on uncommitted bytes does not protect a leader whose disk or state machine is slow.
+ */
+export class UnappliedBytes {
+  readonly #runs: { lastIndex: LogIndex; bytes: number }[] = [];
+  readonly #total: { bytes: number };
+  #ownBytes = 0;
+
+  /** @param total the count for all groups of a host. */
+  constructor(total = { bytes: 0 }) {
+    this.#total = total;
+  }
+
+  get bytes(): number {
+    return this.#total.bytes;
+  }
+
+  get ownBytes(): number {
+    return this.#ownBytes;
+  }
+
+  add({ index }: LogPosition, bytes: number): void {
+    this.#total.bytes += bytes;
+    this.#ownBytes += bytes;
+    const newest = this.#runs.at(-1);
+    if (newest === undefined || newest.bytes >= RUN_BYTES) this.#runs.push({ lastIndex: index, bytes });
+    else {
+      newest.lastIndex = index;
+      newest.bytes += bytes;
+    }
+  }
+
+  /** Stops counting the entries up to `applied`. */
+  release(applied: LogIndex): void {
+    while (this.#runs[0] !== undefined && this.#runs[0].lastIndex <= applied) {
+      const bytes = this.#runs.shift()?.bytes ?? 0;
+      this.#total.bytes -= bytes;
+      this.#ownBytes -= bytes;
+    }
+  }
+
+  /** Whether too many bytes are left after the entry `applied`. A log that has none of them is never full. */
+  isFull(applied: LogIndex): boolean {
+    this.release(applied);
+    return !hasBudget({ ownBytes: this.#ownBytes, totalBytes: this.#total.bytes, hasLeader: true });
+  }
+}
+
+export function busy(why = 'the leader has too much to write or to apply'): GraftError {
+  return new GraftError('BUSY', `the proposal was rejected because ${why}: try again later`);
+}
+
+/** Creates the error for a write that was refused for lack of disk space. */
+function disksFull(code: 'BUSY' | 'MAP_FULL'): GraftError {
+  const advice = `${code === 'MAP_FULL' ? 'delete keys, ' : ''}free space or enlarge the disks, and try again (${RUNBOOK})`;
+  return new GraftError(
+    code,
+    `the write was not applied, because no majority of voters has disk space for it: ${advice}`,
+  );
+}
