@@ -86,6 +86,8 @@ export interface ReplicaMember {
   readonly snapshot?: TransferProgress | undefined;
 }
 
+export const SHORTAGES = ['throughput', 'disk', 'heap'] as const;
+
 /** The state of a replica's log. Indexes start at 1. The optional properties are absent from release 0.2. */
 export interface ReplicaStatus {
   /**
@@ -118,6 +120,13 @@ export interface ReplicaStatus {
    * storage, and before release 0.4. On a host it covers all groups.
    */
   readonly diskUsage?: number | undefined;
+  /**
+   * The resources for lack of which writes are being refused. Absent if there are none, and before release 0.5.
+   * - `throughput`: Writes keep arriving faster than they are replicated and applied. On a host it covers all groups.
+   * - `disk`: No majority of the voters has disk space.
+   * - `heap`: The heap of its host is nearly full.
+   */
+  readonly shortages?: readonly ('throughput' | 'disk' | 'heap')[] | undefined;
   /** True if it was recovered beside a working cluster, and waits for an operator's decision. Otherwise absent. */
   readonly isHeld?: boolean | undefined;
   /** True while its directory belongs to no cluster, and `initialClusterState` forbids founding one. Otherwise absent. */
@@ -192,6 +201,10 @@ export interface GroupsStatus {
   readonly diskBytes: number;
   /** The share of its disk that the host needs, with the reserve. From 1 on it is full. Absent if it cannot be measured. */
   readonly diskUsage?: number | undefined;
+  /** The live share of its heap after the last full garbage collection. Absent before the first, and before release 0.5. */
+  readonly heapUsage?: number | undefined;
+  /** As {@link ReplicaStatus.shortages}, for any of its groups. */
+  readonly shortages?: ReplicaStatus['shortages'];
 }
 
 /** In order of precedence. */

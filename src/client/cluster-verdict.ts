@@ -4,8 +4,8 @@ import type { NodeReport } from '../transport/control/node-report.js';
 import type { ClusterStatus } from './cluster-status.js';
 import { findingsAmong, stallsIn } from './problems.js';
 
-/** The findings that accompany a join, a removal, a move or a restore. They are no evidence that a group has lost its leader. */
-const PLANNED_CHANGES: readonly string[] = ['notCounting', 'retiring', 'groupsCatchingUp', 'awaitingRestore'];
+/** The findings that accompany a join, a removal, a move, a restore or a shortage. They are no evidence that a group has lost its leader. */
+const KEEP_LEADERS: readonly string[] = ['notCounting', 'retiring', 'groupsCatchingUp', 'awaitingRestore', 'shortage'];
 
 /** Judges a cluster of nodes, replicas or hosts (docs/operations/health.md). */
 export function clusterVerdict(status: ClusterStatus): HealthVerdict & { readonly headline: string } {
@@ -29,7 +29,7 @@ export function clusterVerdict(status: ClusterStatus): HealthVerdict & { readonl
   }
   const { listed = 0, led = 0 } = countGroups(nodes) ?? {};
   // Healthy hosts briefly lead fewer groups too, while they balance them or drain a host.
-  if (findings.some(({ code }) => !PLANNED_CHANGES.includes(code)) && led < listed && !maySilentHostsLead(status)) {
+  if (findings.some(({ code }) => !KEEP_LEADERS.includes(code)) && led < listed && !maySilentHostsLead(status)) {
     findings.push(outage('groupsLeaderless', '', 'some groups have no leader on the hosts that answer'));
     return { ...verdictFrom(findings), headline: 'Groups have no leader' };
   }

@@ -1,4 +1,5 @@
 import type { NodeId } from '../base/names.js';
+import { SHORTAGES } from '../base/states.js';
 import { degraded, type Finding, outage, scheduleFinding } from '../base/verdict.js';
 import type { NodeReport } from '../transport/control/node-report.js';
 import { absentVoters, possibleHandovers, silentLearners, unhealthyGroups } from './absent-members.js';
@@ -40,6 +41,7 @@ export function findingsAmong(all: readonly NodeReport[], voters: readonly NodeI
     ...(lost.length > 0 ? [] : notCounting(nodes)),
     ...learners,
     ...diverged(nodes),
+    ...shortages(nodes),
     ...unhealthyGroups(nodes, isHostDown),
     ...retiring(nodes),
   ];
@@ -181,6 +183,25 @@ function diverged(nodes: readonly NodeReport[]): readonly Finding[] {
           `${id} differs from other replicas at entry ${replica.divergedAtIndex}: see "A replica differs" in docs/operations/recovery.md`,
         ),
   );
+}
+
+const SHORTAGE_TEXTS: Record<(typeof SHORTAGES)[number], (ids: string) => string> = {
+  throughput: (ids) =>
+    `the cluster is overloaded, and writes are refused on ${ids}: send fewer, or speed up the state machine, disks or network`,
+  disk: (ids) =>
+    `the disks of a majority are full, and writes are refused on ${ids}: see "The disk is full" in docs/operations/recovery.md`,
+  heap: (ids) =>
+    `the heap is nearly full on ${ids}, and groups there refuse to grow: delete data, move groups, or raise --max-old-space-size`,
+};
+
+function shortages(nodes: readonly NodeReport[]): readonly Finding[] {
+  return SHORTAGES.flatMap((resource) => {
+    const short = nodes.filter(({ replica, groups }) =>
+      [replica, groups].some((part) => part?.shortages?.includes(resource)),
+    );
+    const ids = listed(short.map(({ id }) => id));
+    return short.length === 0 ? [] : degraded('shortage', ids, SHORTAGE_TEXTS[resource](ids));
+  });
 }
 
 function retiring(nodes: readonly NodeReport[]): readonly Finding[] {

@@ -79,11 +79,14 @@ export class CallRouter<Group> {
     parsePlacement(options);
     options.signal?.throwIfAborted();
     const payload = this.#codec.encodeRequest(name, request);
-    if (!this.#waiting.tryAdd(name, payload))
+    if (!this.#waiting.tryAdd(name, payload)) {
+      // Calls also pile up for a group that no host can serve, which is reported as such.
+      if (!this.#refused.has(name)) this.#host.limits.load.refused();
       throw new GraftError(
         'BUSY',
         `${didNotRun(name)}, because too many calls of this host are waiting: try again later`,
       );
+    }
     this.#hasCalled = true;
     try {
       return await this.#route(name, payload, options);

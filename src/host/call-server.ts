@@ -96,7 +96,10 @@ export class CallServer<Group> {
       copy.run?.called();
       return notRun(obstacle);
     }
-    if (!this.running.tryAdd(name, payload)) return notRun('has too many running calls');
+    if (!this.running.tryAdd(name, payload)) {
+      this.#host.limits.load.refused();
+      return notRun('has too many running calls');
+    }
     try {
       return { kind: 'answer', payload: this.#codec.encodeResponse(await serve(handle, request, name)) };
     } catch (error) {

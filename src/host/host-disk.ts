@@ -99,6 +99,12 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
     return this.#space?.status ?? {};
   }
 
+  /** Whether a group of this host has no majority with disk space. */
+  get hasFullGroup(): boolean {
+    for (const share of this.#shares.values()) if (share.shortage > SHORTAGE.none) return true;
+    return false;
+  }
+
   /**
    * Returns the error for a new group on these voters, if there is no room for it.
    * @param what names the group or the restore in the message.

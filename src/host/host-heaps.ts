@@ -1,5 +1,6 @@
 import type { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
+import type { GroupsStatus } from '../base/states.js';
 import { HEAP_SHORTAGE, type HeapShortage, type Heaps, heapFull } from '../replica/limits.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Reporter } from '../runtime/reporter.js';
@@ -45,6 +46,10 @@ export class HostHeaps implements Heaps {
 
   get ownLevel(): number {
     return this.#own?.level ?? HEAP_SHORTAGE.none;
+  }
+
+  get status(): Pick<GroupsStatus, 'heapUsage'> {
+    return this.#reading === undefined ? {} : { heapUsage: Math.floor(100 * this.#reading.usage) / 100 };
   }
 
   /** Starts to measure the heap, except in simulated time, where only the seed may determine an outcome. */

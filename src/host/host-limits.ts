@@ -1,3 +1,4 @@
+import { ApplyLoad } from '../replica/apply-load.js';
 import type { ReplicaLimits } from '../replica/limits.js';
 import { TransferPermits } from '../replica/transfer-permits.js';
 import type { Clock } from '../runtime/clock.js';
@@ -18,6 +19,7 @@ export class HostLimits implements ReplicaLimits {
   readonly pending = { bytes: 0 };
   /** The bytes that its leaders have appended and not yet applied. */
   readonly unapplied = { bytes: 0 };
+  readonly load: ApplyLoad;
   readonly turns: ApplyTurns;
   readonly taking = new Permits(MAX_SNAPSHOTS);
   readonly sending = new TransferPermits(MAX_SNAPSHOTS);
@@ -27,6 +29,7 @@ export class HostLimits implements ReplicaLimits {
   constructor(clock: Clock) {
     this.caches = new CacheSweeper(clock);
     this.heaps = new HostHeaps(clock, this.caches);
+    this.load = new ApplyLoad(clock);
     this.turns = new ApplyTurns(clock);
   }
 }

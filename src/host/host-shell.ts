@@ -3,6 +3,7 @@ import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import type { GroupsStatus } from '../base/states.js';
 import { grantDurationMs } from '../core/election/grants.js';
 import type { HostRequest } from '../core/host/host-io.js';
+import { shortageStatus } from '../replica/backpressure.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/environment.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
 import { drawStorageId } from '../replica/replica-log.js';
@@ -267,6 +268,8 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       queued: this.#elections.waiting + this.#work.waiting,
       diskBytes: this.log.diskBytes,
       ...this.disk.status,
+      ...this.limits.heaps.status,
+      ...shortageStatus(this.limits, { areDisksFull: this.disk.hasFullGroup }),
     };
   }
 

@@ -68,6 +68,11 @@ const OF_GROUPS: readonly HostReading[] = [
     help: 'The size of the shared log of this host, without snapshots.',
     read: ({ diskBytes }) => diskBytes,
   },
+  {
+    name: 'graft_host_heap_usage_ratio',
+    help: 'The live share of the heap of this host, after the last full garbage collection.',
+    read: ({ heapUsage }) => heapUsage ?? [],
+  },
 ];
 
 /** The metrics of a `ReplicaHost`, which is watched through its `election`. Other nodes have no samples in them. */

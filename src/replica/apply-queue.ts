@@ -21,6 +21,8 @@ export interface ApplyQueueDeps {
    * @param bytes the size of the entry's payload; 0 for a snapshot.
    */
   readonly onApplied?: (index: LogIndex, bytes: number) => void;
+  /** Called after each time slice, with its duration. */
+  readonly onSpent?: (ms: number) => void;
   /** An entry could not be read or applied, or a snapshot could not be restored. Nothing is applied after that. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -210,8 +212,12 @@ export class ApplyQueue {
   #applyOrWait(read: readonly LogEntry[], upTo: LogIndex): Promise<void> | undefined {
     return this.#deps.limits.turns.use((endsAtMs) => {
       this.#turnEndsAtMs = endsAtMs;
-      if (this.#deps.state.transaction !== undefined) return this.#applyInTransaction(read, upTo);
-      return this.#applyInTurn(read, upTo);
+      const { clock, state, onSpent } = this.#deps;
+      const startMs = clock.nowMs();
+      const isDone =
+        state.transaction === undefined ? this.#applyInTurn(read, upTo) : this.#applyInTransaction(read, upTo);
+      onSpent?.(Math.max(0, clock.nowMs() - startMs));
+      return isDone;
     }, this.#turnEndsAtMs);
   }
 

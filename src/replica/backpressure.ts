@@ -1,5 +1,6 @@
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
+import { type ReplicaStatus, SHORTAGES } from '../base/states.js';
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import { SHORTAGE } from '../core/replication/disk-budget.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
@@ -7,6 +8,8 @@ import type { ReplicaMessage } from '../core/replication/messages.js';
 import type { Backlog } from './disk-guard.js';
 import { type ReplicaSpace, RUNBOOK } from './disk-space.js';
 import { HEAP_SHORTAGE, hasBudget, heapFull, type ReplicaLimits } from './limits.js';
+import { ProposalWindow, type WindowDeps } from './proposal-window.js';
+import type { ReplicaLog } from './replica-log.js';
 
 /** The size of a map. Unlike other state machines, a map knows which commands add to it, so only those are refused. */
 export interface SizedMap {
@@ -24,10 +27,11 @@ export interface GrowthRefusal {
   readonly toError: () => GraftError;
 }
 
-interface BackpressureDeps {
+interface BackpressureDeps extends WindowDeps {
+  readonly log: Pick<ReplicaLog, 'isOpen' | 'isFailing'>;
   readonly group: Pick<RaftGroup, 'elector' | 'replicator'>;
   readonly queue: { readonly applied: LogIndex };
-  readonly limits: Pick<ReplicaLimits, 'pending' | 'unapplied' | 'heaps'>;
+  readonly limits: Pick<ReplicaLimits, 'pending' | 'unapplied' | 'heaps' | 'load'>;
   readonly space: Pick<ReplicaSpace, 'guard' | 'shortage'>;
 }
 
@@ -45,12 +49,15 @@ const MAX_HELD = { bytes: 16 * 1_048_576, proposals: 16_384 } as const;
 export class Backpressure implements Backlog {
   /** Emptied when the leader changes. */
   readonly unapplied: UnappliedBytes;
+  readonly window: ProposalWindow;
   readonly #deps: BackpressureDeps;
   #pendingBytes = 0;
+  #reopenedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: BackpressureDeps) {
     this.#deps = deps;
     this.unapplied = new UnappliedBytes(deps.limits.unapplied);
+    this.window = new ProposalWindow(deps);
   }
 
   get pendingBytes(): number {
@@ -61,6 +68,12 @@ export class Backpressure implements Backlog {
     return this.unapplied.ownBytes;
   }
 
+  /** What writes are being refused for. A heap is reported only by the host that it belongs to. */
+  get status(): Pick<ReplicaStatus, 'shortages'> {
+    const { limits, space } = this.#deps;
+    return shortageStatus(limits, { areDisksFull: space.shortage > SHORTAGE.none });
+  }
+
   // ---------------------------------------------------------------- may this command be proposed?
 
   /** The disks are checked only for the first command of a batch, since that is slow on a host. */
@@ -68,7 +81,7 @@ export class Backpressure implements Backlog {
     const { group, limits } = this.#deps;
     const hasLeader = group.elector.leader !== undefined;
     if (!hasBudget({ ownBytes: this.#pendingBytes, totalBytes: limits.pending.bytes, hasLeader })) {
-      return busy('too many proposals of this replica are pending');
+      return this.#overloaded('too many proposals of this replica are pending');
     }
     return this.#heapRefusal(length) ?? (opensBatch ? this.#diskRefusal() : undefined);
   }
@@ -76,6 +89,7 @@ export class Backpressure implements Backlog {
   /** Counts an accepted command. Returns the bytes to pass to {@link removePending} when it has an outcome. */
   addPending({ length }: Uint8Array): number {
     const bytes = length + PENDING_COMMAND_BYTES;
+    if (this.#pendingBytes === 0) this.#deps.limits.load.proposers += 1;
     this.#pendingBytes += bytes;
     this.#deps.limits.pending.bytes += bytes;
     return bytes;
@@ -84,6 +98,9 @@ export class Backpressure implements Backlog {
   removePending(bytes: number): void {
     this.#pendingBytes -= bytes;
     this.#deps.limits.pending.bytes -= bytes;
+    if (this.#pendingBytes > 0) return;
+    this.#deps.limits.load.proposers -= 1;
+    this.window.forgetRate();
   }
 
   /** Call it for each batch, local or forwarded, so that a shared disk notices a backlog that does not commit. */
@@ -104,6 +121,7 @@ export class Backpressure implements Backlog {
     const { space } = this.#deps;
     if (space.guard.sizedState === undefined && space.shortage !== SHORTAGE.none) return disksFull('BUSY');
     if (!space.guard.isOverbooked) return undefined;
+    this.#deps.limits.load.refused();
     const text = 'the write was not applied, because more writes are pending than the disk has room for';
     return new GraftError('BUSY', `${text}: try again, or enlarge the disk (${RUNBOOK})`);
   }
@@ -112,6 +130,47 @@ export class Backpressure implements Backlog {
     const { elector, replicator } = this.#deps.group;
     return id === elector.settings.id || replicator?.configuration.peers.includes(id) === true;
   };
+
+  /** Commands also pile up during an outage, which is reported as such. */
+  #overloaded(why?: string): GraftError {
+    if (this.canReachLeader) this.#deps.limits.load.refused();
+    return busy(why);
+  }
+
+  // ---------------------------------------------------------------- may this batch be sent?
+
+  get canReachLeader(): boolean {
+    const { leader, settings } = this.#deps.group.elector;
+    return leader === settings.id || (leader !== undefined && !this.isLogFailing);
+  }
+
+  /**
+   * A follower that stores no entries would never learn the outcome of what it forwards. A broken disk may let the log
+   * reopen, so that counts only after a successful write, or when the leader has had time to send entries and had none.
+   */
+  get isLogFailing(): boolean {
+    const { clock, log, electionTimeoutMinMs } = this.#deps;
+    return !log.isOpen || (log.isFailing && clock.nowMs() - this.#reopenedAtMs < electionTimeoutMinMs);
+  }
+
+  logReopened(): void {
+    this.#reopenedAtMs = this.#deps.clock.nowMs();
+  }
+
+  unsentError(): GraftError | undefined {
+    if (!this.isLogFailing) return undefined;
+    const text = `the proposal was not sent, because replica ${this.#deps.group.elector.settings.id} cannot write its log`;
+    return new GraftError('NO_LEADER', `${text}: check its disk, and propose on another replica`);
+  }
+
+  /** The error for a batch that has waited too long for room in the {@link window}. */
+  waitRefusal(): GraftError {
+    if (this.canReachLeader) return this.#overloaded('commands arrive faster than they are replicated and applied');
+    return (
+      this.unsentError() ??
+      new GraftError('NO_LEADER', 'the proposal was not sent, because nobody leads: try again later')
+    );
+  }
 
   // ---------------------------------------------------------------- may the map grow?
 
@@ -140,9 +199,9 @@ export class Backpressure implements Backlog {
   appendRefusal(held: { readonly bytes: number; readonly proposals: number }): GraftError | undefined {
     const { group, queue, space } = this.#deps;
     const isFull = group.replicator?.isFull || this.unapplied.isFull(queue.applied);
-    if (isFull || held.bytes >= MAX_HELD.bytes || held.proposals >= MAX_HELD.proposals) return busy();
+    if (isFull || held.bytes >= MAX_HELD.bytes || held.proposals >= MAX_HELD.proposals) return this.#overloaded();
     const excessBytes = held.bytes + this.unapplied.bytes - (space.guard.budget?.burstBytes ?? Infinity);
-    return excessBytes > 0 && excessBytes > (space.guard.stalledBytes ?? 0) ? busy() : undefined;
+    return excessBytes > 0 && excessBytes > (space.guard.stalledBytes ?? 0) ? this.#overloaded() : undefined;
   }
 
   /** Whether new entries have to wait for a compaction. */
@@ -209,6 +268,16 @@ export class UnappliedBytes {
     this.release(applied);
     return !hasBudget({ ownBytes: this.#ownBytes, totalBytes: this.#total.bytes, hasLeader: true });
   }
+}
+
+/** Lists what a replica, or a host for all its groups, is short of. */
+export function shortageStatus(
+  { load, heaps }: Pick<ReplicaLimits, 'load' | 'heaps'>,
+  { areDisksFull }: { readonly areDisksFull: boolean },
+): Pick<ReplicaStatus, 'shortages'> {
+  const isShort = { throughput: load.isOverloaded, disk: areDisksFull, heap: heaps.ownLevel > HEAP_SHORTAGE.none };
+  const shortages = SHORTAGES.filter((shortage) => isShort[shortage]);
+  return shortages.length === 0 ? {} : { shortages };
 }
 
 export function busy(why = 'the leader has too much to write or to apply'): GraftError {

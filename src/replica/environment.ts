@@ -61,7 +61,7 @@ const STANDALONE: ReplicaPolicy = Object.freeze({
 });
 
 /** Creates the environment of a replica that shares nothing. */
-export function standaloneEnvironment(clock: Pick<Clock, 'afterPendingInput'>): ReplicaEnvironment {
+export function standaloneEnvironment(clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>): ReplicaEnvironment {
   return {
     policy: STANDALONE,
     limits: ownLimits(clock),

@@ -35,6 +35,10 @@ export interface RequestKind<Request> {
    * @param isRetry whether a leader may have received it before.
    */
   deliver(request: Request, isRetry: boolean): Delivery;
+  /** Whether a delivered request seems to be waiting behind others, and not lost. It is not retried meanwhile. */
+  isQueued?(request: Request): boolean;
+  /** The error for a request that could not be sent until its timeout, if the reason is not the lack of a leader. */
+  unsentError?(): GraftError | undefined;
 }
 
 interface PendingRequest<Request, Response> {
@@ -158,17 +162,24 @@ export class LeaderRequests<Request, Response> {
       const nowMs = clock.nowMs();
       for (const pending of [...this.#pending.values()]) {
         if (nowMs - pending.sinceMs >= timeoutMs) this.#fail(pending.serial, this.#timeoutError(pending.deliveries));
-        else if (nowMs - pending.sentAtMs >= retryAfterMs) this.#deliver(pending, nowMs);
+        else if (nowMs - pending.sentAtMs >= retryAfterMs && !this.#isQueued(pending)) this.#deliver(pending, nowMs);
       }
       this.#arm();
     });
+  }
+
+  #isQueued({ deliveries, request }: PendingRequest<Request, Response>): boolean {
+    return deliveries > 0 && this.#kind.isQueued?.(request) === true;
   }
 
   #timeoutError(deliveries: number): GraftError {
     const { timeoutMs } = this.#deps;
     const { name, unansweredCode } = this.#kind;
     if (deliveries === 0)
-      return new GraftError('NO_LEADER', `the ${name} was not sent: nobody led for ${timeoutMs} ms`);
+      return (
+        this.#kind.unsentError?.() ??
+        new GraftError('NO_LEADER', `the ${name} was not sent: nobody led for ${timeoutMs} ms`)
+      );
     const outcome = unansweredCode === 'NO_ANSWER' ? '' : ': it may take effect later, or never';
     return new GraftError(unansweredCode, `the ${name} had no answer for ${timeoutMs} ms${outcome}`);
   }

@@ -3,6 +3,7 @@ import type { NodeId } from '../base/names.js';
 import type { Clock } from '../runtime/clock.js';
 import { Permits } from '../runtime/concurrency.js';
 import { nextTurn } from '../runtime/timeouts.js';
+import { ApplyLoad } from './apply-load.js';
 import { TransferPermits } from './transfer-permits.js';
 
 /** How long entries are applied before the event loop gets a turn. */
@@ -37,6 +38,7 @@ export interface ReplicaLimits {
   readonly pending: { bytes: number };
   /** The bytes that were appended as leader and are not yet applied. */
   readonly unapplied: { bytes: number };
+  readonly load: ApplyLoad;
   readonly turns: {
     /**
      * Calls `apply` with the end of its time slice, unless that is used up. `apply` returns whether it is done.
@@ -115,10 +117,11 @@ export function heapFull(code: 'BUSY' | 'MAP_FULL', what: string, { host }: Heap
 }
 
 /** Creates the limits of a replica that shares nothing. */
-export function ownLimits(clock: Pick<Clock, 'afterPendingInput'>): ReplicaLimits {
+export function ownLimits(clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>): ReplicaLimits {
   return {
     pending: { bytes: 0 },
     unapplied: { bytes: 0 },
+    load: new ApplyLoad(clock),
     turns: {
       use: (apply, endsAtMs) => (apply(endsAtMs) ? undefined : nextTurn(clock)),
     },

@@ -75,7 +75,7 @@ export interface ReplicationOptions {
   readonly priority?: number | undefined;
   /**
    * The timeout in milliseconds for a call that needs a leader. Until then it is retried, whoever leads. 1 to 2^31 - 1.
-   * Default 10 000.
+   * Default 10 000. Under overload, a write may also wait this long before it is sent.
    */
   readonly timeoutMs?: number | undefined;
   /**

@@ -1,28 +1,20 @@
 import { GraftError } from '../base/errors.js';
-import type { Term } from '../base/messages.js';
-import type { NodeId } from '../base/names.js';
-import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import type { LogIndex } from '../core/replication/log.js';
-import type { CommandBatch, Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
-import { ProposalQueue } from '../core/replication/proposal-queue.js';
+import type { Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
 import { instantOf } from '../runtime/clock.js';
-import type { StepLoop } from '../runtime/step-loop.js';
-import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
-import { type Backpressure, busy } from './backpressure.js';
+import { bytesOf, COMMAND_FRAME_BYTES } from '../wire/replica/codec.js';
+import { busy } from './backpressure.js';
 import { Callers } from './callers.js';
-import type { ReplicaComparison } from './comparison.js';
-import { LeaderDate, type LogTime } from './leader-date.js';
-import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
+import { type Delivery, forwardToLeader, LeaderRequests } from './leader-requests.js';
+import { type AppenderDeps, ProposalAppender } from './proposal-appender.js';
 import { ProposalPacer } from './proposal-pacer.js';
+import type { Flight } from './proposal-window.js';
 import type { Reads } from './reads.js';
 import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
+import { WaitingBatches } from './waiting-batches.js';
 
-export interface ProposalDeps extends RequestDeps {
-  readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
-  readonly backpressure: Backpressure;
+export interface ProposalDeps extends AppenderDeps {
   readonly reads: Reads;
-  readonly state: LogTime;
-  readonly comparison: Pick<ReplicaComparison, 'awaitsVersions' | 'takeReset'>;
   /** False if only the leader accepts proposals (rule 44, requests). */
   readonly forward: boolean;
 }
@@ -32,6 +24,9 @@ interface Batch<Result> {
   commands: Uint8Array[];
   readonly callers: Callers<Result>;
   freeBytes: number;
+  readonly maxCommands: number;
+  /** Set once a leader may have it. */
+  serial: number | undefined;
   /** What its commands have added to the pending bytes. */
   pendingBytes: number;
 }
@@ -41,6 +36,7 @@ interface OwnProposal<Result> extends RequestId {
   readonly batch: Batch<Result>;
 }
 
+const RETRY_AFTER_MS = 500;
 /** The callers of a batch wait until its last command is applied, so batches are kept small. */
 const MAX_BATCH_COMMANDS = 128;
 /** Includes the frames of the commands. Every server between the replicas has to accept this size. */
@@ -52,6 +48,10 @@ const MAX_BATCH_BYTES = 32 * 1_024 + MAX_BATCH_COMMANDS * COMMAND_FRAME_BYTES;
  *
  * Commands that arrive together share one proposal, which becomes one entry (docs/internals/replication.md, rule 32,
  * batches). Retrying, writing, sending and deduplicating an entry cost far more than applying a small command.
+ *
+ * ```text
+ * propose() --> open batch --> WaitingBatches, while the ProposalWindow is full --> LeaderRequests --> ProposalAppender
+ * ```
  */
 export class Proposals<Result> {
   readonly pacer: ProposalPacer;
@@ -60,17 +60,27 @@ export class Proposals<Result> {
   readonly #appender: ProposalAppender;
   /** The batches that wait for {@link #flush}, in order. The last one is open. */
   #unsent: Batch<Result>[] = [];
+  readonly #waiting: WaitingBatches<Batch<Result>>;
+  /** Set if the batches in flight may need a retry, which a waiting batch must not overtake. */
+  #mustDrain = false;
+  /** Set until the next flush by {@link beforeHandOver}. */
+  #isHandingOver = false;
+  /** The proposals after this serial are not retried before that time. */
+  #queued: { readonly afterSerial: number; readonly untilMs: number } | undefined;
   #isClosed = false;
 
   constructor(deps: ProposalDeps) {
     this.#deps = deps;
     this.pacer = new ProposalPacer(deps, () => this.#flush());
+    this.#waiting = new WaitingBatches(deps, () => this.pacer.hurry());
     this.#appender = new ProposalAppender(deps);
     this.#requests = new LeaderRequests(deps, {
       name: 'proposal',
-      retryAfterMs: 500,
+      retryAfterMs: RETRY_AFTER_MS,
       unansweredCode: 'OUTCOME_UNKNOWN',
       deliver: (proposal, isRetry) => this.#deliverOwn(proposal, isRetry),
+      isQueued: (proposal) => this.#isQueued(proposal),
+      unsentError: () => deps.backpressure.unsentError(),
     });
   }
 
@@ -87,7 +97,7 @@ export class Proposals<Result> {
     const open = this.#unsent.at(-1);
     const bytes = command.length + COMMAND_FRAME_BYTES;
     // The open batch fits into a message, so most commands skip the slow call into the driver.
-    const fits = open !== undefined && bytes <= open.freeBytes && open.commands.length < MAX_BATCH_COMMANDS;
+    const fits = open !== undefined && bytes <= open.freeBytes && open.commands.length < open.maxCommands;
     if (!fits) {
       const { maxDataBytes } = this.#deps.channel;
       if (command.length > maxDataBytes) return Promise.reject(tooLarge(command.length, maxDataBytes));
@@ -100,7 +110,7 @@ export class Proposals<Result> {
     batch.commands.push(command);
     batch.freeBytes -= bytes;
     batch.pendingBytes += backpressure.addPending(command);
-    if (batch.commands.length === MAX_BATCH_COMMANDS) this.pacer.hurry();
+    if (batch.commands.length >= batch.maxCommands) this.pacer.hurry();
     return batch.callers.add(signal);
   }
 
@@ -123,7 +133,18 @@ export class Proposals<Result> {
 
   /** Called for every applied proposal, whichever replica has made it. */
   applied({ id, outcome }: AppliedProposal<Result>): void {
+    const { backpressure, origin } = this.#deps;
+    if (outcome !== 'unknown') backpressure.window.cost.applied(outcome.length);
     this.#requests.settle(id, outcome);
+    if (id.origin !== origin) return;
+    backpressure.window.releaseAbandoned(id.serial);
+    if (this.#waiting.commands > 0) this.pacer.hurry();
+  }
+
+  /** Sends the waiting commands ahead of a transfer or a shutdown, unless they are too many to be applied in time. */
+  beforeHandOver(): void {
+    this.#isHandingOver = this.#unsent.length > 0 || this.#waiting.commands > 0;
+    if (this.#waiting.commands > 0) this.pacer.hurry();
   }
 
   /** Appends the proposals that have waited for a compaction (rule 51, disk space). */
@@ -132,7 +153,8 @@ export class Proposals<Result> {
   }
 
   /** Called after each entry, whatever it holds. */
-  entryApplied(index: LogIndex): void {
+  entryApplied(index: LogIndex, bytes: number): void {
+    this.#deps.backpressure.window.appliedBytes += bytes;
     this.#deps.backpressure.unapplied.release(index);
   }
 
@@ -140,7 +162,11 @@ export class Proposals<Result> {
   leaderChanged(): void {
     this.#appender.date.leaderChanged();
     this.#deps.backpressure.unapplied.release(Number.POSITIVE_INFINITY);
+    this.#deps.backpressure.window.releaseAbandoned(Number.POSITIVE_INFINITY);
+    this.#queued = undefined;
+    this.#mustDrain = this.#waiting.commands > 0;
     void Promise.resolve().then(() => this.#requests.retryAll());
+    if (this.#mustDrain) this.pacer.hurry();
   }
 
   close(): void {
@@ -158,7 +184,15 @@ export class Proposals<Result> {
   #openBatch(): Batch<Result> {
     this.#deps.backpressure.batchOffered();
     const freeBytes = Math.min(MAX_BATCH_BYTES, this.#deps.channel.maxDataBytes);
-    const batch = { commands: [], callers: new Callers<Result>(), freeBytes, pendingBytes: 0 };
+    const maxCommands = Math.min(MAX_BATCH_COMMANDS, this.#deps.backpressure.window.maxBatchCommands);
+    const batch = {
+      commands: [],
+      callers: new Callers<Result>(),
+      freeBytes,
+      maxCommands,
+      serial: undefined,
+      pendingBytes: 0,
+    };
     if (this.#unsent.length > 0 || this.#isClosed) this.pacer.hurry();
     else this.pacer.schedule({ isAlone: this.#requests.isIdle });
     this.#unsent.push(batch);
@@ -169,17 +203,78 @@ export class Proposals<Result> {
   #flush(): void {
     const batches = this.#unsent;
     this.#unsent = [];
-    for (const batch of batches) void this.#settle(batch);
+    const { window } = this.#deps.backpressure;
+    window.releaseAbandoned();
+    for (const batch of batches) {
+      if (batch.callers.isAbandoned || (this.#waiting.commands === 0 && window.hasRoom)) void this.#settle(batch);
+      else this.#enqueue(batch);
+    }
+    if (this.#waiting.commands > 0) this.#serveWaiting();
+    this.#isHandingOver = false;
     this.pacer.flushed();
     // Appending may apply entries, and the user's code may have proposed since the batches were taken.
     if (this.#unsent.length > 0) this.pacer.hurry();
     if (!this.#isClosed) this.#appender.flush();
   }
 
-  /** Proposes a batch, and settles its callers. Never rejects. */
+  #enqueue(batch: Batch<Result>): void {
+    if (this.#waiting.commands === 0) this.#mustDrain = false;
+    this.#waiting.add(batch);
+    batch.callers.onAbandoned = () => this.#withdraw(batch, undefined);
+  }
+
+  #withdraw(batch: Batch<Result>, error: GraftError | undefined): void {
+    if (!this.#waiting.delete(batch)) return;
+    batch.callers.rejectAll(error);
+    this.#deps.backpressure.removePending(batch.pendingBytes);
+  }
+
+  /** Refuses the batches that have waited too long, and sends those for which there is room. */
+  #serveWaiting(): void {
+    const { backpressure } = this.#deps;
+    const { window } = backpressure;
+    const waiting = this.#waiting;
+    const sendsAll = this.#isHandingOver && waiting.commands <= window.commandsWithin(waiting.timeLeftMs);
+    this.#mustDrain &&= !window.isEmpty;
+    let refusal: GraftError | undefined;
+    for (let batch = waiting.first; batch !== undefined; batch = waiting.first) {
+      if (this.#isClosed || waiting.timeLeftMs <= 0) {
+        refusal ??= this.#isClosed ? closed() : backpressure.waitRefusal();
+        this.#withdraw(batch, refusal);
+      } else if (backpressure.canReachLeader && !this.#mustDrain && (sendsAll || window.hasRoom)) {
+        waiting.delete(batch);
+        void this.#settle(batch);
+      } else return;
+    }
+  }
+
+  #progressed(flight: Flight, { serial = 0 }: Batch<Result>): void {
+    const { backpressure, clock, timeoutMs } = this.#deps;
+    backpressure.window.measure(flight);
+    this.#queued = undefined;
+    if (this.#waiting.commands === 0) return;
+    this.#waiting.progressed(flight.commands);
+    const nowMs = clock.nowMs();
+    const pauseMs = Math.min(RETRY_AFTER_MS + nowMs - flight.sentAtMs, timeoutMs / 4);
+    if (!this.#mustDrain) this.#queued = { afterSerial: serial, untilMs: nowMs + pauseMs };
+  }
+
+  /** While the window is full and earlier batches keep being applied, a retry would only add to the load. */
+  #isQueued({ serial }: RequestId): boolean {
+    const queued = this.#queued;
+    return queued !== undefined && serial > queued.afterSerial && this.#deps.clock.nowMs() < queued.untilMs;
+  }
+
+  /**
+   * Proposes a batch, and settles its callers. Never rejects. The timeout starts anew, or a batch that has waited for most of
+   * it would end as unknown.
+   */
   async #settle(batch: Batch<Result>): Promise<void> {
-    const { queue, reads } = this.#deps;
+    const { queue, reads, backpressure } = this.#deps;
+    const { window } = backpressure;
     const { callers } = batch;
+    const flight = window.add(batch.commands.length, bytesOf(batch.commands));
+    let abandonedSerial: number | undefined;
     try {
       if (this.#isClosed) throw closed();
       if (callers.isAbandoned) return;
@@ -190,6 +285,7 @@ export class Proposals<Result> {
         ({ origin, serial }) => ({ origin, serial, appliedIndex, batch }),
         callers,
       );
+      this.#progressed(flight, batch);
       if (outcomes === 'unknown') throw lostOutcome({ maybeApplied: queue.restored > appliedIndex });
       callers.finish().forEach(({ resolve, reject }, at) => {
         const outcome = outcomes[at];
@@ -197,9 +293,13 @@ export class Proposals<Result> {
         else reject(outcome?.error);
       });
     } catch (error) {
+      if (callers.isAbandoned) abandonedSerial = batch.serial;
       callers.rejectAll(error);
     } finally {
-      this.#deps.backpressure.removePending(batch.pendingBytes);
+      if (abandonedSerial === undefined) window.remove(flight);
+      else window.abandon(abandonedSerial, flight);
+      backpressure.removePending(batch.pendingBytes);
+      if (this.#waiting.commands > 0) this.pacer.hurry();
     }
   }
 
@@ -228,7 +328,14 @@ export class Proposals<Result> {
     const { commands } = batch;
     // An empty batch is decoded as one empty command, which could stop every replica.
     if (commands.length === 0) return new GraftError('INTERNAL', 'a proposal without commands was not sent');
-    return this.#deliver({ kind: 'proposal', from, batch: { origin, serial, appliedIndex, timeMs: 0, commands } });
+    const delivery = this.#deliver({
+      kind: 'proposal',
+      from,
+      batch: { origin, serial, appliedIndex, timeMs: 0, commands },
+    });
+    if (delivery === 'sent') batch.serial = serial;
+    else if (delivery === 'noLeader') this.#mustDrain = true;
+    return delivery;
   }
 
   #deliver(proposal: Proposal): Delivery {
@@ -241,7 +348,8 @@ export class Proposals<Result> {
       if (delivery === 'sent' && !this.#isClosed) this.pacer.schedule({ isAlone: true });
       return delivery;
     }
-    if (this.#deps.forward) return forwardToLeader(this.#deps, proposal);
+    if (this.#deps.forward)
+      return this.#deps.backpressure.isLogFailing ? 'noLeader' : forwardToLeader(this.#deps, proposal);
     // A proposal that this replica has appended stays pending after this error, since the next leader may commit it.
     const { leader, settings } = group.elector;
     if (leader === undefined || leader === settings.id) return 'noLeader';
@@ -249,82 +357,6 @@ export class Proposals<Result> {
       'NOT_LEADER',
       `replica ${settings.id} does not forward proposals, and the leader is ${leader}: propose there`,
     );
-  }
-}
-
-const MAX_ACCEPTED_IDS = 65_536;
-/** A group of this size is appended at once, since the bounds of rule 29 see it only then. */
-const MAX_GROUP_BYTES = 128 * 1_024;
-const MAX_GROUP_PROPOSALS = 1_024;
-
-/**
- * Appends proposals to the leader's log. Those that arrive together share one write, and one message to each follower. A
- * leader never loses its own entries, so it ignores retries of a proposal that it has accepted in its term.
- */
-class ProposalAppender {
-  readonly #deps: ProposalDeps;
-  #term: Term = 0;
-  /** The proposals that were accepted in that term, including those in the group. */
-  #accepted = new ProposalQueue();
-  readonly date: LeaderDate;
-  #group: CommandBatch[] = [];
-  #groupBytes = 0;
-  /** The replicas whose proposals are in the group. */
-  #proposers: NodeId[] = [];
-
-  constructor(deps: ProposalDeps) {
-    this.#deps = deps;
-    this.date = new LeaderDate(deps.clock, deps.state);
-  }
-
-  /** Adds a proposal to the group. Call {@link flush} soon afterwards. */
-  accept({ from, batch }: Proposal): Delivery {
-    const { group, backpressure } = this.#deps;
-    if (group.elector.term !== this.#term) {
-      this.#term = group.elector.term;
-      this.#accepted = new ProposalQueue();
-    }
-    if (this.#accepted.has(batch)) return 'sent';
-    // The command waits for the next leader (rule 25, transfer).
-    if (group.isTransferring) return 'noLeader';
-    if (this.#deps.comparison.awaitsVersions) return 'noLeader';
-    const refusal = backpressure.appendRefusal({ bytes: this.#groupBytes, proposals: this.#group.length });
-    if (refusal !== undefined) return refusal;
-    this.#accepted.add(batch);
-    if (this.#accepted.size > MAX_ACCEPTED_IDS) this.#accepted.dropOldest();
-    this.#group.push(batch);
-    this.#groupBytes += bytesOf(batch.commands);
-    if (!this.#proposers.includes(from)) this.#proposers.push(from);
-    if (this.#groupBytes >= MAX_GROUP_BYTES || this.#group.length >= MAX_GROUP_PROPOSALS) this.flush();
-    return 'sent';
-  }
-
-  /** Frees the accepted ids. A late retry is then appended again, and skipped when it is applied (rule 26, exactly once). */
-  forgetAccepted(): void {
-    if (this.#group.length === 0) this.#accepted = new ProposalQueue();
-  }
-
-  flush(): void {
-    if (this.#group.length === 0 || this.#deps.backpressure.isLogPaused) return;
-    const { group, loop, channel, comparison } = this.#deps;
-    const stamp = this.date.next();
-    const payloads = encodeCommandBatches(this.#group, stamp.dateMs, comparison.takeReset(), stamp.stepMs);
-    const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
-    const proposers = this.#proposers;
-    this.#group = [];
-    this.#groupBytes = 0;
-    this.#proposers = [];
-    const before = group.replicator?.position.index ?? Number.POSITIVE_INFINITY;
-    loop.post({ kind: 'propose', payloads });
-    const position = group.replicator?.position;
-    if (position === undefined || position.index <= before) {
-      // A log that has just failed appends nothing. The proposals will be retried, and must not pass for duplicates.
-      this.#accepted = new ProposalQueue();
-      return;
-    }
-    this.date.appended(stamp);
-    this.#deps.backpressure.unapplied.add(position, bytes);
-    for (const proposer of proposers) channel.expedite(proposer, position.index);
   }
 }
 

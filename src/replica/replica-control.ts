@@ -18,6 +18,7 @@ interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
   readonly group: RaftGroup;
   readonly members: MemberRequests;
   readonly backups: Backups;
+  readonly proposals: { beforeHandOver(): void };
   readonly queue: { readonly applied: LogIndex };
   readonly snapshotTaker: { readonly savedCommandIndex: number };
   readonly machineVersion: number;
@@ -248,6 +249,7 @@ export class ReplicaControl {
   /** Like {@link stopLeading}, but only if a successor is reachable, and it waits for the transfer. */
   async handOver(isReachable: (id: NodeId) => boolean): Promise<void> {
     const { elector, leadershipTransfer, term } = this.shell;
+    this.shell.proposals.beforeHandOver();
     if (elector.heirs().some(isReachable)) await leadershipTransfer.stepDown(term, () => this.stopLeading());
   }
 

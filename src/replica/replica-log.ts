@@ -179,6 +179,11 @@ export class ReplicaLog {
     throw new GraftError('LOG_READ_FAILED', text);
   }
 
+  /** True from a failure until a write has succeeded. */
+  get isFailing(): boolean {
+    return this.#isFailing;
+  }
+
   /** False after a failure, until the log has been reopened. */
   get isOpen(): boolean {
     return this.#log !== undefined;

@@ -201,9 +201,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       state,
       onFailure,
       limits,
+      onSpent: (ms) => this.backpressure.window.cost.spent(ms),
       onApplied: (index, bytes) => {
         this.#comparison.applied(index);
-        this.proposals.entryApplied(index);
+        this.proposals.entryApplied(index, bytes);
         if (this.#phase !== 'stopped') limits.caches.applied(this.#caches, bytes);
         environment.applied();
       },
@@ -251,7 +252,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     });
     this.#map = map;
     this.space.guard.sizedState ??= map;
-    this.backpressure = new Backpressure({ space: this.space, ...deps });
+    const { electionTimeoutMinMs } = settings.timings;
+    this.backpressure = new Backpressure({ electionTimeoutMinMs, space: this.space, ...deps });
     this.proposals = new Proposals({
       backpressure: this.backpressure,
       reads: this.reads,
@@ -327,6 +329,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       ...this.group.membership(this.now()),
       ...this.#comparison.status,
       ...this.space.status,
+      ...this.backpressure.status,
       ...(this.#map && { map: { keys: this.#map.keys, bytes: this.#map.bytes } }),
     };
     const { voters, size } = this.elector.electorate;
@@ -336,16 +339,19 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   /** A leader accepts no commands during a transfer, so those that are waiting go first. */
   override transfer(term: Term, to: NodeId | undefined): Promise<NodeId> {
     this.proposals.pacer.hurry();
+    this.proposals.beforeHandOver();
     return super.transfer(term, to);
   }
 
   override stepDown(term: Term): Promise<void> {
     this.proposals.pacer.hurry();
+    this.proposals.beforeHandOver();
     return super.stepDown(term);
   }
 
   override close(): Promise<void> {
     this.proposals.pacer.stopLingering();
+    this.proposals.beforeHandOver();
     return super.close();
   }
 
@@ -436,6 +442,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
 
   logReopened(content: LogContent): void {
     this.#restore(content);
+    this.backpressure.logReopened();
     this.loop.post({ kind: 'logReopened', log: content });
   }
 

@@ -9,6 +9,7 @@ import { SharedVolume } from '../../src/storage/shared/shared-volume.js';
 import { SmallDisk } from '../storage/small-disk.js';
 import { documentedHostBytes } from '../support/disk-formula.js';
 import { rounds } from '../support/rounds.js';
+import { verdictOf } from '../support/verdict.js';
 import { Hosts } from './hosts.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -132,6 +133,16 @@ test('no snapshot begins while a tight disk is being cleaned', async () => {
   expect(take).not.toHaveBeenCalled();
   await hosts.settle(compaction);
   expect(take).toHaveBeenCalledOnce();
+});
+
+test('the verdict names a full disk until it has room', async () => {
+  const { hosts, disks, fill } = await start({ a: MIB }, 4);
+  await fill(60);
+  expect(hosts.host('a').status().shortages).toEqual(['disk']);
+  expect(verdictOf([hosts.host('a').election.status()])).toMatch(/^degraded; the disks of a majority are full/);
+  disks[0].capacity = 2 ** 40;
+  await hosts.clock.advance(3_000);
+  expect(verdictOf([hosts.host('a').election.status()])).toBe('notice');
 });
 
 test('mutant: without the guard, the disk runs out', async () => {

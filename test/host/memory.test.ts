@@ -5,6 +5,7 @@ import { CacheSweeper } from '../../src/host/cache-sweeper.js';
 import { HostDisk } from '../../src/host/host-disk.js';
 import { HostHeaps } from '../../src/host/host-heaps.js';
 import { Replica, ReplicatedMap } from '../../src/host/index.js';
+import { verdictOf } from '../support/verdict.js';
 import { Hosts, startKeepingDriver } from './hosts.js';
 import { shellOf } from './shells.js';
 
@@ -63,6 +64,16 @@ async function withHeaps() {
   const outcome = (call) => hosts.settle(call.then(() => 'ok').catch(({ code }) => code));
   return { hosts, host, map: host.peek('g0'), own, fill, outcome };
 }
+
+test('the verdict names a full heap until it has room, and the status shows its usage', async () => {
+  const { hosts, fill } = await withHeaps();
+  const verdict = () => verdictOf(hosts.ids.map((id) => hosts.host(id).election.status()));
+  await fill('c', 0.75);
+  expect(verdict()).toMatch(/^degraded; the heap is nearly full on c,/);
+  expect(hosts.host('c').status().heapUsage).toBe(0.75);
+  await fill('c', 0.25);
+  expect(verdict()).toBe('healthy');
+});
 
 test.each(['a', 'c'])('while the heap of %s is full, host a refuses only growth, and resumes later', async (id) => {
   const { hosts, host, map, own, fill, outcome } = await withHeaps();

@@ -42,7 +42,12 @@ function replica({ leads, isDiskSlow }: { readonly leads: boolean; readonly isDi
       send: (_to: unknown, message: ReplicaMessage) => void sent.push(message),
     },
   };
-  const backpressure = new Backpressure({ ...deps, space: { shortage: 0, guard: {} } });
+  const backpressure = new Backpressure({
+    ...deps,
+    electionTimeoutMinMs: 500,
+    log: { isOpen: true },
+    space: { shortage: 0, guard: {} },
+  });
   const proposals = new Proposals({ ...deps, backpressure, reads: new Reads(deps, 'lease') });
   let serial = 0;
   /** Forwards commands of 1 MiB, and returns the number of those that are taken. */

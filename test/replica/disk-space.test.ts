@@ -11,6 +11,7 @@ import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import { SmallDisk } from '../storage/small-disk.js';
 import { documentedDiskBytes } from '../support/disk-formula.js';
 import { decodeSnapshotFile } from '../support/snapshot-files.js';
+import { verdictOf } from '../support/verdict.js';
 import { Cluster, codeOf, type Member } from './members/cluster.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -178,6 +179,16 @@ test.each([1.5, 2.5])('a tiny state keeps running on a disk of %f segments', asy
   for (let at = 0; at < 800; at++) await cluster.write(`${at % 10}`);
   await cluster.write('after a crash', await cluster.restart(a));
   expect(a.codes).toEqual([]);
+});
+
+test('the verdict names full disks until they have room', async () => {
+  const { cluster, disks, members, write } = await onDisks([SMALL, SMALL, SMALL]);
+  const verdict = () => verdictOf(members.map(({ map }) => map.replica.status()));
+  expect(await write(members[0], 400)).toBe('MAP_FULL');
+  expect(verdict()).toMatch(/^degraded; the disks of a majority are full/);
+  for (const disk of disks) disk.capacity = LARGE;
+  await cluster.run(3_000);
+  expect(verdict()).toBe('healthy');
 });
 
 test('a write that waits for a compaction is applied once across two transfers, and ends with close()', async () => {

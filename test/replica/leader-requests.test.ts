@@ -45,7 +45,12 @@ test('a batch without commands is not proposed, even if its request is still pen
     ...{ clock, origin: 9, timeoutMs: 1_000, forward: true, group: { elector } },
     ...{ queue: { applied: 1 }, reads: { lastIndex: 1 }, channel: { maxDataBytes: 1_000, send } },
   };
-  const backpressure = new Backpressure({ ...deps, space: { shortage: 0, guard: {} } });
+  const backpressure = new Backpressure({
+    ...deps,
+    electionTimeoutMinMs: 500,
+    log: { isOpen: true },
+    space: { shortage: 0, guard: {} },
+  });
   const proposals = new Proposals({ ...deps, backpressure });
   const aborted = proposals.propose(Uint8Array.of(1), controller.signal);
   await clock.advance(1);

@@ -21,6 +21,7 @@ import {
   MAX_NAMED_GROUPS,
   type ReplicaMember,
   type ReplicaStatus,
+  SHORTAGES,
   type State,
   type TransferProgress,
   type UnhealthyGroup,
@@ -163,6 +164,9 @@ const readMember = objectWith<ReplicaMember>({
   entriesBehind: lenient(count),
   snapshot: lenient(objectWith<TransferProgress>({ bytes: count, totalBytes: count })),
 });
+/** A newer version may report a resource that is unknown here. */
+const readShortages: JsonReader<ReplicaStatus['shortages']> = (value) =>
+  Array.isArray(value) ? SHORTAGES.filter((known) => value.includes(known)) : undefined;
 const readReplica = objectWith<ReplicaStatus>({
   role: lenient(memberOf([...ROLES, 'joining', 'removed'])),
   members: lenient(arrayOf(readMember, 255)),
@@ -176,6 +180,7 @@ const readReplica = objectWith<ReplicaStatus>({
   verifiedIndex: lenient(count),
   divergedAtIndex: lenient(count),
   diskUsage: lenient(numberWhere((share) => share >= 0)),
+  shortages: readShortages,
   isHeld: lenient(flag),
   awaitsCluster: lenient(flag),
   map: lenient(objectWith({ keys: count, bytes: count })),
@@ -222,6 +227,8 @@ const readGroups = objectWith<GroupsStatus>({
   awaitingRestore: lenient(arrayOf(name, MAX_NAMED_GROUPS)),
   retiring: arrayOf(id, 255),
   diskBytes: count,
+  heapUsage: lenient(finite),
+  shortages: readShortages,
   diskUsage: lenient(numberWhere((share) => share >= 0)),
 });
 

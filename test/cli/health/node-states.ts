@@ -139,6 +139,7 @@ export const NODE_STATES: Record<string, Record<string, HealthState>> = {
     'a new member is catching up': ofReplicas(withMember('staging')),
     'a replica gets heartbeats but applies nothing': ofReplicas([ra, rb, replica('c', { appliedIndex: 4 })]),
     'the leader commits nothing': ofReplicas([replica('a', uncommitted), rb, rc]),
+    'writes are refused because of overload': ofReplicas([ra, rb, replica('c', { shortages: ['throughput'] })]),
     'a replica has closed with `STATE_MACHINE_FAILED`': ofReplicas([ra, rb]),
     'a running replica reports `STATE_MACHINE_FAILED`': ofReplicas([
       ra,
@@ -153,6 +154,11 @@ export const NODE_STATES: Record<string, Record<string, HealthState>> = {
     'a group has no leader': ofHosts([ha, hb, host('c', 1, { noLeader: 1 })]),
     'a group has failed on one host': ofHosts([host('a', 2, { voterSilent: 1 }), hb, host('c', 2, { failed: 1 })]),
     'a group is starting or catching up': ofHosts([ha, hb, host('c', 2, { starting: 1, catchingUp: 1 })]),
+    'writes are refused because of a full heap': ofHosts([
+      { ...ha, groups: { ...ha.groups, shortages: ['heap'] } },
+      hb,
+      hc,
+    ]),
     'a group has too few voters': ofHosts([host('a', 2, { underReplicated: 1 }), hb, hc]),
   },
 };

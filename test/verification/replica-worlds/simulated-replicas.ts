@@ -1,9 +1,11 @@
 import type { GraftError } from '../../../src/base/errors.js';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { type Entry, Replica, type ReplicationOptions, type StateMachine } from '../../../src/host/index.js';
+import { timePassed } from '../../../src/runtime/timeouts.js';
 import type { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { MockRpcDriver, NodeClock, seededRng } from '../../../src/testing/index.js';
+import { BusyClock } from '../../host/busy-clock.js';
 import { StoryWorld } from '../simulation/story-world.js';
 
 /** Counts the commands that it is given, and their bytes. */
@@ -33,6 +35,8 @@ export interface SimulatedReplica {
   readonly replica: Replica<string, number, Tally>;
   readonly tally: Tally;
   readonly clock: NodeClock;
+  /** Lets its state machine take time. */
+  readonly cpu: BusyClock;
   readonly disk: SimulatedDisk;
   /** The codes of the errors that it has reported. */
   readonly errors: readonly string[];
@@ -52,6 +56,8 @@ export class SimulatedReplicas extends StoryWorld {
   readonly replicas: SimulatedReplica[] = [];
   /** Makes the state machine of each process. Replace it to deploy other code. */
   createMachine: (id: string) => Tally = () => new Tally();
+  /** How long each disk takes to sync. */
+  syncMs = 0;
   readonly #storages = new Map<string, SimulatedLogStorage>();
   #starts = 0;
   #more: Partial<ReplicationOptions> = {};
@@ -96,6 +102,7 @@ export class SimulatedReplicas extends StoryWorld {
 
   async #start(id: string): Promise<SimulatedReplica> {
     const clock = new NodeClock(this.clock);
+    const cpu = new BusyClock(clock, this.clock);
     const tally = this.createMachine(id);
     const rng = seededRng(10 + this.#starts);
     this.#starts += 1;
@@ -107,7 +114,7 @@ export class SimulatedReplicas extends StoryWorld {
         passage: async (step, land) => {
           const machine = this.replicas.find((each) => each.id === id);
           while (machine?.isDiskHanging) await new Promise<void>((resolve) => this.clock.setTimer(10, resolve));
-          await Promise.resolve();
+          await (this.syncMs > 0 && step.startsWith('sync') ? timePassed(clock, this.syncMs) : Promise.resolve());
           if (machine?.isDiskFull && step !== 'close') throw new Error('no space left');
           land();
         },
@@ -123,10 +130,10 @@ export class SimulatedReplicas extends StoryWorld {
       messages.push(message);
     };
     const handler = { asyncError };
-    const options = { cluster, id, rpc, storage, clock, rng, handler, machine: tally, ...this.#more };
+    const options = { cluster, id, rpc, storage, clock: cpu, rng, handler, machine: tally, ...this.#more };
     const replica = await Replica.start<string, number, Tally>(options);
     const { disk } = storage;
-    const started = { id, replica, tally, clock, disk, errors, messages, isDiskFull: false, isDiskHanging: false };
+    const started = { id, replica, tally, clock, cpu, disk, errors, messages, isDiskFull: false, isDiskHanging: false };
     this.replicas.push(started);
     return started;
   }

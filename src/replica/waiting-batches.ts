@@ -1,0 +1,115 @@
+import type { Clock, Timer } from '../runtime/clock.js';
+
+interface WaitingDeps {
+  readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
+  readonly timeoutMs: number;
+}
+
+/** Shares of `timeoutMs`. */
+const OF_TIMEOUT = {
+  /** The interval at which the queue is checked while nothing else happens. */
+  tick: 1 / 20,
+  /** A longer pause between two applied batches is an outage, which says nothing about capacity. */
+  outage: 1 / 4,
+  /** How long the rate is measured before it is trusted. */
+  measuring: 1 / 2,
+  /** The queue is hopeless if its first batch has waited for `waited`, and its last is expected to wait for `expected`. */
+  waited: 3 / 4,
+  expected: 3 / 2,
+  /** The longest wait from then on. */
+  shedding: 1 / 4,
+} as const;
+
+/**
+ * The batches that wait for room in the `ProposalWindow`, in order. The limit for pending bytes bounds them.
+ *
+ * A burst may wait for all of `timeoutMs`. Under lasting overload that would make every write take so long, and callers
+ * further upstream would time out first. So once the queue is hopeless, it sheds what has waited for a fraction of that time,
+ * until it is empty.
+ */
+export class WaitingBatches<Batch extends { readonly commands: readonly unknown[] }> {
+  readonly #deps: WaitingDeps;
+  readonly #onTick: () => void;
+  readonly #sinceMs = new Map<Batch, number>();
+  #newestMs = 0;
+  #commands = 0;
+  /** What has been applied since the queue began, or since the last outage. */
+  #progress = { commands: 0, fromMs: 0, toMs: 0 };
+  #isShedding = false;
+  #timer: Timer | undefined;
+
+  /** @param onTick is called regularly while batches wait. */
+  constructor(deps: WaitingDeps, onTick: () => void) {
+    this.#deps = deps;
+    this.#onTick = onTick;
+  }
+
+  get commands(): number {
+    return this.#commands;
+  }
+
+  get first(): Batch | undefined {
+    return this.#commands === 0 ? undefined : this.#sinceMs.keys().next().value;
+  }
+
+  /** How much longer the first batch may wait. */
+  get timeLeftMs(): number {
+    return (this.#isShedding ? OF_TIMEOUT.shedding : 1) * this.#deps.timeoutMs - this.#longestWaitMs;
+  }
+
+  get #longestWaitMs(): number {
+    const nowMs = this.#deps.clock.nowMs();
+    return nowMs - (this.#sinceMs.values().next().value ?? nowMs);
+  }
+
+  add(batch: Batch): void {
+    const nowMs = this.#deps.clock.nowMs();
+    if (this.#commands === 0) {
+      this.#progress = { commands: 0, fromMs: nowMs, toMs: nowMs };
+      this.#arm();
+    }
+    this.#sinceMs.set(batch, nowMs);
+    this.#newestMs = nowMs;
+    this.#commands += batch.commands.length;
+  }
+
+  /** Returns whether the batch was waiting. */
+  delete(batch: Batch): boolean {
+    if (!this.#sinceMs.delete(batch)) return false;
+    this.#commands -= batch.commands.length;
+    if (this.#commands === 0) {
+      this.#isShedding = false;
+      this.#timer?.cancel();
+    }
+    return true;
+  }
+
+  /** Call it when a batch of this replica has been applied. */
+  progressed(commands: number): void {
+    if (this.#commands === 0) return;
+    const nowMs = this.#deps.clock.nowMs();
+    if (nowMs - this.#progress.toMs > OF_TIMEOUT.outage * this.#deps.timeoutMs) {
+      this.#progress = { commands: 0, fromMs: nowMs, toMs: nowMs };
+      return;
+    }
+    this.#progress.commands += commands;
+    this.#progress.toMs = nowMs;
+    this.#isShedding ||= this.#isHopeless;
+  }
+
+  get #isHopeless(): boolean {
+    const { timeoutMs } = this.#deps;
+    const { commands, fromMs, toMs } = this.#progress;
+    if (toMs - fromMs < OF_TIMEOUT.measuring * timeoutMs || this.#longestWaitMs < OF_TIMEOUT.waited * timeoutMs)
+      return false;
+    const drainMs = (this.#commands * (toMs - fromMs)) / commands;
+    return toMs - this.#newestMs + drainMs > OF_TIMEOUT.expected * timeoutMs || this.timeLeftMs <= 0;
+  }
+
+  #arm(): void {
+    this.#timer = this.#deps.clock.setTimer(OF_TIMEOUT.tick * this.#deps.timeoutMs, () => {
+      this.#arm();
+      this.#onTick();
+    });
+  }
+}
