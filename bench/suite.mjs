@@ -13,6 +13,7 @@ import { kv } from './kv.mjs';
 import { layers } from './layers.mjs';
 import { membership } from './membership.mjs';
 import { model } from './model.mjs';
+import { overload } from './overload.mjs';
 import { pairs } from './pairs.mjs';
 import { placement } from './placement.mjs';
 import { coldStart, handover, rollingRestart } from './planned.mjs';
@@ -58,6 +59,7 @@ export const BENCHMARKS = [
   backup,
   size,
   sqlite,
+  overload,
   pairs,
   core,
   idle,
