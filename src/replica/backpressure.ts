@@ -68,6 +68,11 @@ export class Backpressure implements Backlog {
     return this.unapplied.ownBytes;
   }
 
+  /** {@inheritDoc ApplyLoad.spentMs} */
+  get spentMs(): number {
+    return this.#deps.limits.load.spentMs;
+  }
+
   /** What writes are being refused for. A heap is reported only by the host that it belongs to. */
   get status(): Pick<ReplicaStatus, 'shortages'> {
     const { limits, space } = this.#deps;

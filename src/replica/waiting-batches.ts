@@ -3,13 +3,17 @@ import type { Clock, Timer } from '../runtime/clock.js';
 interface WaitingDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
   readonly timeoutMs: number;
+  readonly backpressure: { readonly spentMs: number };
 }
 
 /** Shares of `timeoutMs`. */
 const OF_TIMEOUT = {
   /** The interval at which the queue is checked while nothing else happens. */
   tick: 1 / 20,
-  /** A longer pause between two applied batches is an outage, which says nothing about capacity. */
+  /**
+   * A longer pause between two applied batches is an outage, which says nothing about capacity. The pause may be
+   * twice as long if the rest of it was spent on applying the commands of others.
+   */
   outage: 1 / 4,
   /** How long the rate is measured before it is trusted. */
   measuring: 1 / 2,
@@ -35,6 +39,8 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
   #commands = 0;
   /** What has been applied since the queue began, or since the last outage. */
   #progress = { commands: 0, fromMs: 0, toMs: 0 };
+  /** The total time spent on applying, at the end of that. */
+  #spentMs = 0;
   #isShedding = false;
   #timer: Timer | undefined;
 
@@ -66,6 +72,7 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
     const nowMs = this.#deps.clock.nowMs();
     if (this.#commands === 0) {
       this.#progress = { commands: 0, fromMs: nowMs, toMs: nowMs };
+      this.#spentMs = this.#deps.backpressure.spentMs;
       this.#arm();
     }
     this.#sinceMs.set(batch, nowMs);
@@ -88,7 +95,11 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
   progressed(commands: number): void {
     if (this.#commands === 0) return;
     const nowMs = this.#deps.clock.nowMs();
-    if (nowMs - this.#progress.toMs > OF_TIMEOUT.outage * this.#deps.timeoutMs) {
+    const { spentMs } = this.#deps.backpressure;
+    const outageMs = OF_TIMEOUT.outage * this.#deps.timeoutMs;
+    const applyingMs = Math.min(outageMs, spentMs - this.#spentMs);
+    this.#spentMs = spentMs;
+    if (nowMs - this.#progress.toMs - applyingMs > outageMs) {
       this.#progress = { commands: 0, fromMs: nowMs, toMs: nowMs };
       return;
     }

@@ -26,6 +26,11 @@ const QUICK = [
 ];
 const MORE = [
   ['a slow machine, through the leader', () => finiteReplicas(SLOW_MACHINE, 'leader'), MACHINE_LOAD],
+  [
+    '200 ms for a command',
+    () => finiteReplicas({ applyMs: 200, syncMs: 2 }, 'all', LONG_LEASE),
+    { capacity: 5, forMs: 90_000 },
+  ],
   ['twice the capacity', () => finiteReplicas(SLOW_MACHINE, 'all'), { ...MACHINE_LOAD, factor: 2, forMs: 30_000 }],
   ['half the capacity', () => finiteReplicas(SLOW_MACHINE, 'all'), { ...MACHINE_LOAD, factor: 0.5 }],
   ['a slow machine on slow disks', () => finiteReplicas({ ...SLOW_MACHINE, syncMs: 200 }, 'all'), MACHINE_LOAD],
