@@ -27,8 +27,8 @@ export interface Flight extends Readonly<Amount> {
   readonly isProbe: boolean;
 }
 
-/** Shares of `timeoutMs`: the work in the minimum window, the queueing that a window aims at, and the highest target latency. */
-const OF_TIMEOUT = { minWork: 1 / 20, queueing: 1 / 8, maxLatency: 1 / 2 } as const;
+/** Shares of `timeoutMs`: the work in the minimum window, the queueing that a window aims at, and the longest stay of an aborted batch. */
+const OF_TIMEOUT = { minWork: 1 / 20, queueing: 1 / 8, abandoned: 1 / 2 } as const;
 /** Heartbeats wait behind the bytes on a link, so those may queue only for this share of the election timeout. */
 const LINK_QUEUEING = 1 / 4;
 /** The bytes in the minimum window, for each millisecond of the election timeout. */
@@ -139,17 +139,25 @@ export class ProposalWindow {
   /** Removes the abandoned batches up to that serial, and those so old that they were probably lost. */
   releaseAbandoned(upTo = 0): void {
     if (this.#abandoned === undefined) return;
-    const lostBeforeMs = this.#deps.clock.nowMs() - OF_TIMEOUT.maxLatency * this.#deps.timeoutMs;
     for (const [serial, flight] of this.#abandoned) {
-      if (serial > upTo && flight.sentAtMs > lostBeforeMs) return;
+      if (serial > upTo && !this.#seemsLost(flight)) return;
       this.#abandoned.delete(serial);
       this.remove(flight);
     }
     this.#abandoned = undefined;
   }
 
+  /** A backlog in the state machine explains a delay only as far as that time was spent on applying. */
+  #seemsLost({ sentAtMs, spentMs }: Flight): boolean {
+    const { clock, limits, timeoutMs, electionTimeoutMinMs } = this.#deps;
+    const ageMs = clock.nowMs() - sentAtMs;
+    const transitMs = ageMs - (limits.load.spentMs - spentMs);
+    return ageMs >= OF_TIMEOUT.abandoned * timeoutMs || transitMs >= this.#targetMs(electionTimeoutMinMs);
+  }
+
+  /** At most halfway from the base latency to the timeout. A target below the base latency would keep shrinking the window. */
   #targetMs(queueingMs: number): number {
-    return Math.min(queueingMs + 2 * this.#baseLatencyMs, OF_TIMEOUT.maxLatency * this.#deps.timeoutMs);
+    return Math.min(queueingMs + 2 * this.#baseLatencyMs, (this.#baseLatencyMs + this.#deps.timeoutMs) / 2);
   }
 
   get #minCommands(): number {

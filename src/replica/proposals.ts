@@ -141,7 +141,7 @@ export class Proposals<Result> {
     if (this.#waiting.commands > 0) this.pacer.hurry();
   }
 
-  /** Sends the waiting commands ahead of a transfer or a shutdown, unless they are too many to be applied in time. */
+  /** Sends the waiting commands ahead of a transfer or a shutdown, unless they have proved too many to be applied in time. */
   beforeHandOver(): void {
     this.#isHandingOver = this.#unsent.length > 0 || this.#waiting.commands > 0;
     if (this.#waiting.commands > 0) this.pacer.hurry();
@@ -234,7 +234,8 @@ export class Proposals<Result> {
     const { backpressure } = this.#deps;
     const { window } = backpressure;
     const waiting = this.#waiting;
-    const sendsAll = this.#isHandingOver && waiting.commands <= window.commandsWithin(waiting.timeLeftMs);
+    const sendsAll =
+      this.#isHandingOver && (waiting.isNew || waiting.commands <= window.commandsWithin(waiting.timeLeftMs));
     this.#mustDrain &&= !window.isEmpty;
     let refusal: GraftError | undefined;
     for (let batch = waiting.first; batch !== undefined; batch = waiting.first) {

@@ -10,6 +10,8 @@ interface WaitingDeps {
 const OF_TIMEOUT = {
   /** The interval at which the queue is checked while nothing else happens. */
   tick: 1 / 20,
+  /** A queue is new until its first batch has waited this long. */
+  new: 1 / 20,
   /**
    * A longer pause between two applied batches is an outage, which says nothing about capacity. The pause may be
    * twice as long if the rest of it was spent on applying the commands of others.
@@ -61,6 +63,11 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
   /** How much longer the first batch may wait. */
   get timeLeftMs(): number {
     return (this.#isShedding ? OF_TIMEOUT.shedding : 1) * this.#deps.timeoutMs - this.#longestWaitMs;
+  }
+
+  /** The measured cost of a command says little about a new queue: it may stem from one slow command long ago. */
+  get isNew(): boolean {
+    return this.#longestWaitMs < OF_TIMEOUT.new * this.#deps.timeoutMs;
   }
 
   get #longestWaitMs(): number {

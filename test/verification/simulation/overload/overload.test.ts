@@ -108,6 +108,47 @@ test('close() does not overtake a burst', async () => {
   expect(misplaced(await results)).toEqual([]);
 });
 
+test.each([
+  ['close()', (replica) => replica.close()],
+  ['a transfer', (replica) => replica.election.stepDown()],
+])('%s does not overtake a burst of cheap commands that follows one slow command', async (_what, handOver) => {
+  const cluster = await finiteReplicas({ syncMs: 2 }, 'leader', { forward: false });
+  const { tally, cpu, replica } = cluster.world.leader;
+  vi.spyOn(tally, 'apply').mockImplementationOnce(() => cpu.spend(50));
+  await cluster.clock.settled(burst(cluster, 1));
+  await cluster.clock.advance(1_000);
+  const results = burst(cluster, 1_000);
+  await cluster.clock.settled(handOver(replica));
+  expect(misplaced(await cluster.clock.settled(results))).toEqual([]);
+});
+
+test('a latency of more than half the timeout is no overload', async () => {
+  const cluster = await finiteReplicas({ applyMs: 1 }, 'follower', { timeoutMs: 500 });
+  cluster.world.network.setConditions({ delayMs: 75 });
+  await cluster.clock.settled(burst(cluster, 1));
+  const bursts = [];
+  while (bursts.length < 80) {
+    bursts.push(burst(cluster, 20));
+    await cluster.clock.advance(50);
+  }
+  const results = await cluster.clock.settled(Promise.all(bursts));
+  expect(misplaced([1, ...results.flat()])).toEqual([]);
+});
+
+test('a batch that was lost and then aborted holds up the next write only briefly', async () => {
+  const { clock, world, write } = await finiteReplicas({}, 'follower');
+  await clock.settled(write(0, 'x'));
+  const controller = new AbortController();
+  world.network.isolate(world.leader.id);
+  write(0, 'x'.repeat(300_000), controller.signal).catch(() => undefined);
+  await clock.advance(100);
+  controller.abort();
+  world.network.heal();
+  const startMs = clock.nowMs();
+  expect(await clock.settled(write(0, 'x'))).toBe(2);
+  expect(clock.nowMs() - startMs).toBeLessThan(1_000);
+});
+
 test('an outage is no overload: the writes that have not timed out succeed after it', async () => {
   const cluster = await finiteReplicas({ applyMs: 2 }, 'follower');
   await cluster.clock.settled(burst(cluster, 10));
@@ -149,7 +190,7 @@ test('close() under overload rejects the waiting commands as not sent', async ()
   const cluster = await finiteReplicas(SLOW_MACHINE, 'follower');
   await cluster.clock.settled(burst(cluster, 1));
   const results = burst(cluster, 2_000);
-  await cluster.clock.advance(100);
+  await cluster.clock.advance(1_000);
   await cluster.clock.settled(Promise.all(cluster.world.replicas.map(({ replica }) => replica.close())));
   expect(new Set((await results).slice(200))).toEqual(new Set(['NODE_CLOSED']));
   await cluster.clock.advanceUntil(() => cluster.clock.pendingTimers === 0, 100);
