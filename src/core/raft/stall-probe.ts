@@ -6,7 +6,12 @@ import type { RaftState } from './raft-state.js';
 const BACKOFF_FACTOR = 4;
 const MAX_BACKOFF_MS = 30_000;
 /** The limit of probes that wait for the leader's disk. A disk that has finished none of them is hung, not slow. */
-const MAX_UNWRITTEN_PROBES = 16;
+const MAX_UNWRITTEN_PROBES = 2;
+/**
+ * A stall of this length ends leadership without a probe. The others may be able to elect a successor although they commit
+ * nothing, as when one of them needs entries that the hung disk cannot read.
+ */
+const MAX_STALL_MS = 10_000;
 
 /** Whether two consecutive writes of this duration, the candidate's and a voter's, fit into the mean election timeout. */
 export function allowsElection(
@@ -30,6 +35,7 @@ export class StallProbe {
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   /** The number of probes since the leader's disk last finished a write. */
   #unwritten = 0;
+  #givesUpAtMs = Number.POSITIVE_INFINITY;
   #shouldHandOver = false;
 
   constructor(state: RaftState) {
@@ -41,7 +47,8 @@ export class StallProbe {
   }
 
   get nextDeadlineMs(): number {
-    return this.#needsProbe ? this.#notBeforeMs : Number.POSITIVE_INFINITY;
+    if (this.#shouldHandOver) return Number.POSITIVE_INFINITY;
+    return this.#needsProbe ? Math.min(this.#notBeforeMs, this.#givesUpAtMs) : this.#givesUpAtMs;
   }
 
   /** Runs after every input. */
@@ -49,7 +56,12 @@ export class StallProbe {
     const { replicator, elector } = this.#state;
     if (replicator === undefined) return;
     const { nowMs } = at;
-    if (!replicator.isDiskStalled) this.#unwritten = 0;
+    if (replicator.isDiskStalled) {
+      this.#givesUpAtMs = Math.min(this.#givesUpAtMs, nowMs + MAX_STALL_MS);
+    } else {
+      this.#givesUpAtMs = Number.POSITIVE_INFINITY;
+      this.#unwritten = 0;
+    }
     if (this.#pending !== undefined && replicator.commitIndex >= this.#pending.index) {
       const tookMs = nowMs - this.#pending.sentAtMs;
       const couldElect = allowsElection(tookMs, elector.settings.timings);
@@ -57,6 +69,7 @@ export class StallProbe {
       this.#notBeforeMs = nowMs + Math.min(MAX_BACKOFF_MS, BACKOFF_FACTOR * tookMs);
       this.#pending = undefined;
     }
+    this.#shouldHandOver ||= nowMs >= this.#givesUpAtMs;
     if (nowMs < this.nextDeadlineMs) return;
     this.#pending = { index: replicator.position.index + 1, sentAtMs: nowMs };
     this.#unwritten += 1;
@@ -66,7 +79,7 @@ export class StallProbe {
   /** Nothing suggests that other disks are better until they have committed an entry that this one lacks. */
   get #needsProbe(): boolean {
     const { replicator } = this.#state;
-    if (this.#pending !== undefined || this.#shouldHandOver) return false;
+    if (this.#pending !== undefined) return false;
     return replicator?.isDiskStalled === true && replicator.commitIndex > replicator.durableIndex;
   }
 }

@@ -72,14 +72,20 @@ test('a hung leader hands over once the other disks have recovered, without anot
   await world.until(() => followers.includes(world.leader));
 });
 
-test('a hung leader beside slow followers steps down after 16 probes', async () => {
-  const { world, leader, followers } = await withDisks(0, 400, 400);
-  const { election } = leader.replica;
+test('a hung leader is replaced within seconds although one follower is slow', async () => {
+  const { world, leader, followers } = await withDisks(0, 400, 0);
   leader.isDiskHanging = true;
-  await world.settled(followers[0].replica.propose('hangs'));
-  const { lastIndex } = election.status().replica;
-  await world.clock.advanceUntil(() => !election.isLeader(), 60_000);
-  expect(election.status().replica.lastIndex).toBe(lastIndex + 16);
+  await world.settled(followers[1].replica.propose('hangs'));
+  await world.until(() => followers.includes(world.leader), 7_000);
+});
+
+test('a hung leader is replaced although it cannot bring a follower up to date', async () => {
+  const { world, leader, followers } = await withDisks(0, 0, 0);
+  // These two can elect a leader, but commit nothing for the current one.
+  world.network.cut({ from: leader.id, to: followers[0].id });
+  leader.isDiskHanging = true;
+  await world.settled(followers[1].replica.propose('hangs'));
+  expect(followers.map(({ id }) => id)).toContain(world.leader?.id);
 });
 
 test('a slow leader stays while the quorum needs its disk', async () => {
