@@ -12,7 +12,8 @@ export interface LeadershipTransferDeps {
   readonly elector: Elector;
   readonly clock: Clock;
   readonly loop: LoopHandle<
-    { readonly kind: 'transfer'; readonly to: NodeId | undefined } | { readonly kind: 'stepDown' }
+    | { readonly kind: 'transfer'; readonly to: NodeId | undefined; readonly isBalancing?: boolean }
+    | { readonly kind: 'stepDown' }
   >;
   readonly leaderTasks: LeaderTasks;
   readonly events: GuardedEvents<NodeEvents>;
@@ -46,7 +47,7 @@ export class LeadershipTransfer {
    * @throws GraftError `NO_HEIR` if no voter can take over: this node then remains the leader. `NO_SUCCESSOR` if it
    *   stepped down and no new leader appeared.
    */
-  async transfer(term: Term, to: NodeId | undefined): Promise<NodeId> {
+  async transfer(term: Term, to: NodeId | undefined, options?: { readonly isBalancing: boolean }): Promise<NodeId> {
     if (!this.#elector.mayHandOver(to)) throw noHeir(term, to);
     await this.#leaderTasks.drain();
     // Leadership may have been lost during the drain. The caller still waits for the next leader.
@@ -55,7 +56,7 @@ export class LeadershipTransfer {
       this.#leaderTasks.resume(term);
       throw noHeir(term, to);
     }
-    if (leads) this.#loop.post({ kind: 'transfer', to });
+    if (leads) this.#loop.post({ kind: 'transfer', to, ...options });
     if (this.#leads(term)) await this.#whileHeld();
     if (!this.#leads(term)) return await this.#awaitSuccessor(term);
     const who = to === undefined ? 'no voter has' : `${describe(to)} has not`;

@@ -356,8 +356,8 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     });
   }
 
-  transfer(term: Term, to: NodeId | undefined): Promise<NodeId> {
-    return this.leadershipTransfer.transfer(term, to);
+  transfer(term: Term, to: NodeId | undefined, options?: { readonly isBalancing: boolean }): Promise<NodeId> {
+    return this.leadershipTransfer.transfer(term, to, options);
   }
 
   stepDown(term: Term): Promise<void> {

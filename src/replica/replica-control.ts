@@ -233,9 +233,9 @@ export class ReplicaControl {
     return this.shell.members.applyStep(step, signal);
   }
 
-  /** @throws GraftError `NO_HEIR`, `NO_SUCCESSOR`. */
+  /** Transfers for balancing, and so not to a slow disk. @throws GraftError `NO_HEIR`, `NO_SUCCESSOR`. */
   async transfer(to: NodeId): Promise<void> {
-    await this.shell.transfer(this.shell.term, to);
+    await this.shell.transfer(this.shell.term, to, { isBalancing: true });
   }
 
   /** While it may not lead, the replica gives up leadership and does not campaign. It goes on voting. */

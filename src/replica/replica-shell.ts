@@ -343,10 +343,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   /** A leader accepts no commands during a transfer, so those that are waiting go first. */
-  override transfer(term: Term, to: NodeId | undefined): Promise<NodeId> {
+  override transfer(term: Term, to: NodeId | undefined, options?: { readonly isBalancing: boolean }): Promise<NodeId> {
     this.proposals.pacer.hurry();
     this.proposals.beforeHandOver();
-    return super.transfer(term, to);
+    return super.transfer(term, to, options);
   }
 
   override stepDown(term: Term): Promise<void> {

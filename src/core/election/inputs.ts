@@ -34,8 +34,11 @@ export type Input = InputContext &
     | { readonly kind: 'campaign' }
     /** The transport reports that process `id` is not running. This is a hint and may be wrong (rule 10). */
     | { readonly kind: 'peerGone'; readonly id: NodeId }
-    /** Transfer leadership, to `to` if given (rule 9). Ignored if no voter can take over. */
-    | { readonly kind: 'transfer'; readonly to: NodeId | undefined }
+    /**
+     * Transfer leadership, to `to` if given (rule 9). Ignored if no voter can take over. With `isBalancing`, a replica also
+     * refuses a successor whose disk is slow (rule 25).
+     */
+    | { readonly kind: 'transfer'; readonly to: NodeId | undefined; readonly isBalancing?: boolean }
     /** Step down: by a transfer if a voter can take over, otherwise by an ordinary election. */
     | { readonly kind: 'stepDown' }
     /**

@@ -16,6 +16,8 @@ interface PendingTransfer {
   readonly expiresAtMs: number;
   /** Whether leadership ends even if no successor catches up. */
   mustStepDown: boolean;
+  /** Whether a caller or a change of members wants it. Unlike balancing, that is worth the risk of a slow election. */
+  isRequested: boolean;
   /** When the newest empty entry was appended to test the disk of a named successor. */
   probedAtMs?: number;
 }
@@ -61,9 +63,14 @@ export class RaftLeadership {
 
   // ---------------------------------------------------------------- inputs
 
-  transfer(to: NodeId | undefined, at: Instant): void {
+  transfer(
+    { to, isBalancing }: { readonly to: NodeId | undefined; readonly isBalancing?: boolean },
+    at: Instant,
+  ): void {
     const transfer = this.#holdTransfer(to, at);
-    if (transfer !== undefined && to !== undefined) this.#probeSuccessor(transfer, at);
+    if (transfer === undefined) return;
+    transfer.isRequested ||= !isBalancing;
+    if (to !== undefined && (isBalancing || this.isCaughtUp(to))) this.#probeSuccessor(transfer, at);
   }
 
   stepDown({ nowMs, wallMs }: Instant): void {
@@ -157,6 +164,7 @@ export class RaftLeadership {
       preferredUntilMs: at.nowMs + heartbeatIntervalMs,
       expiresAtMs: at.nowMs + electionTimeoutMaxMs,
       mustStepDown: false,
+      isRequested: false,
     };
     const successors = to === undefined ? elector.heirs() : [to];
     this.#transfer.preferred.push(...successors.slice(0, 1));
@@ -170,8 +178,8 @@ export class RaftLeadership {
     this.#state.stepReplicator({ kind: 'propose', payloads: [new Uint8Array()], nowMs: at.nowMs }, at);
   }
 
-  protected isProbeLate({ probedAtMs, mustStepDown }: PendingTransfer, nowMs: number): boolean {
-    if (probedAtMs === undefined || mustStepDown || !this.#canWork) return false;
+  protected isProbeLate({ probedAtMs, mustStepDown, isRequested }: PendingTransfer, nowMs: number): boolean {
+    if (probedAtMs === undefined || mustStepDown || isRequested || !this.#canWork) return false;
     return !allowsElection(nowMs - probedAtMs, this.#state.elector.settings.timings);
   }
 

@@ -214,7 +214,7 @@ export class RaftGroup {
         state.stepElector(input);
         return;
       case 'transfer':
-        this.#leadership.transfer(input.to, at);
+        this.#leadership.transfer(input, at);
         return;
       case 'stepDown':
         this.#leadership.stepDown(input);

@@ -111,15 +111,17 @@ test('a leader whose log fails steps down in the same step', () => {
   expect(group.replicator).toBeUndefined();
 });
 
-test('a named successor needs the whole log, and an entry that was appended for the transfer', () => {
+test('in balancing, a successor needs the whole log, and an entry that was appended for the transfer', () => {
   const { group, step, catchUp } = elect();
-  expect(step({ kind: 'transfer', to: B })).toMatchObject([{ kind: 'write', records: [{ kind: 'entry', index: 3 }] }]);
+  expect(step({ kind: 'transfer', to: B, isBalancing: true })).toMatchObject([
+    { kind: 'write', records: [{ kind: 'entry', index: 3 }] },
+  ]);
   expect(catchUp(2)).not.toContainEqual(TIMEOUT_NOW);
   expect(catchUp(3)).toContainEqual(TIMEOUT_NOW);
   expect([group.elector.state, group.isTransferring]).toEqual(['FOLLOWER', false]);
 });
 
-test.each<PostedRaftInput>([{ kind: 'stepDown' }, { kind: 'canLead', canLead: false }])(
+test.each<PostedRaftInput>([{ kind: 'transfer', to: B }, { kind: 'stepDown' }, { kind: 'canLead', canLead: false }])(
   '$kind waits until the successor has the whole log',
   (input) => {
     const { group, step, catchUp } = elect();

@@ -102,3 +102,19 @@ test('probes do not keep the slow disks of an idle cluster busy', async () => {
   await world.clock.advance(20_000);
   expect(leader.replica.election.status().replica.lastIndex).toBe(lastIndex + 2);
 });
+
+test('a requested transfer to a follower with a slow disk moves the leadership', async () => {
+  const { world, leader, followers } = await withDisks(0, 400, 0);
+  const successor = await world.settled(leader.replica.election.transfer({ to: followers[0].id }));
+  // The faster follower may win the election instead.
+  expect(followers.map(({ id }) => id)).toContain(successor);
+});
+
+test.each([
+  [400, 0],
+  [0, 400],
+])('a leader can be removed beside followers that sync in %i and %i ms', async (...syncMs) => {
+  const { world, leader, followers } = await withDisks(0, ...syncMs);
+  await world.settled(followers[0].replica.members.remove(leader.id));
+  expect(followers.map(({ id }) => id)).toContain(world.leader?.id);
+});
