@@ -41,8 +41,6 @@ export class ReplicaControl {
   #seenList: unknown;
   #seenSleep: unknown;
   #seenFlags = 0;
-  #mayLead = true;
-  #hasHandedOver = false;
 
   constructor(shell: ControlledShell, clock: Clock) {
     this.shell = shell;
@@ -238,11 +236,9 @@ export class ReplicaControl {
     await this.shell.transfer(this.shell.term, to, { isBalancing: true });
   }
 
-  /** While it may not lead, the replica gives up leadership and does not campaign. It goes on voting. */
-  setMayLead(mayLead: boolean): void {
-    if (mayLead === this.#mayLead) return;
-    this.#mayLead = mayLead;
-    this.shell.eligibility.setAvailable(mayLead && !this.#hasHandedOver);
+  /** Gives up leadership, and never campaigns again. The replica goes on voting. */
+  stopLeading(): void {
+    this.shell.eligibility.setAvailable(false);
   }
 
   /** Stops the work under `lead()` for good, and waits up to `drainTimeoutMs` for it. */
@@ -250,15 +246,11 @@ export class ReplicaControl {
     return this.shell.leaderTasks.stop(reason, undefined);
   }
 
-  /** If a successor is reachable, gives up leadership for good, and waits for the transfer. */
+  /** Like {@link stopLeading}, but only if a successor is reachable, and it waits for the transfer. */
   async handOver(isReachable: (id: NodeId) => boolean): Promise<void> {
     const { elector, leadershipTransfer, term } = this.shell;
     this.shell.proposals.beforeHandOver();
-    if (!elector.heirs().some(isReachable)) return;
-    await leadershipTransfer.stepDown(term, () => {
-      this.#hasHandedOver = true;
-      this.setMayLead(false);
-    });
+    if (elector.heirs().some(isReachable)) await leadershipTransfer.stepDown(term, () => this.stopLeading());
   }
 
   /** Closes the election without a transfer, where no successor could take over. Work under `lead()` is aborted. */

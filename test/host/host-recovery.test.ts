@@ -198,21 +198,3 @@ test.each(['beside it', 'in isolation'])(
     expect(outcomes).toEqual(['NO_LEADER', 'NO_LEADER']);
   },
 );
-
-test('a recovered host leads its groups again once a woken follower has forgotten the dead leader', async () => {
-  const hosts = await Hosts.start({ balance: false });
-  await hosts.create(2);
-  await hosts.handTo('c');
-  const frozen = hosts.processes.get('b').clock;
-  frozen.pause();
-  await hosts.clock.advance(1_000);
-  for (const id of ['a', 'c']) hosts.kill(id);
-  await recover(hosts, 'a');
-  const host = await hosts.start('a');
-  const map = await hosts.settle(host.open('g0'));
-  await hosts.settle(map.set('name', 'recovered'));
-  frozen.resume();
-  await hosts.until(() => host.election.status().replica.isHeld && !map.replica.election.isLeader());
-  await hosts.settle(map.set('name', 'resumed'));
-  expect(await hosts.get('a', 'g1', 'name')).toBe('g1');
-});

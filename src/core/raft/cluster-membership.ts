@@ -213,13 +213,12 @@ export class ClusterMembership {
     const text =
       `${sender ?? 'a replica'} belongs to another cluster named ${this.#state.elector.settings.membership.name} (id ${id}, and ` +
       `this one has ${this.#state.configuration.clusterId}): its messages are ignored. Stop the members of the unwanted cluster, move their directories away, and let them join the other`;
-    const { isHeld, isHoldFinal } = this.#succession;
-    this.#state.emit([{ kind: 'report', code: 'CLUSTER_MISMATCH', ...(isHoldFinal ? HELD : { text }) }]);
+    const { isHeld } = this.#succession;
+    this.#state.emit([{ kind: 'report', code: 'CLUSTER_MISMATCH', ...(isHeld ? HELD : { text }) }]);
     if (sender === undefined) return;
     const isHello = message.kind === 'seatNotice' && message.hello !== undefined;
     if (isHello || verdict.kind === 'notify') {
-      const hasLeader =
-        this.#ledBy !== 'nobody' && !isHeld && !this.#succession.spares(message, replicator.configuration.saved);
+      const hasLeader = this.#ledBy !== 'nobody' && !isHeld;
       const notice = { ...noticeOf(replicator.configuration), hasLeader };
       this.#state.emit([{ kind: 'sendLog', to: sender, message: notice }]);
       const address = isHello && replicator.configuration.peers.includes(sender) ? message.address : undefined;
@@ -242,9 +241,7 @@ export class ClusterMembership {
     if (replicator === undefined) return;
     const hello = isHelloDue ? this.#admission?.helloOf(replicator) : undefined;
     if (hello !== undefined) this.#state.emit([{ kind: 'hello', message: hello }]);
-    const { configuration } = replicator;
-    const voters =
-      this.#succession.takeLiftedHold(configuration) ?? this.#succession.takeUnsavedHold(configuration, nowMs);
+    const voters = this.#succession.takeUnsavedHold(replicator.configuration, nowMs);
     if (voters !== undefined) this.#state.stepReplicator({ kind: 'saveConfiguration', voters, nowMs }, at);
     const report = this.#majority.tick(replicator, this.#state.elector.leader !== undefined, nowMs);
     if (report !== undefined) this.#state.emit([report]);

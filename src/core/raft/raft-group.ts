@@ -122,11 +122,6 @@ export class RaftGroup {
     return this.#succession.isHeld;
   }
 
-  /** {@inheritDoc Succession.isHoldFinal} */
-  get isHoldFinal(): boolean {
-    return this.#succession.isHoldFinal;
-  }
-
   /** Whether this replica can take part in changes of members (rule 45, formats). */
   get knowsRoles(): boolean {
     return this.#membership.knowsRoles;

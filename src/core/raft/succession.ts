@@ -3,12 +3,11 @@ import { quorumSize } from '../../base/quorum.js';
 import type { Diagnosis, Remedy } from '../../base/remedies.js';
 import { type Configuration, hasMember } from '../membership/configuration.js';
 import { listOf, MAX_MEMBERS, rosterOf } from '../membership/roster.js';
-import type { Roster, SeatList, StorageId } from '../membership/seats.js';
+import type { SeatList, StorageId } from '../membership/seats.js';
 import type { LogRecord } from '../replication/log.js';
 import type { ReplicaMessage, SeatNotice } from '../replication/messages.js';
 import type { OwnLog } from './candidate.js';
 import { awaitedMembers, isEstablished, isLaterRecovery, overrules, succeeds } from './lineage.js';
-import { ProvisionalHold } from './provisional-hold.js';
 
 /** What follows from a message of another cluster with the same name. */
 export type ForeignVerdict =
@@ -49,7 +48,7 @@ export const REPLACED: Diagnosis = Object.freeze({
  * Decides which of two clusters with one name goes on, after a recovery (docs/internals/replication.md, rule 43, recovery).
  *
  * - **A recovered replica asks before it begins.** If it finds a working cluster or a later recovery, it is *held*: it stores
- *   that, and never leads. Only a forced recovery ends a hold, unless it is a {@link ProvisionalHold} and is refuted.
+ *   that, and never leads. Only a forced recovery ends a hold.
  * - **Silence proves nothing**, since the network may be down. So until the new cluster is established, it is also held if it
  *   finds the old one working later on, and old members that have not been stopped do not close for it.
  * - **Otherwise the old cluster yields.** Members of the new one send it a notice, and its replicas stop.
@@ -61,7 +60,7 @@ export class Succession {
   #helloAtMs = Number.NEGATIVE_INFINITY;
   #saveAtMs = Number.NEGATIVE_INFINITY;
   #reportAtMs = Number.NEGATIVE_INFINITY;
-  /** The voters of other clusters that have sent a notice before this one has begun, or during a provisional hold. */
+  /** The voters of other clusters that have sent a notice before this one has begun. */
   #seen: readonly StorageId[] = [];
   /** The id of the last other cluster that has sent anything but a notice. */
   #contactedBy: number | undefined;
@@ -70,12 +69,9 @@ export class Succession {
   #isAsking = false;
   #isInviting = false;
   #isHeld = false;
-  /** Set while the hold may still be lifted. The log does not store that, so a restart makes the hold final. */
-  #provisional: ProvisionalHold | undefined;
   #isHoldSaved = false;
   #isHoldRepeated = false;
   #hasHadLeader = false;
-  #hasLiftedHold = false;
 
   /** @param waitMs how long a recovered replica asks for other clusters before it begins. */
   constructor(waitMs: number) {
@@ -87,18 +83,12 @@ export class Succession {
     return this.#isHeld;
   }
 
-  /** Whether only an operator can end the hold. */
-  get isHoldFinal(): boolean {
-    return this.#isHeld && this.#provisional === undefined;
-  }
-
   /** Whether this replica must not lead. */
   get isYielding(): boolean {
     return this.#isHeld || this.#isAsking;
   }
 
   get nextDeadlineMs(): number {
-    if (this.#provisional !== undefined) return this.#helloAtMs;
     if (this.#isHeld) return this.#isHoldSaved ? this.#reportAtMs : Math.min(this.#saveAtMs, this.#reportAtMs);
     if (this.#isAsking) return Math.min(this.#helloAtMs, this.#asksUntilMs ?? 0);
     return this.#isInviting ? this.#helloAtMs : Number.POSITIVE_INFINITY;
@@ -112,7 +102,6 @@ export class Succession {
   tick(log: OwnLog | undefined, ledBy: LedBy, nowMs: number): boolean {
     this.#startedAtMs ??= nowMs;
     this.#hasHadLeader ||= ledBy !== 'nobody';
-    if (this.#provisional?.isConfirmed(nowMs)) this.#holdFinally();
     if (log === undefined) {
       // No hello is sent meanwhile, so this time does not count.
       this.#asksUntilMs = undefined;
@@ -125,21 +114,9 @@ export class Succession {
     this.#isAsking = !this.#hasBegun && nowMs < this.#asksUntilMs;
     // Over NATS, and among nodes with fixed peers, the former members reach this replica by themselves.
     this.#isInviting = ledBy === 'self' && address !== undefined && awaitedMembers(saved?.roster).length > 0;
-    if (this.isHoldFinal || !(this.isYielding || this.#isInviting) || nowMs < this.#helloAtMs) return false;
-    this.#helloAtMs = nowMs + (this.isYielding ? HELLO_MS : INVITE_MS);
+    if (this.#isHeld || !(this.#isAsking || this.#isInviting) || nowMs < this.#helloAtMs) return false;
+    this.#helloAtMs = nowMs + (this.#isAsking ? HELLO_MS : INVITE_MS);
     return true;
-  }
-
-  /** Lifts a hold that has been refuted, and returns the configuration to store. */
-  takeLiftedHold({ saved }: Configuration): SeatList | undefined {
-    if (saved === undefined || this.#provisional === undefined || !this.mayLift(this.#provisional)) return undefined;
-    this.#provisional = undefined;
-    this.#isHeld = false;
-    this.#hasLiftedHold = true;
-    this.#isHoldRepeated = false;
-    this.#saveAtMs = Number.NEGATIVE_INFINITY;
-    const { isHeld: _mark, ...roster } = rosterOf(saved);
-    return listOf(saved.version, roster);
   }
 
   /** Returns the configuration to store, if this replica is held and its log does not say so twice. */
@@ -157,7 +134,7 @@ export class Succession {
 
   /** Whether to remind the operator of a hold now. */
   takeReport(nowMs: number): boolean {
-    if (!this.isHoldFinal || nowMs < this.#reportAtMs) return false;
+    if (!this.#isHeld || nowMs < this.#reportAtMs) return false;
     this.#reportAtMs = nowMs + REPORT_EVERY_MS;
     return true;
   }
@@ -168,12 +145,11 @@ export class Succession {
     if (!this.#hasBegun && this.#defersJudgement(nowMs)) return { kind: 'none' };
     const ours = rosterOf(own);
     const isLedRecovery = ledBy !== 'nobody' && ours.recoveredAtMs > 0 && !this.#isHeld;
-    const isUndecided = !this.#hasBegun || this.#provisional !== undefined;
     if (message.kind !== 'seatNotice') {
-      if (isUndecided && message.kind === 'heartbeat') this.#holdFinally();
+      this.#isHeld ||= !this.#hasBegun && message.kind === 'heartbeat';
       this.#contactedBy = message.clusterId ?? 0;
       // A notice would close a working member of release 0.3, which obeys any later recovery.
-      return { kind: isLedRecovery || this.#provisional !== undefined ? 'ask' : 'none' };
+      return { kind: isLedRecovery ? 'ask' : 'none' };
     }
     if (message.voters === undefined) return { kind: 'none' };
     const theirs = rosterOf(message.voters);
@@ -182,8 +158,9 @@ export class Succession {
     if (isLed && succeeds(theirs, ours) && (!this.mayBeWorking() || overrules(theirs, ours))) {
       return { kind: 'replaced', record: replacedRecord(own) };
     }
-    if (isUndecided) {
-      this.#weigh(message, message.voters, ours, nowMs);
+    if (!this.#hasBegun) {
+      const isSuperseded = isLaterRecovery(theirs, ours) && theirs.isHeld !== true;
+      this.#isHeld ||= isLed || isSuperseded || this.completesQuorum(message, message.voters);
       return { kind: 'none' };
     }
     if (!isLedRecovery || !succeeds(ours, theirs)) return { kind: 'none' };
@@ -192,42 +169,8 @@ export class Succession {
       return { kind: this.#contactedBy === theirs.clusterId ? 'notify' : 'none' };
     }
     // A follower's configuration may be out of date. Without a lineage, the other cluster may be any of this name.
-    if (ledBy === 'self' && ours.lineage !== undefined) {
-      this.#seen = [];
-      this.#weigh(message, message.voters, ours, nowMs);
-    }
+    this.#isHeld = ledBy === 'self' && ours.lineage !== undefined;
     return { kind: 'none' };
-  }
-
-  /**
-   * Whether the response to `message` must not report a leader, since that could close its sender. The witness of a lifted
-   * hold may have belonged to a working cluster, and have retracted only because it was restarted.
-   */
-  spares(message: Message | ReplicaMessage, own: SeatList | undefined): boolean {
-    if (!this.#hasLiftedHold || own === undefined || message.kind !== 'seatNotice' || !message.voters) return false;
-    const [ours, theirs] = [rosterOf(own), rosterOf(message.voters)];
-    return succeeds(ours, theirs) && !isEstablished(ours, theirs);
-  }
-
-  /** Holds this replica if a notice shows that its sender's cluster works, or was recovered later. */
-  #weigh(notice: SeatNotice, list: SeatList, ours: Roster, nowMs: number): void {
-    const theirs = rosterOf(list);
-    const isSuperseded = isLaterRecovery(theirs, ours) && theirs.isHeld !== true;
-    if (isSuperseded || this.completesQuorum(notice, list)) this.#holdFinally();
-    if (notice.hasLeader === true && !this.#isHeld) {
-      this.#isHeld = true;
-      this.#provisional = new ProvisionalHold({ timeoutMs: this.#waitMs, nowMs });
-    }
-    this.#provisional?.onNotice(notice, nowMs);
-  }
-
-  #holdFinally(): void {
-    this.#isHeld = true;
-    this.#provisional = undefined;
-  }
-
-  protected mayLift(hold: ProvisionalHold): boolean {
-    return hold.isRefuted();
   }
 
   /** Whether a message may be left over from a cluster that was stopped just now. If so, the next hello finds out. */

@@ -34,8 +34,6 @@ test.each([
   [{ Group: recoveries.SendsNoNotice }, /goes on alone, though a working cluster's leader has reached it/],
   [{ Group: recoveries.YieldsToAnyRecovery }, /stops, though no later cluster has begun/],
   [{ Group: recoveries.ForgetsItsHold }, /leads, though it was held/],
-  [{ Group: recoveries.LiftsWithoutRetraction }, /lifts its hold without a retraction/],
-  [{ Group: recoveries.NeverLifts }, /stays held, though . has retracted/],
   [{ Group: recoveries.ObeysASingleNode }, /was never stopped, and closes for a single node/],
 ])('mutant %#: a recovery that lacks a part of rule 43 does harm', { timeout: 60_000 }, (mutant, harm) => {
   const { story } = checkReplicas(replicaConfigurationNamed('raft-recovery-restart'), mutant);

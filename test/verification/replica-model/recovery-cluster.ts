@@ -27,12 +27,8 @@ export interface RecoveryParts {
 interface Observed extends Machine {
   /** Since its process has started. */
   hasHadLeader?: boolean;
-  /** Since its last recovery, or the retraction of its witness. */
+  /** Since its last recovery. */
   wasHeld?: boolean;
-  /** The directory whose report of a leader is the only reason for its hold, until the time for a retraction is over. */
-  witness?: number | undefined;
-  /** Since its process has started. */
-  hasLifted?: boolean;
 }
 
 /** The wall time between two recoveries. Each cluster has fewer terms than this, as rule 43 assumes. */
@@ -40,7 +36,6 @@ const RECOVERY_MS = 100;
 const EXPECTED_REPORTS: readonly string[] = ['CLUSTER_MISMATCH', 'MAJORITY_LOST'];
 const YIELDS = 'a recovered cluster that yields';
 const STEPS_DOWN = 'a recovered leader that is held';
-const LIFTS = 'a hold that is lifted';
 const STOPS = 'a survivor that stops';
 const GROWS = 'a second voter in a recovered cluster';
 
@@ -54,8 +49,6 @@ const GROWS = 'a second voter in a recovered cluster';
  * - no directory takes a term or an entry from another cluster;
  * - a recovered cluster does not begin while it reaches a member of one that has a leader;
  * - a replica that was held never leads, even after a restart, until it is recovered again;
- * - the exception is a hold for one member's report of a leader, which is lifted if that member soon has none. No
- *   survivor then stops for that single node;
  * - a survivor stops when it reaches the leader of a later cluster, and never before such a cluster has begun;
  * - but one that has known a leader since its start never stops for a single node, and if it leads, that node is held.
  */
@@ -73,7 +66,6 @@ export class RecoveryCluster extends ExchangeCluster {
     const mayStop = configuration.crashes + bounds.joins > 0 || bounds.recoveries > 1;
     for (const situation of [YIELDS, STEPS_DOWN, ...(mayStop ? [STOPS] : []), ...(bounds.joins > 0 ? [GROWS] : [])])
       this.missing.add(situation);
-    if (configuration.crashes > 0) this.missing.add(LIFTS);
   }
 
   protected override firstList(list: SeatList): SeatList {
@@ -111,28 +103,12 @@ export class RecoveryCluster extends ExchangeCluster {
   }
 
   protected override handle(at: number, input: PostedRaftInput): void {
-    const machine: Observed = this.machine(at);
-    const message = 'message' in input ? input.message : undefined;
-    // Noted in advance, since the writes of a step end within it, in nested calls.
-    if (!machine.wasHeld && message?.kind === 'seatNotice' && message.hasLeader) machine.witness = message.storageId;
-    if (message?.kind === 'heartbeat') machine.witness = undefined;
     super.handle(at, input);
-    if (!machine.group.isHeld) {
-      if (machine.wasHeld && machine.witness !== undefined) this.#onLifted(machine);
-      machine.witness = undefined;
-    }
+    const machine: Observed = this.machine(at);
     const { elector, isHeld } = machine.group;
     machine.hasHadLeader ||= elector.leader !== undefined;
     machine.wasHeld ||= isHeld;
     if (machine.wasHeld && elector.state === 'LEADER') this.violate(`${this.ids[at]} leads, though it was held`);
-  }
-
-  #onLifted(machine: Observed): void {
-    const witness = this.world.machines.find(({ disk }) => disk.storageId === machine.witness);
-    if (witness === undefined || reportsLeader(witness))
-      this.violate(`${idOf(machine)} lifts its hold without a retraction`);
-    this.missing.delete(LIFTS);
-    Object.assign(machine, { wasHeld: false, hasLifted: true });
   }
 
   #emptyDisk(): Disk {
@@ -187,7 +163,7 @@ export class RecoveryCluster extends ExchangeCluster {
       return [undefined, ...others].map((other) => ({
         at,
         words: `waits, and reaches ${other === undefined ? 'nobody' : this.ids[other]}`,
-        run: () => (machine.group.isHeld ? this.#waitHeld(at, other) : this.#wait(at, other)),
+        run: () => this.#wait(at, other),
       }));
     }
     const leads = machine.group.elector.state === 'LEADER';
@@ -216,26 +192,12 @@ export class RecoveryCluster extends ExchangeCluster {
     this.onElected(at);
   }
 
-  /** A held replica says hello until its hold is lifted or final. */
-  #waitHeld(at: number, other: number | undefined): void {
-    const machine: Observed = this.machine(at);
-    const reached = this.world.machines[other ?? at];
-    const mustLift = isProvisional(machine) && reached.disk.storageId === machine.witness && !reportsLeader(reached);
-    for (let round = 0; round < 4 && machine.group.isHeld; round++)
-      this.tick(at, between(at, other ?? at), TIMINGS.electionTimeoutMaxMs);
-    machine.witness = undefined;
-    // After a second recovery, the witness may belong to a later cluster.
-    if (mustLift && machine.group.isHeld && this.#bounds.recoveries === 1)
-      this.violate(`${idOf(machine)} stays held, though ${idOf(reached)} has retracted`);
-    if (machine.group.elector.state === 'LEADER') this.onElected(at);
-  }
-
   /** A leader sends a heartbeat, and anybody else a hello. Then the two go on until both are silent. */
   #talk(at: number, other: number): void {
     const [own, theirs]: readonly [Observed, Observed] = [this.machine(at), this.machine(other)];
     const isLater = theirs.group.clusterId > own.group.clusterId && own.disk.voters !== undefined;
     const meetsSuccessor = isLater && theirs.group.elector.state === 'LEADER';
-    const mustStop = meetsSuccessor && ((!own.hasHadLeader && !theirs.hasLifted) || hasGrown(theirs));
+    const mustStop = meetsSuccessor && (!own.hasHadLeader || hasGrown(theirs));
     const mustHold = meetsSuccessor && !mustStop && own.group.elector.state === 'LEADER';
     this.tick(at, between(at, other));
     for (const { from, to } of this.#snapshots.splice(0)) this.#sendSnapshot(from, to, [at, other].includes(to));
@@ -275,8 +237,6 @@ export class RecoveryCluster extends ExchangeCluster {
     const successors = this.world.machines.filter(({ group }) => group.clusterId > machine.group.clusterId);
     if (machine.hasHadLeader && !successors.some(hasGrown))
       this.violate(`${idOf(machine)} was never stopped, and closes for a single node`);
-    if (successors.length > 0 && successors.every((each: Observed) => each.hasLifted && !hasGrown(each)))
-      this.violate(`${idOf(machine)} closes for a single node that was held`);
     if (this.world.won.some(({ clusterId }) => clusterId > machine.group.clusterId)) return;
     this.violate(`${idOf(machine)} stops, though no later cluster has begun`);
   }
@@ -309,23 +269,12 @@ export class RecoveryCluster extends ExchangeCluster {
       group.isYielding && 'yields',
       group.isHeld && 'is held',
       machine.wasHeld && 'was held',
-      machine.hasLifted && 'has lifted a hold',
-      isProvisional(machine) &&
-        `on the report of ${order.findIndex((each) => each.disk.storageId === machine.witness)}`,
       machine.hasHadLeader && 'has had a leader',
       group.elector.leader && 'is led',
       disk.snapshotIndex > 0 && 'has a snapshot',
     ];
     return [`cluster ${group.clusterId}`, super.keyOf(machine, order), ...notes.filter(Boolean)].join(', ');
   }
-}
-
-function reportsLeader({ group }: Machine): boolean {
-  return group.elector.leader !== undefined && !group.isHeld;
-}
-
-function isProvisional({ group }: Machine): boolean {
-  return group.isHeld && !group.isHoldFinal;
 }
 
 function hasGrown({ disk }: Machine): boolean {

@@ -84,24 +84,3 @@ export const ObeysASingleNode = groupWith(
     }
   },
 );
-
-/** A provisional hold is lifted although its witness still reports a leader. */
-export const LiftsWithoutRetraction = groupWith(
-  class extends Succession {
-    #calls = 0;
-
-    protected override mayLift(): boolean {
-      // The first calls belong to the step in which the hold begins, and to its two writes.
-      return ++this.#calls > 3;
-    }
-  },
-);
-
-/** One report of a leader holds a replica for good. */
-export const NeverLifts = groupWith(
-  class extends Succession {
-    protected override mayLift(): boolean {
-      return false;
-    }
-  },
-);
