@@ -198,3 +198,35 @@ test.each(['beside it', 'in isolation'])(
     expect(outcomes).toEqual(['NO_LEADER', 'NO_LEADER']);
   },
 );
+
+test("a follower that wakes with a dead leader's heartbeats does not hold a recovered host", async () => {
+  const hosts = await Hosts.start({ balance: false });
+  await hosts.create(2);
+  await hosts.handTo('c');
+  const frozen = hosts.processes.get('b').clock;
+  frozen.pause();
+  await hosts.clock.advance(1_000);
+  for (const id of ['a', 'c']) hosts.kill(id);
+  await recover(hosts, 'a');
+  const host = await hosts.start('a');
+  const map = await hosts.settle(host.open('g0'));
+  await hosts.settle(map.set('name', 'recovered'));
+  frozen.resume();
+  await hosts.clock.advance(3_000);
+  expect(host.election.status().replica.isHeld).toBeUndefined();
+  await hosts.settle(map.set('name', 'resumed'));
+});
+
+test('a recovered host that reaches only a follower of an idle cluster is held before it leads', async () => {
+  const hosts = await Hosts.start({ balance: false });
+  await hosts.create(2);
+  await hosts.handTo('c');
+  await hosts.untilResting();
+  hosts.kill('a');
+  await hosts.clock.advance(5_000);
+  await recover(hosts, 'a');
+  hosts.network.cut({ from: 'c', to: 'a' });
+  const { election } = await hosts.start('a');
+  await hosts.until(() => election.status().replica.isHeld || election.isLeader());
+  expect(election.isLeader()).toBe(false);
+});

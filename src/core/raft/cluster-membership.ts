@@ -2,13 +2,14 @@ import { ClusterSearch } from '../../base/cluster-search.js';
 import type { Instant } from '../../base/instants.js';
 import type { Incarnation, Message, Term } from '../../base/messages.js';
 import type { ReplicaMember, ReplicaStatus } from '../../base/states.js';
-import type { ChangeRequest } from '../membership/messages.js';
+import type { ChangeRequest, Hello } from '../membership/messages.js';
 import { clusterIdOf, rosterOf } from '../membership/roster.js';
 import { noticeOf } from '../replication/configuration-exchange.js';
 import type { ReplicaMessage, SeatNotice } from '../replication/messages.js';
 import type { Admission, MembershipOptions } from './admission.js';
 import type { OwnLog } from './candidate.js';
 import { ClusterFilter, senderNamedIn } from './cluster-filter.js';
+import { LeaderContact } from './leader-contact.js';
 import { describeMembers, type LeaderView } from './leader-view.js';
 import type { RaftLeadership } from './leadership.js';
 import { MajorityWatch } from './majority-watch.js';
@@ -43,6 +44,7 @@ export class ClusterMembership {
   /** Undefined if driver or storage lack format 2 (rule 45, formats). */
   readonly #admission: Admission | undefined;
   readonly #filter: ClusterFilter;
+  readonly #contact: LeaderContact;
   readonly #majority = new MajorityWatch();
   /** Set in the initial cluster state `existing`. */
   readonly #search: ClusterSearch | undefined;
@@ -60,6 +62,7 @@ export class ClusterMembership {
     this.#parts = parts;
     this.#admission = membership && parts.admission(membership, incarnation);
     this.#filter = new ClusterFilter({ joins: membership?.join === true });
+    this.#contact = new LeaderContact(settings.timings);
     if (options.initialClusterState === 'existing') {
       this.#search = new ClusterSearch({
         id: settings.id,
@@ -130,6 +133,7 @@ export class ClusterMembership {
       const view = this.#leaderView(at);
       if (view !== undefined) this.#changes?.onHeartbeatResponse(message, view);
     }
+    if (message.kind === 'heartbeat' && message.term >= this.#state.elector.term) this.#contact.onHeartbeat(at);
     if (message.kind === 'heartbeat' && message.format !== undefined) {
       this.#termWithRoles = Math.max(this.#termWithRoles ?? 0, message.term);
       if (message.format >= 2 && !this.#state.hasCluster) this.onForeign(message, at);
@@ -202,7 +206,10 @@ export class ClusterMembership {
   }
 
   /** Handles a message of a second cluster with this name. Unless one of the two was recovered, it is only reported. */
-  #onOtherCluster(message: Message | ReplicaMessage, replicator: OwnLog, { nowMs }: Instant): void {
+  #onOtherCluster(message: Message | ReplicaMessage, replicator: OwnLog, at: Instant): void {
+    const { nowMs } = at;
+    const isUnsure = message.kind === 'seatNotice' && message.answer?.incarnation === this.#state.elector.incarnation;
+    if (isUnsure) this.#succession.keepAsking(nowMs);
     const verdict = this.#succession.onForeign(message, replicator.configuration.saved, this.#ledBy, nowMs);
     if (verdict.kind === 'replaced') {
       this.#state.closeAsReplaced(verdict.record);
@@ -218,14 +225,27 @@ export class ClusterMembership {
     if (sender === undefined) return;
     const isHello = message.kind === 'seatNotice' && message.hello !== undefined;
     if (isHello || verdict.kind === 'notify') {
-      const hasLeader = this.#ledBy !== 'nobody' && !isHeld;
-      const notice = { ...noticeOf(replicator.configuration), hasLeader };
+      const notice = {
+        ...noticeOf(replicator.configuration),
+        ...this.#reportLeader(isHello ? message.hello : undefined, at),
+      };
       this.#state.emit([{ kind: 'sendLog', to: sender, message: notice }]);
       const address = isHello && replicator.configuration.peers.includes(sender) ? message.address : undefined;
       if (address !== undefined) this.#state.emit([{ kind: 'sendToAddress', address, message: notice }]);
     } else if (verdict.kind === 'ask' && this.#admission !== undefined) {
       this.#state.emit([{ kind: 'sendLog', to: sender, message: this.#admission.helloOf(replicator) }]);
     }
+  }
+
+  /**
+   * A report of a leader can hold the sender of a hello for good. So a replica whose leader may be long dead answers
+   * `unknown` instead, which is the only `answer` that another cluster ever gets.
+   */
+  #reportLeader(hello: Hello | undefined, at: Instant): Pick<SeatNotice, 'hasLeader' | 'answer'> {
+    if (this.#ledBy === 'nobody' || this.#succession.isHeld) return { hasLeader: false };
+    if (hello === undefined || this.#state.elector.isLeader(at) || this.#contact.isSteady(at))
+      return { hasLeader: true };
+    return { answer: { incarnation: hello.incarnation, verdict: 'unknown', addresses: [] } };
   }
 
   get #ledBy(): LedBy {

@@ -53,6 +53,7 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
  *      └──────── ClusterMembership    hellos, notices and requests for changes
  *                   ├── ClusterFilter    tells this cluster's messages from those of another with the same name
  *                   ├── Admission        asks the leader whether this replica is a member
+ *                   ├── LeaderContact    tells a live leader's heartbeats from a stale burst
  *                   ├── Succession       after a recovery: decides which of two clusters with one name survives
  *                   └── MemberChanges    while this replica leads: decides on the next configuration
  * ```

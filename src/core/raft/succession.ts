@@ -173,10 +173,15 @@ export class Succession {
     return { kind: 'none' };
   }
 
+  /** Restarts the wait of a replica that has not begun, because another cluster may or may not be working. */
+  keepAsking(nowMs: number): void {
+    this.#asksUntilMs = nowMs + HELLO_MS + this.#waitMs;
+  }
+
   /** Whether a message may be left over from a cluster that was stopped just now. If so, the next hello finds out. */
   #defersJudgement(nowMs: number): boolean {
     if (nowMs >= (this.#startedAtMs ?? nowMs) + IN_FLIGHT_MS) return false;
-    this.#asksUntilMs = nowMs + HELLO_MS + this.#waitMs;
+    this.keepAsking(nowMs);
     return true;
   }
 

@@ -19,6 +19,7 @@ export class Host {
   /** Lets a test stop or fail the steps of writes. */
   passage: Passage | undefined;
   replica: MapReplica<string>;
+  clock: NodeClock;
   machine = new MapMachine<string>();
   readonly #world: RecoveryWorld;
   #kill = (): void => undefined;
@@ -51,6 +52,7 @@ export class Host {
   async start(more: Partial<ReplicationOptions> = {}): Promise<this> {
     const world = this.#world;
     const clock = new NodeClock(world.clock);
+    this.clock = clock;
     const rpc = new MockRpcDriver(world.network, { clock });
     this.#kill = () => {
       clock.kill();

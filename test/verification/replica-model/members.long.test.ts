@@ -33,6 +33,7 @@ test.each([
   [{ Group: recoveries.NeverYields }, /begins, though . has told it of a leader/],
   [{ Group: recoveries.SendsNoNotice }, /goes on alone, though a working cluster's leader has reached it/],
   [{ Group: recoveries.YieldsToAnyRecovery }, /stops, though no later cluster has begun/],
+  [{ Group: recoveries.IgnoresUnsureAnswers }, /begins, though . has told it of a leader/],
   [{ Group: recoveries.ForgetsItsHold }, /leads, though it was held/],
   [{ Group: recoveries.ObeysASingleNode }, /was never stopped, and closes for a single node/],
 ])('mutant %#: a recovery that lacks a part of rule 43 does harm', { timeout: 60_000 }, (mutant, harm) => {

@@ -29,6 +29,7 @@ interface Observed extends Machine {
   hasHadLeader?: boolean;
   /** Since its last recovery. */
   wasHeld?: boolean;
+  lastHeartbeat?: PostedRaftInput;
 }
 
 /** The wall time between two recoveries. Each cluster has fewer terms than this, as rule 43 assumes. */
@@ -36,6 +37,7 @@ const RECOVERY_MS = 100;
 const EXPECTED_REPORTS: readonly string[] = ['CLUSTER_MISMATCH', 'MAJORITY_LOST'];
 const YIELDS = 'a recovered cluster that yields';
 const STEPS_DOWN = 'a recovered leader that is held';
+const HELD_BY_FOLLOWER = "a hold for a follower's report";
 const STOPS = 'a survivor that stops';
 const GROWS = 'a second voter in a recovered cluster';
 
@@ -48,6 +50,7 @@ const GROWS = 'a second voter in a recovered cluster';
  * - it keeps every committed entry that the survivor or the backup had;
  * - no directory takes a term or an entry from another cluster;
  * - a recovered cluster does not begin while it reaches a member of one that has a leader;
+ * - it is held if that member keeps receiving heartbeats;
  * - a replica that was held never leads, even after a restart, until it is recovered again;
  * - a survivor stops when it reaches the leader of a later cluster, and never before such a cluster has begun;
  * - but one that has known a leader since its start never stops for a single node, and if it leads, that node is held.
@@ -66,6 +69,7 @@ export class RecoveryCluster extends ExchangeCluster {
     const mayStop = configuration.crashes + bounds.joins > 0 || bounds.recoveries > 1;
     for (const situation of [YIELDS, STEPS_DOWN, ...(mayStop ? [STOPS] : []), ...(bounds.joins > 0 ? [GROWS] : [])])
       this.missing.add(situation);
+    this.missing.add(HELD_BY_FOLLOWER);
   }
 
   protected override firstList(list: SeatList): SeatList {
@@ -108,6 +112,8 @@ export class RecoveryCluster extends ExchangeCluster {
     const { elector, isHeld } = machine.group;
     machine.hasHadLeader ||= elector.leader !== undefined;
     machine.wasHeld ||= isHeld;
+    if (input.kind === 'message' && input.message.kind === 'heartbeat' && input.message.term === elector.term)
+      machine.lastHeartbeat = input;
     if (machine.wasHeld && elector.state === 'LEADER') this.violate(`${this.ids[at]} leads, though it was held`);
   }
 
@@ -160,11 +166,12 @@ export class RecoveryCluster extends ExchangeCluster {
   #movesOfReplica(before: World, machine: Machine, at: number): readonly Move[] {
     const others = this.othersOf(at).filter((other) => !isStopped(before.machines[other]));
     if (machine.group.isYielding) {
-      return [undefined, ...others].map((other) => ({
+      const waits = [undefined, ...others].map((other) => ({
         at,
         words: `waits, and reaches ${other === undefined ? 'nobody' : this.ids[other]}`,
         run: () => this.#wait(at, other),
       }));
+      return [...waits, ...others.flatMap((other) => this.#waitsBesideFollower(before, at, other))];
     }
     const leads = machine.group.elector.state === 'LEADER';
     const hasNews = (other: number): boolean => {
@@ -190,6 +197,27 @@ export class RecoveryCluster extends ExchangeCluster {
     if (group.elector.state !== 'LEADER') return;
     if (isLed) this.violate(`${this.ids[at]} begins, though ${this.ids[other]} has told it of a leader`);
     this.onElected(at);
+  }
+
+  /**
+   * No other move lets a follower's clock run between two heartbeats, which it needs to be sure of its leader. Repeating its
+   * last heartbeat also covers a leader that has stopped just now.
+   */
+  #waitsBesideFollower({ machines }: World, at: number, other: number): readonly Move[] {
+    const { group, disk, lastHeartbeat }: Observed = machines[other];
+    const follows = group.elector.state === 'FOLLOWER' && group.elector.leader !== undefined;
+    if (!follows || lastHeartbeat === undefined || disk.voters === undefined || machines[at].group.isHeld) return [];
+    const run = (): void => {
+      for (const afterMs of [0, TIMINGS.electionTimeoutMinMs]) {
+        this.machine(other).nowMs += afterMs;
+        this.handle(other, lastHeartbeat);
+      }
+      this.#wait(at, other);
+      if (this.machine(at).group.isHeld) this.missing.delete(HELD_BY_FOLLOWER);
+      else if (!isStopped(this.machine(at)))
+        this.violate(`${this.ids[at]} is not held by a follower that is sure of its leader`);
+    };
+    return [{ at, words: `waits, and reaches ${this.ids[other]}, which keeps receiving heartbeats`, run }];
   }
 
   /** A leader sends a heartbeat, and anybody else a hello. Then the two go on until both are silent. */

@@ -1,7 +1,7 @@
 // Real replicas in simulated worlds: processes are killed or paused, machines lose power or their disks, writes fail or
 // stall, and links are cut in one direction or both. `npm run simulate -- --replicas` runs more seeds.
 import { expect, test } from 'vitest';
-import { CoverageCounter, noted } from '../../../src/testing/engine/coverage.js';
+import { CoverageCounter } from '../../../src/testing/engine/coverage.js';
 import { describeRun } from '../../../src/testing/engine/report.js';
 import { runScenario } from '../../../src/testing/engine/runner.js';
 import { COMMON_COVERAGE, MAP_SCENARIO } from '../simulation/replicas/scenario.js';
@@ -22,8 +22,6 @@ test('a map is linearizable in every world, and works again when all faults are 
   expect([...sum].filter(([, count]) => count === 0)).toEqual([]);
 });
 
-test("a recovered replica that is held for a dead leader's heartbeat leads once it is forced again (replica seed 6884)", async () => {
-  const forced = new CoverageCounter(noted('a replica that is held for a late heartbeat is forced again'));
-  const { verdict } = await runScenario(MAP_SCENARIO, 6884, { hearers: [forced] });
-  expect([verdict, forced.count]).toEqual(['passed', 1]);
+test("a dead leader's late heartbeat to a survivor does not hold a recovery (replica seed 6884)", async () => {
+  expect((await runScenario(MAP_SCENARIO, 6884)).verdict).toBe('passed');
 });

@@ -67,6 +67,13 @@ export const YieldsToAnyRecovery = groupWith(
   },
 );
 
+/** A recovered replica takes the answer of an unsure follower for a denial. */
+export const IgnoresUnsureAnswers = groupWith(
+  class extends Succession {
+    override keepAsking(): void {}
+  },
+);
+
 /** A hold lasts only as long as the process. */
 export const ForgetsItsHold = groupWith(
   class extends Succession {

@@ -71,8 +71,6 @@ export class MemberWorld extends MapWorld {
   #backup: { readonly bytes: Uint8Array; readonly acknowledged: string[] } | undefined;
   /** Set by a recovery: the last entry that the old cluster is known to have applied. */
   #lastOldIndex: number | undefined;
-  /** Whether a survivor has followed a leader that was stopped for the recovery, because a heartbeat was still in flight. */
-  #hasLateHeartbeat = false;
 
   constructor(plan: MemberPlan, observers?: ReplicaObservers) {
     super(plan, observers);
@@ -105,10 +103,6 @@ export class MemberWorld extends MapWorld {
     });
     map.replica.election.on('stateChange', ({ to }) => {
       if (to === 'CLOSED') this.clock.setTimer(0, () => process?.isAlive() && this.#onClosed(machine));
-    });
-    map.replica.election.on('leaderChange', ({ leader, term }) => {
-      const isOldTerm = term < this.clock.wallMs() / 2;
-      if (setup.isSurvivor && isOldTerm && leader !== undefined && leader !== id) this.#hasLateHeartbeat = true;
     });
     return map;
   }
@@ -143,7 +137,6 @@ export class MemberWorld extends MapWorld {
     if (event.kind === 'diskLost') this.#onDiskLost(event.by);
     if (event.kind !== 'error') return;
     const { by, code, text } = event;
-    if (code === 'CLUSTER_MISMATCH' && this.#hasLateHeartbeat) this.clock.setTimer(0, () => this.#forceIfHeld(by));
     const isUnasked = !this.#lists.mayBeRemoved.has(by);
     if (code === 'MEMBER_REMOVED' && isUnasked) this.violate('removals are asked for, and last', text);
     if (code === 'MALFORMED_MESSAGE' && isUnasked) this.violate('format 2 waits for all', `${by}: ${text}`);
@@ -322,22 +315,9 @@ export class MemberWorld extends MapWorld {
     await this.#startNewCluster(first, { survivor: maySurvive ? via : undefined, file: backup?.bytes });
   }
 
-  /**
-   * A late heartbeat makes the old cluster look alive, so the hold is right (rule 43), and the operator follows
-   * docs/operations/recovery.md, "A recovered node is held". Any other hold stays, and fails the liveness check.
-   */
-  #forceIfHeld(id: string): void {
-    const machine = this.machine(id);
-    if (machine.program?.replica.election.status().replica?.isHeld !== true) return;
-    this.note('a replica that is held for a late heartbeat is forced again');
-    this.features?.onRecovery();
-    this.#startNewCluster(machine, {}).catch((cause) => this.abort(cause));
-  }
-
   /** Restores the backup `file` on `first`, or without one forces its log. */
   async #startNewCluster(first: Machine, { survivor, file }: { survivor?: string; file?: Uint8Array }): Promise<void> {
     const { id } = first;
-    this.#hasLateHeartbeat = false;
     const running = this.machines.filter((machine) => machine.isInService || machine === first);
     for (const machine of this.machines) {
       machine.crash('kill');
