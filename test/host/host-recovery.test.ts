@@ -199,7 +199,7 @@ test.each(['beside it', 'in isolation'])(
   },
 );
 
-test('a recovered host leads its groups again once a woken follower has forgotten the dead leader', async () => {
+test("a follower that wakes with a dead leader's heartbeats does not hold a recovered host", async () => {
   const hosts = await Hosts.start({ balance: false });
   await hosts.create(2);
   await hosts.handTo('c');
@@ -212,7 +212,21 @@ test('a recovered host leads its groups again once a woken follower has forgotte
   const map = await hosts.settle(host.open('g0'));
   await hosts.settle(map.set('name', 'recovered'));
   frozen.resume();
-  await hosts.until(() => host.election.status().replica.isHeld && !map.replica.election.isLeader());
+  await hosts.clock.advance(3_000);
+  expect(host.election.status().replica.isHeld).toBeUndefined();
   await hosts.settle(map.set('name', 'resumed'));
-  expect(await hosts.get('a', 'g1', 'name')).toBe('g1');
+});
+
+test('a recovered host that reaches only a follower of an idle cluster is held before it leads', async () => {
+  const hosts = await Hosts.start({ balance: false });
+  await hosts.create(2);
+  await hosts.handTo('c');
+  await hosts.untilResting();
+  hosts.kill('a');
+  await hosts.clock.advance(5_000);
+  await recover(hosts, 'a');
+  hosts.network.cut({ from: 'c', to: 'a' });
+  const { election } = await hosts.start('a');
+  await hosts.until(() => election.status().replica.isHeld || election.isLeader());
+  expect(election.isLeader()).toBe(false);
 });

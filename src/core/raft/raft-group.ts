@@ -53,6 +53,7 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
  *      └──────── ClusterMembership    hellos, notices and requests for changes
  *                   ├── ClusterFilter    tells this cluster's messages from those of another with the same name
  *                   ├── Admission        asks the leader whether this replica is a member
+ *                   ├── LeaderContact    tells a live leader's heartbeats from a stale burst
  *                   ├── Succession       after a recovery: decides which of two clusters with one name survives
  *                   └── MemberChanges    while this replica leads: decides on the next configuration
  * ```
@@ -120,11 +121,6 @@ export class RaftGroup {
   /** Whether this replica was recovered beside a working cluster, and must not lead (rule 43, recovery). */
   get isHeld(): boolean {
     return this.#succession.isHeld;
-  }
-
-  /** {@inheritDoc Succession.isHoldFinal} */
-  get isHoldFinal(): boolean {
-    return this.#succession.isHoldFinal;
   }
 
   /** Whether this replica can take part in changes of members (rule 45, formats). */
@@ -214,7 +210,7 @@ export class RaftGroup {
         state.stepElector(input);
         return;
       case 'transfer':
-        this.#leadership.transfer(input.to, at);
+        this.#leadership.transfer(input, at);
         return;
       case 'stepDown':
         this.#leadership.stepDown(input);

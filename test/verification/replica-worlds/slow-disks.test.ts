@@ -72,14 +72,20 @@ test('a hung leader hands over once the other disks have recovered, without anot
   await world.until(() => followers.includes(world.leader));
 });
 
-test('a hung leader beside slow followers steps down after 16 probes', async () => {
-  const { world, leader, followers } = await withDisks(0, 400, 400);
-  const { election } = leader.replica;
+test('a hung leader is replaced within seconds although one follower is slow', async () => {
+  const { world, leader, followers } = await withDisks(0, 400, 0);
   leader.isDiskHanging = true;
-  await world.settled(followers[0].replica.propose('hangs'));
-  const { lastIndex } = election.status().replica;
-  await world.clock.advanceUntil(() => !election.isLeader(), 60_000);
-  expect(election.status().replica.lastIndex).toBe(lastIndex + 16);
+  await world.settled(followers[1].replica.propose('hangs'));
+  await world.until(() => followers.includes(world.leader), 7_000);
+});
+
+test('a hung leader is replaced although it cannot bring a follower up to date', async () => {
+  const { world, leader, followers } = await withDisks(0, 0, 0);
+  // These two can elect a leader, but commit nothing for the current one.
+  world.network.cut({ from: leader.id, to: followers[0].id });
+  leader.isDiskHanging = true;
+  await world.settled(followers[1].replica.propose('hangs'));
+  expect(followers.map(({ id }) => id)).toContain(world.leader?.id);
 });
 
 test('a slow leader stays while the quorum needs its disk', async () => {
@@ -95,4 +101,20 @@ test('probes do not keep the slow disks of an idle cluster busy', async () => {
   await world.settled(leader.replica.propose('slow'));
   await world.clock.advance(20_000);
   expect(leader.replica.election.status().replica.lastIndex).toBe(lastIndex + 2);
+});
+
+test('a requested transfer to a follower with a slow disk moves the leadership', async () => {
+  const { world, leader, followers } = await withDisks(0, 400, 0);
+  const successor = await world.settled(leader.replica.election.transfer({ to: followers[0].id }));
+  // The faster follower may win the election instead.
+  expect(followers.map(({ id }) => id)).toContain(successor);
+});
+
+test.each([
+  [400, 0],
+  [0, 400],
+])('a leader can be removed beside followers that sync in %i and %i ms', async (...syncMs) => {
+  const { world, leader, followers } = await withDisks(0, ...syncMs);
+  await world.settled(followers[0].replica.members.remove(leader.id));
+  expect(followers.map(({ id }) => id)).toContain(world.leader?.id);
 });

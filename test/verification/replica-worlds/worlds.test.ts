@@ -22,6 +22,6 @@ test('a map is linearizable in every world, and works again when all faults are 
   expect([...sum].filter(([, count]) => count === 0)).toEqual([]);
 });
 
-test("a dead leader's late heartbeat to a survivor does not hold a recovery for good (replica seed 6884)", async () => {
+test("a dead leader's late heartbeat to a survivor does not hold a recovery (replica seed 6884)", async () => {
   expect((await runScenario(MAP_SCENARIO, 6884)).verdict).toBe('passed');
 });

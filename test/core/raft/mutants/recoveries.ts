@@ -67,6 +67,13 @@ export const YieldsToAnyRecovery = groupWith(
   },
 );
 
+/** A recovered replica takes the answer of an unsure follower for a denial. */
+export const IgnoresUnsureAnswers = groupWith(
+  class extends Succession {
+    override keepAsking(): void {}
+  },
+);
+
 /** A hold lasts only as long as the process. */
 export const ForgetsItsHold = groupWith(
   class extends Succession {
@@ -80,27 +87,6 @@ export const ForgetsItsHold = groupWith(
 export const ObeysASingleNode = groupWith(
   class extends Succession {
     protected override mayBeWorking(): boolean {
-      return false;
-    }
-  },
-);
-
-/** A provisional hold is lifted although its witness still reports a leader. */
-export const LiftsWithoutRetraction = groupWith(
-  class extends Succession {
-    #calls = 0;
-
-    protected override mayLift(): boolean {
-      // The first calls belong to the step in which the hold begins, and to its two writes.
-      return ++this.#calls > 3;
-    }
-  },
-);
-
-/** One report of a leader holds a replica for good. */
-export const NeverLifts = groupWith(
-  class extends Succession {
-    protected override mayLift(): boolean {
       return false;
     }
   },
