@@ -19,7 +19,7 @@ const MAX_QUEUED = 100_000;
 /** A queued call waits for another's callback `factor` times as long as its own has taken, rounded up to the next check. */
 const PREEMPTION = { checkEveryMs: 50, factor: 2 } as const;
 /** The backoff is a multiple of the time that the conflicting write took, so it suits both fast and slow clusters. */
-const BACKOFF = { maxWrites: 32, maxMs: 1_000 } as const;
+const BACKOFF = { afterConflicts: 4, maxWrites: 32, maxMs: 1_000 } as const;
 
 interface KeyUpdatesOptions {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
@@ -52,7 +52,12 @@ export class KeyUpdates {
   /** @throws GraftError `BUSY` if the key's queue is full or makes no progress; whatever a function of `update` throws. */
   async run<Value>(key: string, update: KeyUpdate<Value>): Promise<Value | undefined> {
     const queue = this.#queues.get(key) ?? new KeyQueue(key, this.#options);
-    const call: UpdateCall = { signal: update.signal, callbackMs: 0, wasWoken: false };
+    const call: UpdateCall = {
+      signal: update.signal,
+      startMs: this.#options.clock.nowMs(),
+      callbackMs: 0,
+      wasWoken: false,
+    };
     this.#queues.set(key, queue);
     queue.calls += 1;
     try {
@@ -82,6 +87,7 @@ function isPromiseLike<Value>(value: Value | PromiseLike<Value>): value is Promi
 }
 
 interface UpdateCall extends Waiting {
+  readonly startMs: number;
   /** How long its callback was last awaited. */
   callbackMs: number;
   /** Whether it has left the queue to retry without the lock. Allowing that only once keeps the work linear. */
@@ -112,6 +118,8 @@ class KeyQueue {
   #conflictsInARow = 0;
   /** The time that holders have spent on failed requests since a write last got a response. */
   #failedMs = 0;
+  /** The age of the last holder that was aborted. Callers tend to share one timeout. */
+  #deadlineMs = 0;
 
   constructor(key: string, options: KeyUpdatesOptions) {
     this.#key = key;
@@ -160,6 +168,7 @@ class KeyQueue {
    */
   leave(call: UpdateCall): void {
     if (this.#holder !== call) return;
+    if (call.signal?.aborted) this.#deadlineMs = this.#options.clock.nowMs() - call.startMs;
     for (const queued of this.#wakeable) {
       queued.call.wasWoken = true;
       queued.resume();
@@ -196,8 +205,8 @@ class KeyQueue {
     this.writes += 1;
     this.#failedMs = 0;
     this.#conflictsInARow = isWritten ? 0 : this.#conflictsInARow + 1;
-    if (this.#conflictsInARow > 1) {
-      const windowMs = Math.min(2 ** this.#conflictsInARow, BACKOFF.maxWrites) * (clock.nowMs() - startMs);
+    if (this.#conflictsInARow > BACKOFF.afterConflicts) {
+      const windowMs = Math.min(2 ** (this.#conflictsInARow - 2), BACKOFF.maxWrites) * (clock.nowMs() - startMs);
       await this.#sleep(rng.next() * Math.min(windowMs, BACKOFF.maxMs), call.signal);
     }
     this.#unlock();
@@ -243,8 +252,18 @@ class KeyQueue {
   }
 
   #unlock(): void {
-    const [first] = this.#queued;
-    this.#passTo(first);
+    this.#passTo(this.#nextHolder());
+  }
+
+  /** Skips calls that are close to their deadline. Under overload, every holder would otherwise be aborted during its write. */
+  #nextHolder(): QueuedCall | undefined {
+    const nowMs = this.#options.clock.nowMs();
+    let next: QueuedCall | undefined;
+    for (next of this.#queued) {
+      const ageMs = nowMs - next.call.startMs;
+      if (next.call.signal === undefined || Math.abs(ageMs - this.#deadlineMs) >= this.#deadlineMs / 2) break;
+    }
+    return next;
   }
 
   #passTo(next: QueuedCall | undefined): void {

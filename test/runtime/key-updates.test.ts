@@ -2,7 +2,7 @@
 import { getEventListeners } from 'node:events';
 import { expect, test, vi } from 'vitest';
 import { KeyUpdates } from '../../src/runtime/key-updates.js';
-import { timePassed } from '../../src/runtime/timeouts.js';
+import { timePassed, untilAborted } from '../../src/runtime/timeouts.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
 
 const TIMEOUT_MS = 1_000;
@@ -26,7 +26,13 @@ function register({ rng = seededRng(1), timeoutMs = TIMEOUT_MS } = {}) {
   };
   const newProcess = () => {
     const updates = new KeyUpdates({ clock, rng, timeoutMs });
-    return (change, signal?) => updates.run('n', { read, change, prepare, signal });
+    return (change, signal?) =>
+      updates.run('n', {
+        read,
+        change,
+        signal,
+        prepare: (now, value) => () => untilAborted(prepare(now, value)(), signal),
+      });
   };
   const settled = async (calls) => {
     const startMs = clock.nowMs();
@@ -146,4 +152,22 @@ test('at most 100,000 updates wait for one key', async () => {
   const updates = new KeyUpdates({ clock: new SimulatedClock(), rng: seededRng(1), timeoutMs: TIMEOUT_MS });
   const update = { read: async () => undefined, change: () => 1, prepare: () => never };
   await expect(times(100_002, () => updates.run('n', update)).at(-1)).rejects.toMatchObject({ code: 'BUSY' });
+});
+
+test('a few conflicts, as beside ordinary writes of the key, cause no backoff', async () => {
+  const { state, update, settled } = register();
+  const conflicting = () => (state.writes < 4 ? ++state.version : 1);
+  expect((await settled([update(conflicting)])).ms).toBe(5 * 5);
+});
+
+test('at five times its capacity, a key keeps its goodput although the calls have deadlines', async () => {
+  const { clock, update, settled } = register();
+  const calls = [];
+  for (let ms = 0; ms < 1_000; ms++) {
+    const deadline = new AbortController();
+    clock.setTimer(100, () => deadline.abort('late'));
+    calls.push(update(increment, deadline.signal).catch(String));
+    await clock.advance(1);
+  }
+  expect((await settled(calls)).results.filter(Number.isInteger).length).toBeGreaterThan(0.8 * 200);
 });
