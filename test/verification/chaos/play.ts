@@ -109,21 +109,21 @@ function updateVoters({ voters: { seated }, members }: Stage): Hit {
   return { on: seated.join(), undo: () => updated };
 }
 
+const restarting = new WeakSet();
+
 async function strikeServer(stage: Stage, action: Extract<Action, { server: string }>): Promise<Hit> {
   const on = action.server;
   const server = stage.servers.get(on);
   if (server === undefined) return { on, skipped: 'there is no such server' };
-  switch (action.kind) {
-    case 'serverKill':
-      await server.kill();
-      return { on, undo: () => server.restart() };
-    case 'serverFreeze':
-      await server.freeze();
-      return { on, undo: () => server.thaw() };
-    case 'serverRestart':
-      await server.kill('SIGTERM');
-      return { on, undo: () => server.restart() };
+  // On a busy machine, a shutdown or a start can last into the next fault of that server.
+  if (restarting.has(server)) return { on, skipped: 'it was still restarting' };
+  if (action.kind === 'serverFreeze') {
+    await server.freeze();
+    return { on, undo: () => server.thaw() };
   }
+  restarting.add(server);
+  await server.kill(action.kind === 'serverKill' ? 'SIGKILL' : 'SIGTERM');
+  return { on, undo: () => server.restart().finally(() => restarting.delete(server)) };
 }
 
 /** Whom a target means now. */
