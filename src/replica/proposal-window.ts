@@ -35,6 +35,8 @@ const LINK_QUEUEING = 1 / 4;
 const MIN_BYTES_PER_MS = 512;
 /** The minimum window until the state machine has been measured. */
 const INITIAL_COMMANDS = 8;
+/** The round trips in which a window can grow from its minimum to the limit for pending bytes. */
+const RAMP_UP_ROUNDS = 8;
 
 /**
  * Limits the commands that a replica has sent and not yet applied (docs/internals/replication.md, rule 29, bounds). A sent
@@ -63,6 +65,11 @@ export class ProposalWindow {
 
   get isEmpty(): boolean {
     return this.#inFlight.commands === 0;
+  }
+
+  /** How long a burst may have to wait only because the window starts small. */
+  get rampUpMs(): number {
+    return Math.min(RAMP_UP_ROUNDS * this.#baseLatencyMs, this.#deps.timeoutMs);
   }
 
   /** An empty window has room for any batch. */

@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../runtime/clock.js';
 interface WaitingDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
   readonly timeoutMs: number;
-  readonly backpressure: { readonly spentMs: number };
+  readonly backpressure: { readonly spentMs: number; readonly window: { readonly rampUpMs: number } };
 }
 
 /** Shares of `timeoutMs`. */
@@ -17,6 +17,8 @@ const OF_TIMEOUT = {
    * twice as long if the rest of it was spent on applying the commands of others.
    */
   outage: 1 / 4,
+  /** Commands that have all arrived within this time are one burst, whose rest may be far cheaper than its beginning. */
+  burst: 1 / 4,
   /** How long the rate is measured before it is trusted. */
   measuring: 1 / 2,
   /** The queue is hopeless if its first batch has waited for `waited`, and its last is expected to wait for `expected`. */
@@ -37,6 +39,7 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
   readonly #deps: WaitingDeps;
   readonly #onTick: () => void;
   readonly #sinceMs = new Map<Batch, number>();
+  #beganMs = 0;
   #newestMs = 0;
   #commands = 0;
   /** What has been applied since the queue began, or since the last outage. */
@@ -62,7 +65,9 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
 
   /** How much longer the first batch may wait. */
   get timeLeftMs(): number {
-    return (this.#isShedding ? OF_TIMEOUT.shedding : 1) * this.#deps.timeoutMs - this.#longestWaitMs;
+    const { backpressure, timeoutMs } = this.#deps;
+    const limitMs = this.#isShedding ? OF_TIMEOUT.shedding * timeoutMs : timeoutMs + backpressure.window.rampUpMs;
+    return limitMs - this.#longestWaitMs;
   }
 
   /** The measured cost of a command says little about a new queue: it may stem from one slow command long ago. */
@@ -80,6 +85,7 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
     if (this.#commands === 0) {
       this.#progress = { commands: 0, fromMs: nowMs, toMs: nowMs };
       this.#spentMs = this.#deps.backpressure.spentMs;
+      this.#beganMs = nowMs;
       this.#arm();
     }
     this.#sinceMs.set(batch, nowMs);
@@ -120,6 +126,7 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
     const { commands, fromMs, toMs } = this.#progress;
     if (toMs - fromMs < OF_TIMEOUT.measuring * timeoutMs || this.#longestWaitMs < OF_TIMEOUT.waited * timeoutMs)
       return false;
+    if (this.#newestMs - this.#beganMs < OF_TIMEOUT.burst * timeoutMs) return false;
     const drainMs = (this.#commands * (toMs - fromMs)) / commands;
     return toMs - this.#newestMs + drainMs > OF_TIMEOUT.expected * timeoutMs || this.timeLeftMs <= 0;
   }

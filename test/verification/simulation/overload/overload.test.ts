@@ -195,3 +195,21 @@ test('close() under overload rejects the waiting commands as not sent', async ()
   expect(new Set((await results).slice(200))).toEqual(new Set(['NODE_CLOSED']));
   await cluster.clock.advanceUntil(() => cluster.clock.pendingTimers === 0, 100);
 });
+
+test('a burst whose slow commands come first is not judged by them', async () => {
+  const cluster = await finiteReplicas({}, 'leader', { timeoutMs: 2_000 });
+  const { tally, cpu } = cluster.world.leader;
+  let applied = 0;
+  tally.apply = () => {
+    if (applied < 900) cpu.spend(2);
+    return ++applied;
+  };
+  expect(misplaced(await cluster.clock.settled(burst(cluster, 3_000)))).toEqual([]);
+});
+
+test("the round trips in which a distant follower's window grows do not count as waiting", async () => {
+  const cluster = await finiteReplicas({}, 'follower', { timeoutMs: 1_000 });
+  cluster.world.network.setConditions({ delayMs: 75 });
+  const writes = Array.from({ length: 500 }, () => cluster.write(0, 'x'.repeat(10_000)).catch(({ code }) => code));
+  expect(misplaced(await cluster.clock.settled(Promise.all(writes)))).toEqual([]);
+});
