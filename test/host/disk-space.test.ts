@@ -162,7 +162,11 @@ test.each([
   for (let key = 0; key < 130; key++) errors.push(...(await writeAll(`k${key}`)));
   expect(disks[2].refusedWrites > 0).toBe(isMutant);
   if (isMutant) return;
-  await hosts.clock.advance(10_000);
+  // A group transfers its leadership off a full disk only when it commits, so the writes have to go on.
+  for (let second = 0; second < 10; second++) {
+    errors.push(...(await writeAll('k0')));
+    await hosts.clock.advance(1_000);
+  }
   expect([errors, hosts.host('c').status().leading]).toEqual([[], 0]);
   disks[2].capacity = 2 ** 40;
   await hosts.clock.advance(15_000);
