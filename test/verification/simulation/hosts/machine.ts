@@ -1,11 +1,13 @@
 import { causeText, GraftError } from '../../../../src/base/errors.js';
 import type { GroupNumber } from '../../../../src/base/names.js';
 import type { HostFacts } from '../../../../src/core/host/host-io.js';
+import { SHORTAGE, sharedBudgetOf } from '../../../../src/core/replication/disk-budget.js';
 import { HostShell } from '../../../../src/host/host-shell.js';
 import { type HostOptions, ReplicaHost, ReplicatedMap } from '../../../../src/host/index.js';
 import type { ReplicaShell } from '../../../../src/replica/replica-shell.js';
 import { timePassed } from '../../../../src/runtime/timeouts.js';
 import type { HostStorage, SharedLog } from '../../../../src/storage/shared/host-storage.js';
+import type { SharedVolume } from '../../../../src/storage/shared/shared-volume.js';
 import type { Passage } from '../../../../src/testing/disk/simulated-disk.js';
 import type { Note } from '../../../../src/testing/engine/coverage.js';
 import {
@@ -16,11 +18,11 @@ import {
 } from '../../../../src/testing/engine/machine.js';
 import { timingsOf } from '../../../../src/testing/engine/process-timings.js';
 import type { EngineEvent } from '../../../../src/testing/engine/simulation.js';
-import { SimulatedHostStorage } from '../../../../src/testing/index.js';
 import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
 import { derivedRng } from '../../../../src/testing/random.js';
+import { FiniteHostStorage } from './finite-storage.js';
 import type { HostReports } from './invariants.js';
-import type { HostFault, HostPlan } from './plan.js';
+import { type HostFault, type HostPlan, LARGE_DISK_BYTES } from './plan.js';
 
 export type HostEvent =
   | EngineEvent<HostFault>
@@ -81,7 +83,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
   /** The groups whose `start` function throws, before or after it has started the replica. */
   readonly failingStarts = new Map<string, 'before' | 'after'>();
   readonly #world: MachineListener;
-  readonly #storage: SimulatedHostStorage;
+  readonly #storage: FiniteHostStorage;
   #log: SharedLog | undefined;
   #passage: Passage | undefined;
   /** The groups that have had a copy with the storage id of the current disk, and no longer have it. */
@@ -94,7 +96,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
     this.zone = spec.zone;
     this.isInService = deps.plan.founders.includes(spec.id);
     this.#world = world;
-    this.#storage = new SimulatedHostStorage({
+    this.#storage = new FiniteHostStorage({
       owner: { cluster: HOSTS_CLUSTER_NAME, id: spec.id },
       rng: derivedRng(deps.plan.seed, `disk ${spec.id}`),
       segmentBytes: SEGMENT_BYTES,
@@ -103,6 +105,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
         return passageNow();
       },
     });
+    this.#storage.capacityBytes = deps.plan.diskBytes?.[spec.id];
     this.drive = this.#storage.disk;
   }
 
@@ -133,6 +136,10 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
     this.crash('kill');
     this.drive.replace();
     this.#vacated.clear();
+  }
+
+  enlargeDisk(): void {
+    if (this.#storage.capacityBytes !== undefined) this.#storage.capacityBytes = LARGE_DISK_BYTES;
   }
 
   /** Switches the machine off for good. */
@@ -226,11 +233,26 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
         this.#vacated.add(group);
         this.#world.note('a copy is deleted');
       };
+      if (log.volume !== undefined) watchVolume(this.#world, log.volume);
       this.#log = log;
       return log;
     };
     return { open };
   }
+}
+
+/** Records for the coverage what the host finds on its disk, until the log is reopened. */
+function watchVolume(world: HostReports, volume: SharedVolume): void {
+  const [measure, reclaim] = [volume.measure.bind(volume), volume.reclaim.bind(volume)];
+  volume.measure = async () => {
+    const reading = await measure();
+    if (reading !== undefined && sharedBudgetOf(reading).shortage > SHORTAGE.none) world.note('a disk is full');
+    return reading;
+  };
+  volume.reclaim = () => {
+    world.note('a tight disk is reclaimed');
+    return reclaim();
+  };
 }
 
 /** Does what `ReplicaHost.start` does, keeps the facts of the shell, and reports which group a removal has ended. */

@@ -49,6 +49,8 @@ export interface HostPlan<Fault = HostFault> extends PlanOf<Fault>, Pick<PlanTim
   };
   readonly placement?: { readonly copies: number | undefined; readonly repairAfterMs: number };
   readonly disk: DiskPlan;
+  /** The size of each machine's disk until the healing. Without it, disks have no limit and cannot be measured. */
+  readonly diskBytes?: Readonly<Record<string, number>>;
   readonly compareChecksums: boolean;
   readonly balance: boolean;
   readonly reads: 'lease' | 'quorum';
@@ -140,6 +142,18 @@ export function withUnequalTimings(plan: HostPlan): HostPlan {
     ...drawProcessTimings(random, ids, { short, long, forgetful }),
     ...withItems(plan, items, atMs + longMs),
   };
+}
+
+export const LARGE_DISK_BYTES = 1_048_576;
+/** The log's working space and the reserve take 64 KiB, so a few writes fill the smallest of these disks. */
+const SMALL_DISK_KIB = [68, 72, 80, 96];
+
+/** Gives every fourth world finite disks, most of them small. Worlds with unequal timings need their groups to be created. */
+export function withFiniteDisks(plan: HostPlan): HostPlan {
+  if (plan.seed % 4 !== 3 || plan.processTimings !== undefined) return plan;
+  const random = new PlanRandom(derivedRng(plan.seed, 'disk sizes'));
+  const drawBytes = (): number => (random.chance(0.25) ? LARGE_DISK_BYTES : 1_024 * random.pick(SMALL_DISK_KIB));
+  return { ...plan, diskBytes: Object.fromEntries(plan.machines.map(({ id }) => [id, drawBytes()])) };
 }
 
 type ScheduleBasis = Pick<HostPlan, 'founders' | 'timings' | 'fragile' | 'changesHosts'>;
@@ -243,6 +257,7 @@ export function describeHostPlan(plan: HostPlan): string {
     `election timeout ${timings.electionTimeoutMinMs} ms${describeProcessTimings(plan)}`,
     describeNetwork(network),
     ...describeDisk(disk),
+    ...(plan.diskBytes === undefined ? [] : [`disks of ${Object.values(plan.diskBytes).join(', ')} bytes`]),
     `reads by ${reads}`,
     ...(balance ? [] : ['no balancing']),
     ...(fragile === undefined ? [] : [`${fragile} may lose data`]),

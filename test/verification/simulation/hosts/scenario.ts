@@ -8,7 +8,14 @@ import { decodeSessionMessage, SESSION_FRAMES } from '../../../../src/wire/host/
 import { decodeReplicaMessage } from '../../../../src/wire/replica/codec.js';
 import { GRANT_COVERAGE } from '../unequal-timings/grant-watch.js';
 import type { HostEvent } from './machine.js';
-import { describeHostFault, describeHostPlan, drawHostPlan, type HostPlan, withUnequalTimings } from './plan.js';
+import {
+  describeHostFault,
+  describeHostPlan,
+  drawHostPlan,
+  type HostPlan,
+  withFiniteDisks,
+  withUnequalTimings,
+} from './plan.js';
 import { bundleIn, type HostView, HostWorld } from './world.js';
 
 const COVERAGE = [
@@ -21,6 +28,8 @@ const COVERAGE = [
   noted('a namesake elects a leader', 'rule G3'),
   noted('a copy is deleted', 'rule G2'),
   noted('cleaning asks for a snapshot', 'rule G10'),
+  noted('a disk is full', 'rule 51'),
+  noted('a tight disk is reclaimed', 'rule G10'),
   noted('a disk is lost', 'rule G3'),
   ...['remove', 'move', 'refill', 'closeHandle', 'snapshot', 'restore', 'transfer', 'removeHost'].map((call) =>
     noted(`${call} succeeds`),
@@ -59,7 +68,7 @@ function describeFrame(frame: FrameFacts): string {
 /** Hosts with a few groups of maps. */
 export const HOST_SCENARIO: Scenario<HostPlan, HostEvent, HostView> = {
   coverage: COVERAGE,
-  drawPlan: (seed) => withUnequalTimings(drawHostPlan(seed)),
+  drawPlan: (seed) => withFiniteDisks(withUnequalTimings(drawHostPlan(seed))),
   describePlan: describeHostPlan,
   describeFault: (fault) => describeHostFault(fault),
   describeEvent(event) {

@@ -23,8 +23,11 @@ const SEEDS = [
   [790000617, 'a reordered heartbeat does not hide a new priority from the leader'],
 ] as const;
 
+/** These seeds found their bugs on unlimited disks. */
+const drawPlan = (seed: number) => ({ ...HOST_SCENARIO.drawPlan(seed), diskBytes: undefined });
+
 test.each(runsAll ? SEEDS : SEEDS.slice(0, 2))('seed %i: %s', { timeout: 120_000 }, async (seed) => {
-  const report = await runScenario(HOST_SCENARIO, seed);
+  const report = await runScenario({ ...HOST_SCENARIO, drawPlan }, seed);
   const command = 'npm run simulate -- --hosts';
   expect(report.verdict === 'passed' ? undefined : describeRun(HOST_SCENARIO, report, { command })).toBeUndefined();
 });

@@ -75,6 +75,7 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
 
   override heal(): void {
     this.clients.isStopped = true;
+    for (const machine of this.#machines) machine.enlargeDisk();
     super.heal();
   }
 
