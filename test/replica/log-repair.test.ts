@@ -11,8 +11,12 @@ function actionsFor(reads, mutation = {}): string[] {
     action = name;
   };
   const deps = {
-    clock: { nowMs: () => read.atMs ?? 0 },
-    group: { replicator: { termOf: (index: number) => (index < 3 ? undefined : 1) } },
+    clock: { nowMs: () => read.atMs ?? 0, wallMs: () => 0 },
+    group: {
+      elector: { term: 1 },
+      membership: () => ({}),
+      replicator: { termOf: (index: number) => (index < 3 ? undefined : 1) },
+    },
     queue: {
       get applied() {
         return read.applied ?? 7;
