@@ -87,10 +87,10 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
 
   /** Implements `HostStoragePorts.needsSnapshot`. */
   compact(group: GroupNumber): void {
-    void this.#shares.get(group)?.compact();
+    void this.#shares.get(group)?.compact('cleaning');
   }
 
-  /** Ends the catalogue's compaction. The groups close their own shares. */
+  /** Stops requesting compactions of the catalogue. The groups close their own shares. */
   close(): void {
     this.#shares.get(0)?.close();
   }
@@ -209,8 +209,9 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
 
   #relieveFollowers(): void {
     if ((this.#shares.get(0)?.exhaustedPeers.length ?? 0) === 0) return;
-    const urgentFromMs = this.#deps.clock.nowMs() + FOLLOWER_WAIT_MS;
-    for (const share of this.#shares.values()) if (share.canRelieveFollower) void share.compact(urgentFromMs);
+    const deadlineMs = this.#deps.clock.nowMs() + FOLLOWER_WAIT_MS;
+    for (const share of this.#shares.values())
+      if (share.canRelieveFollower) void share.compact('sharedDiskTight', deadlineMs);
   }
 
   get #burstBytes(): number {
@@ -256,7 +257,7 @@ export class HostDisk implements SharedDisk, MeasuringGuard {
     const startMs = clock.nowMs();
     const compactions = shares.map(async (share) => {
       this.#compacting.add(share);
-      await share.compact(startMs + FOLLOWER_WAIT_MS);
+      await share.compact('sharedDiskTight', startMs + FOLLOWER_WAIT_MS);
       this.#compacting.delete(share);
     });
     await within(clock, MAX_PAUSE_MS, Promise.all(compactions));

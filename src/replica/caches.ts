@@ -1,12 +1,11 @@
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { ApplyQueue } from './apply-queue.js';
 import type { Checksums } from './checksums.js';
-import type { ReplicaComparison } from './comparison.js';
+import type { Compactor } from './compactor.js';
 import type { Guard } from './disk-guard.js';
 import type { Reclaimable } from './limits.js';
 import type { Proposals } from './proposals.js';
 import type { ReplicaLog } from './replica-log.js';
-import type { Compaction, SnapshotTaker } from './snapshots.js';
 
 interface CacheDeps {
   readonly group: RaftGroup;
@@ -14,11 +13,9 @@ interface CacheDeps {
   readonly queue: Pick<ApplyQueue, 'applied'>;
   readonly checksums: Pick<Checksums, 'shrink'>;
   readonly proposals: Pick<Proposals<unknown>, 'forgetAccepted'>;
-  readonly taker: Pick<SnapshotTaker, 'takeSoon' | 'settled' | 'grownBytes' | 'growthRatio'>;
-  readonly guard: Pick<Guard, 'ifRoom' | 'sizedState'>;
+  readonly compactor: Pick<Compactor, 'request' | 'snapshots'>;
+  readonly guard: Pick<Guard, 'room' | 'sizedState'>;
   readonly persistence: { readonly stateBytes: number } | undefined;
-  /** Undefined if checksums are not compared. */
-  readonly comparison: Pick<ReplicaComparison, 'status'> | undefined;
 }
 
 /** An idle replica may keep this many entries. The index of the log takes up to 40 bytes for each. */
@@ -47,21 +44,23 @@ export class ReplicaCaches implements Reclaimable {
   }
 
   get heapBytes(): number {
-    const { guard, log, taker } = this.#deps;
+    const { guard, log, compactor } = this.#deps;
     const { sizedState } = guard;
     if (sizedState !== undefined) return REPLICA_BYTES + sizedState.bytes + (sizedState.history?.bytes ?? 0);
-    const recentBytes = HEAP_PER_BYTE.entries * Math.max(0, taker.grownBytes);
+    const recentBytes = HEAP_PER_BYTE.entries * Math.max(0, compactor.snapshots.grownBytes);
     return REPLICA_BYTES + HEAP_PER_BYTE.snapshot * (log.snapshot?.bytes ?? 0) + recentBytes;
   }
 
   get isEstimatedByLog(): boolean {
-    const { guard, taker } = this.#deps;
-    return guard.sizedState === undefined && HEAP_PER_BYTE.entries * taker.grownBytes > this.heapBytes / 2;
+    const { guard, compactor } = this.#deps;
+    return (
+      guard.sizedState === undefined && HEAP_PER_BYTE.entries * compactor.snapshots.grownBytes > this.heapBytes / 2
+    );
   }
 
   get isGrowingMachine(): boolean {
-    const { guard, taker } = this.#deps;
-    return guard.sizedState === undefined && taker.growthRatio >= MIN_GROWTH_RATIO;
+    const { guard, compactor } = this.#deps;
+    return guard.sizedState === undefined && compactor.snapshots.growthRatio >= MIN_GROWTH_RATIO;
   }
 
   get isDefaultMap(): boolean {
@@ -76,34 +75,22 @@ export class ReplicaCaches implements Reclaimable {
   }
 
   async compactIdle(): Promise<void> {
-    const { comparison, group, queue, taker } = this.#deps;
-    await taker.settled();
+    const { group, guard, queue, compactor } = this.#deps;
+    await compactor.snapshots.settled();
     // The term of an entry is known until it is compacted.
     if (group.replicator?.termOf(queue.applied - this.#worthwhileEntries) === undefined) return;
-    // If the state turns out to be wrong, corrected code needs the entries to rebuild it (rule 47, checksums).
-    const isVerified = (): boolean => (comparison?.status.verifiedIndex ?? Infinity) >= queue.applied;
-    await this.#takeIf(isVerified, { keepsEntries: false });
+    await compactor.request('idle', guard.room);
   }
 
   async compactBeyond(entries: number): Promise<void> {
-    const { log, queue, taker } = this.#deps;
-    await taker.settled();
+    const { log, queue, compactor } = this.#deps;
+    await compactor.snapshots.settled();
     if (queue.applied - (log.snapshot?.index ?? 0) < Math.max(entries, this.#worthwhileEntries)) return;
     await this.compact();
   }
 
   async compact(): Promise<void> {
-    await this.#takeIf(() => this.#deps.comparison?.status.divergedAtIndex === undefined, { keepsEntries: true });
-  }
-
-  async #takeIf(isSafe: () => boolean, compaction: Compaction): Promise<void> {
-    const { guard, taker } = this.#deps;
-    const take = async (): Promise<void> => {
-      if (!isSafe()) return;
-      taker.takeSoon(compaction);
-      await taker.settled();
-    };
-    await (guard.ifRoom?.(take) ?? take());
+    await this.#deps.compactor.request('memory', this.#deps.guard.room);
   }
 
   get #worthwhileEntries(): number {

@@ -2,11 +2,10 @@ import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { CopySize } from '../core/replication/cleaning.js';
 import { type DiskVerdict, SHORTAGE } from '../core/replication/disk-budget.js';
-import { within } from '../runtime/timeouts.js';
-import { awaitFollowers, type Backlog, type Guard } from './disk-guard.js';
+import type { SharedDiskPort, TakenSnapshot } from './compactor.js';
+import type { Backlog, Guard } from './disk-guard.js';
 import { type DiskSpaceDeps, HandOver, type ReplicaSpace, RUNBOOK, usageStatus } from './disk-space.js';
 import type { ReplicaLimits } from './limits.js';
-import { toGraftError } from './replica-log.js';
 import { BACKOFF_MS } from './snapshots.js';
 
 export interface DiskShareDeps extends DiskSpaceDeps {
@@ -14,7 +13,7 @@ export interface DiskShareDeps extends DiskSpaceDeps {
 }
 
 /** A disk that many replicas share, with one guard for all of them. */
-export interface SharedDisk {
+export interface SharedDisk extends Pick<SharedDiskPort, 'isReachable' | 'withRoom'> {
   readonly budget: DiskVerdict | undefined;
   /** What a snapshot could take at the last measurement. */
   readonly roomBytes: number;
@@ -27,13 +26,10 @@ export interface SharedDisk {
   /** Whether new entries have to wait. If so, {@link DiskShare.resume} is called later. */
   holdsBack(share: DiskShare): boolean;
   checkIfGrown(): void;
-  isReachable(id: NodeId): boolean;
   /** The shortage of that member's disk, as one of {@link SHORTAGE}. */
   shortageOf(id: NodeId): number;
   /** The worst shortage in the best quorum of the reachable voters. */
   shortageAmong(voters: readonly NodeId[]): number;
-  /** Calls `take` when the snapshot has its turn, unless it does not fit, and then `trim`. */
-  withRoom(size: CopySize, take: () => Promise<void>, trim: () => Promise<void>): Promise<void>;
   leave(share: DiskShare): void;
 }
 
@@ -44,21 +40,18 @@ const SHRUNK_SHARE = 3 / 4;
  * One replica's part in a shared disk (docs/internals/replication.md, rule 51, disk space). It has no timer and sends
  * nothing: each answer is derived from what the disk knows when it is asked.
  */
-export class DiskShare implements ReplicaSpace, Guard {
+export class DiskShare implements ReplicaSpace, Guard, SharedDiskPort {
+  readonly kind = 'shared';
   sizedState: { readonly bytes: number } | undefined;
   /** Identifies the replica to the disk. */
   readonly key: number;
   readonly #deps: DiskShareDeps;
   readonly #disk: SharedDisk;
   #handOver: HandOver | undefined;
-  #compacting: Promise<void> | undefined;
-  #notBeforeMs = Number.NEGATIVE_INFINITY;
   /** The largest size of the state since the last snapshot that was taken here. */
   #peakBytes = Number.POSITIVE_INFINITY;
   #nextReportAtMs = Number.NEGATIVE_INFINITY;
   #isRunning = false;
-  /** Set while a compaction waits for the followers. */
-  #onStep: (() => void) | undefined;
 
   constructor(deps: DiskShareDeps, disk: SharedDisk, key: number) {
     this.#deps = deps;
@@ -67,6 +60,10 @@ export class DiskShare implements ReplicaSpace, Guard {
   }
 
   get guard(): Guard {
+    return this;
+  }
+
+  get room(): SharedDiskPort {
     return this;
   }
 
@@ -139,13 +136,16 @@ export class DiskShare implements ReplicaSpace, Guard {
     if (this.#isRunning) this.#disk.stalls.watch(this, backlog);
   }
 
-  async ifRoom(take: () => Promise<void>): Promise<void> {
-    const { log } = this.#deps;
-    const size = { entryBytes: log.diskBytes, snapshotBytes: (log.snapshot?.bytes ?? 0) + log.diskBytes };
-    const takeIfRunning = async (): Promise<void> => {
-      if (this.#isRunning) await take();
-    };
-    await this.#disk.withRoom(size, takeIfRunning, () => Promise.resolve());
+  isReachable(peer: NodeId): boolean {
+    return this.#disk.isReachable(peer);
+  }
+
+  withRoom(size: CopySize, take: () => Promise<void>, trim: () => Promise<void>): Promise<void> {
+    return this.#disk.withRoom(size, () => (this.#isRunning ? take() : Promise.resolve()), trim);
+  }
+
+  snapshotTaken({ stateBytes }: TakenSnapshot): void {
+    this.#peakBytes = Math.max(stateBytes, this.sizedState?.bytes ?? 0);
   }
 
   get isOverbooked(): boolean {
@@ -180,78 +180,14 @@ export class DiskShare implements ReplicaSpace, Guard {
     if (this.#isRunning) this.#deps.onChecked();
   }
 
-  /**
-   * Replaces the entries by a snapshot, or joins the compaction in progress. Reports a failure, and never rejects.
-   * @param urgentFromMs given if the disk is short of space. Nothing is kept for followers after that time.
-   */
-  async compact(urgentFromMs?: number): Promise<void> {
-    const { clock, reporter } = this.#deps;
-    if (!this.#isRunning || clock.nowMs() < this.#notBeforeMs) return;
-    this.#compacting ??= this.#compact(urgentFromMs)
-      .catch((cause) => {
-        const error = toGraftError(cause, 'the log could not be compacted');
-        if (error.code === 'NODE_CLOSED') return;
-        this.#notBeforeMs = clock.nowMs() + BACKOFF_MS;
-        reporter.report(error);
-      })
-      .finally(() => {
-        this.#compacting = undefined;
-      });
-    await this.#compacting;
-  }
-
-  afterStep(): void {
-    this.#onStep?.();
+  /** Passes a request of the disk on to `Compactor.request`. */
+  async compact(reason: 'cleaning' | 'sharedDiskTight', deadlineMs?: number): Promise<void> {
+    if (this.#isRunning) await this.#deps.compactor.request(reason, this, deadlineMs);
   }
 
   close(): void {
     this.#isRunning = false;
-    this.#onStep?.();
     this.#disk.leave(this);
-  }
-
-  async #compact(urgentFromMs = Number.POSITIVE_INFINITY): Promise<void> {
-    const { log, taker } = this.#deps;
-    const trim = (): Promise<void> => this.#trim(urgentFromMs);
-    await taker.settled();
-    const hasRecentSnapshot = taker.grownBytes < (log.snapshot?.bytes ?? 0);
-    const size = { entryBytes: log.diskBytes, snapshotBytes: this.nextSnapshotBytes };
-    if (hasRecentSnapshot && !Number.isFinite(urgentFromMs)) await trim();
-    else await this.#disk.withRoom(size, () => this.#take(), trim);
-  }
-
-  async #take(): Promise<void> {
-    const bytes = this.sizedState?.bytes ?? 0;
-    if (this.#isRunning) await this.#deps.taker.take();
-    this.#peakBytes = Math.max(bytes, this.sizedState?.bytes ?? 0);
-  }
-
-  async #trim(urgentFromMs: number): Promise<void> {
-    const { clock, group, log, persistence, taker } = this.#deps;
-    const isUrgent = Number.isFinite(urgentFromMs);
-    const isUp = (peer: NodeId): boolean => this.#isRunning && this.#disk.isReachable(peer);
-    await awaitFollowers(
-      this.#deps,
-      (peer) => isUp(peer) && clock.nowMs() < urgentFromMs,
-      0,
-      (untilMs) => this.#nextStep(Math.min(untilMs, urgentFromMs)),
-    );
-    // A database may be far larger than the entries that a host misses while it is down.
-    const isBehind = (peer: NodeId): boolean =>
-      (isUp(peer) || persistence !== undefined) &&
-      (group.replicator?.progressOf(peer)?.matchIndex ?? Infinity) < (log.snapshot?.index ?? 0);
-    const keepsRetained = !isUrgent && group.replicator?.configuration.peers.some(isBehind) === true;
-    if (this.#isRunning) await taker.trim({ keepsLastEntry: false, keepsRetained });
-  }
-
-  /** Resolves after the replica's next input, when it closes, or at that time. */
-  async #nextStep(untilMs: number): Promise<void> {
-    const { clock } = this.#deps;
-    const stepped = new Promise<void>((resolve) => {
-      this.#onStep = resolve;
-    });
-    await within(clock, Math.max(1, untilMs - clock.nowMs()), stepped);
-    this.#onStep = undefined;
   }
 
   get #leads(): boolean {

@@ -3,10 +3,13 @@ import type { NodeId } from '../base/names.js';
 import { diagnose, diagnosisOf } from '../base/remedies.js';
 import type { LogIndex } from '../core/replication/log.js';
 import { instantOf } from '../runtime/clock.js';
-import { BACKOFF_MS, type SnapshotDeps, type SnapshotTaker } from './snapshots.js';
+import type { Compactor } from './compactor.js';
+import type { SnapshotDeps } from './snapshots.js';
 
 /** How long a read of entries that are not in memory is retried. The error may be transient. */
 const RETRY_FOR_MS = 2_000;
+/** A disk that can be written but not read must not cause a snapshot for each failed read. */
+const REPAIR_INTERVAL_MS = 10_000;
 /** If no replica can copy its database, as on equal disks that are too full, the leadership must not circle all the time. */
 const HAND_OVER_BACKOFF_MS = 300_000;
 
@@ -17,7 +20,7 @@ const HAND_OVER_BACKOFF_MS = 300_000;
  */
 export class LogRepair {
   readonly #deps: SnapshotDeps;
-  readonly #taker: SnapshotTaker;
+  readonly #compactor: Pick<Compactor, 'request'>;
   readonly #onFailure: (error: GraftError) => void;
   readonly #handOver: (to: NodeId) => void;
   /** The last leadership that was given up, and when another may be. */
@@ -29,14 +32,14 @@ export class LogRepair {
   /** @param onFailure closes the replica, if the data is not in memory either. */
   constructor(
     deps: SnapshotDeps,
-    taker: SnapshotTaker,
+    compactor: Pick<Compactor, 'request'>,
     onFailure: (error: GraftError) => void,
     handOver: (to: NodeId) => void,
   ) {
     this.#handOver = handOver;
     this.#onFailure = onFailure;
     this.#deps = deps;
-    this.#taker = taker;
+    this.#compactor = compactor;
   }
 
   /**
@@ -59,8 +62,8 @@ export class LogRepair {
     const advice = 'This replica writes a new snapshot from memory: keep it running, and check its disk';
     reporter.report(new GraftError(error.code, `${diagnosisOf(error).text}. ${advice}`, { cause: error.cause }));
     if (clock.nowMs() < this.#notBeforeMs) return;
-    this.#notBeforeMs = clock.nowMs() + BACKOFF_MS;
-    this.#taker.takeSoon({ keepsEntries: from === undefined });
+    this.#notBeforeMs = clock.nowMs() + REPAIR_INTERVAL_MS;
+    void this.#compactor.request(from === undefined ? 'corruptSnapshot' : 'corruptEntries');
   }
 
   /** Chooses the next voter in a ring, so that two with the same problem do not only choose each other. */

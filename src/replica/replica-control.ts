@@ -20,7 +20,7 @@ interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
   readonly backups: Backups;
   readonly proposals: { beforeHandOver(): void };
   readonly queue: { readonly applied: LogIndex };
-  readonly snapshotTaker: { readonly savedCommandIndex: number };
+  readonly compactor: { readonly snapshots: { readonly savedCommandIndex: number } };
   readonly machineVersion: number;
   readonly hasJoined: boolean;
   readonly hasCallers: boolean;
@@ -138,7 +138,7 @@ export class ReplicaControl {
   }
 
   get savedCommandIndex(): number {
-    return this.shell.snapshotTaker.savedCommandIndex;
+    return this.shell.compactor.snapshots.savedCommandIndex;
   }
 
   get isSuccessor(): boolean {

@@ -22,6 +22,7 @@ import { ApplyQueue } from './apply-queue.js';
 import { Backpressure, type SizedMap } from './backpressure.js';
 import { Backups } from './backups.js';
 import { ReplicaCaches } from './caches.js';
+import { Compactor } from './compactor.js';
 import { ReplicaComparison } from './comparison.js';
 import type { ReplicaSpace } from './disk-space.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from './environment.js';
@@ -41,7 +42,7 @@ import { type LogContent, type LogListener, ReplicaLog, toGraftError } from './r
 import { type AppliedProposal, ReplicatedState } from './replicated-state.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender } from './snapshot-sender.js';
-import { restoreFrom, type SnapshotDeps, SnapshotTaker } from './snapshots.js';
+import { restoreFrom, type SnapshotDeps } from './snapshots.js';
 
 /** A pending write that includes term and vote. */
 interface HardStateWrite {
@@ -64,7 +65,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly proposals: Proposals<Result>;
   readonly reads: Reads;
   readonly queue: ApplyQueue;
-  readonly snapshotTaker: SnapshotTaker;
+  readonly compactor: Compactor;
   readonly backups: Backups;
   readonly space: ReplicaSpace;
   readonly backpressure: Backpressure;
@@ -247,9 +248,14 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       options.compareChecksums,
     );
     this.#snapshotSender = new SnapshotSender(deps, (error) => this.#repair.onUnreadable(error));
-    this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes, this.#snapshotSender);
+    this.compactor = new Compactor({
+      snapshotAfterBytes: options.snapshotAfterBytes,
+      catchingUp: this.#snapshotSender,
+      comparison: options.compareChecksums === false ? undefined : this.#comparison,
+      ...deps,
+    });
     this.space = environment.createSpace({
-      taker: this.snapshotTaker,
+      compactor: this.compactor,
       snapshotAfterBytes: options.snapshotAfterBytes,
       onChecked: () => this.proposals.resume(),
       handOver: (to) => void this.#handOver(to),
@@ -268,12 +274,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     });
     this.backups = new Backups({ cluster: membership.name, reads: this.reads, ...deps });
     this.#snapshotReceiver = new SnapshotReceiver(deps);
-    this.#repair = new LogRepair(deps, this.snapshotTaker, onFailure, (to) => void this.#handOver(to));
-    const { proposals, snapshotTaker: taker } = this;
+    this.#repair = new LogRepair(deps, this.compactor, onFailure, (to) => void this.#handOver(to));
+    const { proposals, compactor } = this;
     this.#caches = new ReplicaCaches({
-      ...{ group, log, queue, proposals, taker, checksums: state.checksums, guard: this.space.guard },
+      ...{ group, log, queue, proposals, compactor, checksums: state.checksums, guard: this.space.guard },
       persistence: this.#persistence,
-      comparison: options.compareChecksums === false ? undefined : this.#comparison,
     });
     this.#storedVerdict = content.quarantine;
     this.onFailure((error) => {
@@ -512,7 +517,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       case 'committed':
         this.queue.commit(effect.upTo);
         this.backups.committed(effect.upTo);
-        this.snapshotTaker.takeIfDue();
+        this.compactor.committed();
         this.space.guard.checkIfGrown();
         return;
       case 'load':
@@ -553,7 +558,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#channel.flush();
     this.proposals.pacer.afterStep();
     this.reads.afterStep();
-    this.space.guard.afterStep?.();
+    this.compactor.afterStep();
     this.#comparison.resume();
   }
 
@@ -661,6 +666,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.environment.limits.caches.forget(this.#caches);
     this.proposals.close();
     this.#comparison.close();
+    this.compactor.close();
     this.space.close();
     this.reads.close();
     this.members.close();

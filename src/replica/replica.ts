@@ -247,7 +247,7 @@ export class Replica<
   async takeSnapshot(): Promise<void> {
     this.#assertOpen('takeSnapshot');
     try {
-      await this.#shell.snapshotTaker.take();
+      await this.#shell.compactor.request('user');
     } catch (error) {
       // The caller gets the state machine's own error, as from propose().
       throw error instanceof GraftError && error.code === 'STATE_MACHINE_FAILED' ? (error.cause ?? error) : error;

@@ -1,7 +1,14 @@
 import { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import { removableUpTo } from '../core/replication/compaction.js';
+import {
+  type FollowerPosition,
+  lastUnwanted,
+  type Retention,
+  retainedAfter,
+} from '../core/replication/compaction-plan.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { Clock } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
@@ -12,7 +19,7 @@ import type { ReplicaLimits } from './limits.js';
 import type { Capture } from './machine-snapshots.js';
 import type { Persistence } from './persistent/persistence.js';
 import type { ReplicaChannel } from './replica-channel.js';
-import { type ReplicaLog, toGraftError } from './replica-log.js';
+import type { ReplicaLog } from './replica-log.js';
 import type { ReplicatedState } from './replicated-state.js';
 import { decodeState, encodeState } from './state-stream.js';
 
@@ -44,30 +51,11 @@ export interface CatchingUp {
   releaseReplaced(newest: LogIndex): void;
 }
 
-export interface Compaction {
-  /** False to drop the entries since the previous snapshot too, which a shared log would have to move (rule G10, cleaning). */
-  readonly keepsEntries: boolean;
-}
-
-export interface Trimming {
-  /** With the snapshot's last entry, a start can skip corrupt segments before it. A shared log cannot. Default: true. */
-  readonly keepsLastEntry?: boolean;
-  /** True to spare the entries for a follower that is catching up from a snapshot. */
-  readonly keepsRetained?: boolean;
-}
-
-const USUAL: Compaction = Object.freeze({ keepsEntries: true });
-
 /** The backoff after a snapshot could not be written or installed. */
 export const BACKOFF_MS = 10_000;
 const PIECE_BYTES = 1_048_576;
-/** The log is kept for a follower that is catching up until it is this many times `afterBytes`, and the snapshot's size. */
-const RETAINED = { intervals: 8, snapshots: 4 } as const;
 
-/**
- * Writes snapshots and compacts the log. The entries since the previous snapshot stay, for followers that are a little
- * behind.
- */
+/** Writes snapshots and removes entries for the `Compactor`, which decides when, and what to keep. */
 export class SnapshotTaker {
   /** A command index that the snapshot on disk is known to include. 0 until this process has taken one. */
   savedCommandIndex = 0;
@@ -83,7 +71,6 @@ export class SnapshotTaker {
   #verified: LogIndex = 0;
   /** The entry after which the last snapshot has kept the log for followers that are catching up. */
   #retained: LogIndex = Number.POSITIVE_INFINITY;
-  #notBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: SnapshotDeps, afterBytes: number, catchingUp: CatchingUp) {
     this.#deps = deps;
@@ -105,15 +92,15 @@ export class SnapshotTaker {
     await this.#taking?.catch(() => undefined);
   }
 
-  /** Removes the entries that the newest snapshot covers, even if a follower needs them (rule 51, disk space). */
-  async trim({ keepsLastEntry = true, keepsRetained = false }: Trimming = {}): Promise<void> {
+  /** Removes the entries that the newest snapshot covers, except those of `keeps` (rule 51, disk space). */
+  async trim(keeps: Retention): Promise<void> {
     const { log } = this.#deps;
     const index = log.snapshot?.index ?? 0;
     if (index !== this.#verified && index > 0 && !(await log.isSnapshotIntact()))
       return await this.#replaceCorrupt(index);
     this.#verified = index;
     const before = log.diskBytes;
-    const wanted = Math.min(keepsLastEntry ? index - 1 : index, keepsRetained ? this.#retained : index);
+    const wanted = lastUnwanted(keeps, { snapshot: index, previous: index, retained: this.#retained });
     await this.#drop(wanted, index);
     const freed = Math.max(0, before - log.diskBytes);
     this.#bytesBefore = wanted === index ? 0 : Math.max(0, this.#bytesBefore - freed);
@@ -142,30 +129,11 @@ export class SnapshotTaker {
     if (upTo > 0) await log.dropPrefix(upTo, () => loop.post({ kind: 'compact', upTo }));
   }
 
-  /** Takes a snapshot if the log has grown by `afterBytes`, and by more than the size of a snapshot. */
-  takeIfDue(): void {
-    const { log, persistence } = this.#deps;
-    const isDue = this.grownBytes >= Math.max(this.#afterBytes, log.snapshot?.bytes ?? 0);
-    if (isDue || persistence?.hasRedundantSnapshot) this.takeSoon();
-  }
-
-  /** Takes a snapshot unless one is in progress, or the last one has just failed. Reports a failure. */
-  takeSoon(compaction: Compaction = USUAL): void {
-    const { clock, reporter } = this.#deps;
-    if (this.#taking !== undefined || clock.nowMs() < this.#notBeforeMs) return;
-    this.take(compaction).catch((cause) => {
-      this.#notBeforeMs = clock.nowMs() + BACKOFF_MS;
-      const error = toGraftError(cause, 'no snapshot could be written');
-      // A replica that is closing has no use for the snapshot.
-      if (error.code !== 'NODE_CLOSED') reporter.report(error);
-    });
-  }
-
   /** Takes a snapshot, after the one in progress. Rejects when it could not be written. */
-  async take(compaction: Compaction = USUAL): Promise<void> {
+  async take(keeps: Retention = 'sincePrevious'): Promise<void> {
     while (this.#taking !== undefined) await this.#taking.catch(() => undefined);
     const { taking } = this.#deps.limits;
-    const take = (release: () => void): Promise<void> => this.#take(compaction).finally(release);
+    const take = (release: () => void): Promise<void> => this.#take(keeps).finally(release);
     const permit = taking.tryAcquire();
     this.#taking = (permit === undefined ? taking.acquire().then(take) : take(permit)).finally(() => {
       this.#taking = undefined;
@@ -173,7 +141,7 @@ export class SnapshotTaker {
     await this.#taking;
   }
 
-  async #take({ keepsEntries }: Compaction): Promise<void> {
+  async #take(keeps: Retention): Promise<void> {
     const { clock, log, persistence, queue } = this.#deps;
     // With nothing applied since, a snapshot is written only to replace a corrupt one (rule 30, damage) or a redundant one.
     const mustReplace =
@@ -192,34 +160,36 @@ export class SnapshotTaker {
         if (persistence !== undefined) persistence.checkpointIndex = captured.index;
       }
       this.savedCommandIndex = commandIndex;
-      if (!mustWrite && keepsEntries) return;
+      if (!mustWrite && keeps === 'sincePrevious') return;
     } finally {
       captured.chunks.close();
     }
     this.#retained = this.#retainedAfter(captured.index);
-    const wanted = Math.min(keepsEntries ? previous : captured.index, this.#retained);
+    const wanted = lastUnwanted(keeps, { snapshot: captured.index, previous, retained: this.#retained });
     await this.#drop(wanted, Math.max(previous, captured.index));
     this.#bytesBefore = log.diskBytes;
   }
 
-  /** On a slow link, the entries after a snapshot could be gone before it has arrived, and so after each further one. */
   #retainedAfter(newest: LogIndex): LogIndex {
-    const { diskBytes, snapshot } = this.#deps.log;
-    const needed = Math.min(this.#catchingUp.neededAfter(newest), this.#neededByAbsent());
-    const stateBytes = Math.max(snapshot?.bytes ?? 0, this.#deps.persistence?.stateBytes ?? 0);
-    const maxBytes = Math.max(RETAINED.intervals * this.#afterBytes, RETAINED.snapshots * stateBytes);
-    return diskBytes <= maxBytes ? needed : Number.POSITIVE_INFINITY;
-  }
-
-  /** Checkpoints are frequent however large a database is, so a leader keeps the log while that is the cheaper one to send. */
-  #neededByAbsent(): LogIndex {
     const { group, log, persistence } = this.#deps;
-    const { replicator } = group;
-    if (replicator === undefined || log.diskBytes >= (persistence?.stateBytes ?? 0)) return Number.POSITIVE_INFINITY;
-    const matches = replicator.configuration.peers.flatMap((peer) => replicator.progressOf(peer)?.matchIndex ?? []);
-    // A follower that has not answered this leader yet, such as the previous leader, may need any of the entries.
-    return Math.min(...matches.filter((index) => index === 0 || replicator.termOf(index) !== undefined));
+    return retainedAfter({
+      logBytes: log.diskBytes,
+      snapshotBytes: log.snapshot?.bytes ?? 0,
+      databaseBytes: persistence?.stateBytes ?? 0,
+      afterBytes: this.#afterBytes,
+      catchingUpAfter: this.#catchingUp.neededAfter(newest),
+      followers: persistence === undefined ? [] : followersOf(group),
+    });
   }
+}
+
+/** Empty unless the replica leads. */
+export function followersOf({ replicator }: RaftGroup): readonly (FollowerPosition & { readonly id: NodeId })[] {
+  if (replicator === undefined) return [];
+  return replicator.configuration.peers.flatMap((id) => {
+    const matchIndex = replicator.progressOf(id)?.matchIndex;
+    return matchIndex === undefined ? [] : { id, matchIndex, isInLog: replicator.termOf(matchIndex) !== undefined };
+  });
 }
 
 /** A state after the entry at this position. Whoever has captured it closes the chunks. */

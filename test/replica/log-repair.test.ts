@@ -25,8 +25,8 @@ function actionsFor(reads, mutation = {}): string[] {
     reporter: { report: () => act('report') },
     ...mutation,
   };
-  const taker = { takeSoon: ({ keepsEntries }) => act(keepsEntries ? 'snapshot' : 'compact') };
-  const repair = new LogRepair(deps, taker, () => act('close'));
+  const compactor = { request: (reason) => act({ corruptSnapshot: 'snapshot', corruptEntries: 'compact' }[reason]) };
+  const repair = new LogRepair(deps, compactor, () => act('close'));
   return reads.map((each) => {
     [read, action] = [each, undefined];
     repair.onUnreadable(new GraftError(each.code ?? 'LOG_CORRUPT', 'unreadable'), each.from);

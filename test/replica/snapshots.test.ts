@@ -324,7 +324,7 @@ test.each([
   Object.assign(log, { isSnapshotIntact: async () => true });
   const state = { capture: () => ({ close: nothing }) };
   const taker = new SnapshotTaker({ ...depsOf(B, new SimulatedClock()), log, state }, 1_000, NOBODY_BEHIND);
-  await (isMutant ? log.dropPrefix(7) : taker[action]({ keepsEntries: false }));
+  await (isMutant ? log.dropPrefix(7) : taker[action](action === 'trim' ? 'lastEntry' : 'forFollowers'));
   expect(log.firstIndex).toBe(isMutant ? 8 : 7);
   expect((await readContent(log, await snapshotStreamsOf(log).open())).log.isRestarted).toBe(!isMutant);
 });
