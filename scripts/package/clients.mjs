@@ -5,8 +5,9 @@ import { checkCommand } from './command.mjs';
 import { COMPILERS, compile, NEWEST, TYPESCRIPTS, versionOf } from './typescript.mjs';
 import { manifest, pinned, UserProject } from './user-project.mjs';
 
-/** `@prometheus-io/client` needs Node 22, so successors.mjs checks it. */
-const CLIENTS = Object.keys(manifest.peerDependencies).filter((name) => name !== '@prometheus-io/client');
+/** `@prometheus-io/client` needs Node 22, so successors.mjs checks it. better-sqlite3 needs a compiler, and has test/sqlite. */
+const CHECKED_ELSEWHERE = ['@prometheus-io/client', 'better-sqlite3'];
+const CLIENTS = Object.keys(manifest.peerDependencies).filter((name) => !CHECKED_ELSEWHERE.includes(name));
 const NATS_CLIENTS = CLIENTS.filter((name) => /nats/.test(name));
 
 /** Installs the clients that still run on the oldest Node that we support. */
