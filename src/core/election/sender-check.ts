@@ -49,7 +49,8 @@ export class SenderCheck {
    * response.
    */
   acceptsHeartbeat({ leader, round, incarnation, format }: Heartbeat, at: Instant): boolean {
-    if (format === 2 && round !== 0 && this.mayHaveJoined(leader)) return true;
+    const mayBeUnlisted = format === 2 || this.#state.seats?.formerVoters?.some(({ voter }) => voter === leader);
+    if (mayBeUnlisted && round !== 0 && this.mayHaveJoined(leader)) return true;
     if (round !== 0 || this.#state.settings.interop) return this.accepts(leader, incarnation, at);
     this.#reportPlainGraft(leader);
     return false;

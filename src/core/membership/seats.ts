@@ -98,6 +98,8 @@ export interface Seats {
   readonly electorate?: Electorate | undefined;
   /** Its members of all roles, if it has format 2. */
   readonly members?: readonly RosterMember[] | undefined;
+  /** While the change to format 2 is uncommitted: the voters of format 1, any of which may still be elected. */
+  readonly formerVoters?: readonly ReplicaSeat[] | undefined;
 }
 
 /** Whether the configuration lists another directory under this process's id. False for a node that is no replica. */

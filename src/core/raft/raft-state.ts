@@ -7,7 +7,7 @@ import { Elector, type ElectorParts } from '../election/elector.js';
 import type { Input } from '../election/inputs.js';
 import { type Configuration, type ConfigurationOptions, memberAt } from '../membership/configuration.js';
 import { Electorate } from '../membership/electorate.js';
-import type { SeatList } from '../membership/seats.js';
+import type { SeatList, Seats } from '../membership/seats.js';
 import type { LogRecord } from '../replication/log.js';
 import type { RecoveredLog } from '../replication/log-view.js';
 import { Replicator, type ReplicatorInput, type ReplicatorParts } from '../replication/replicator.js';
@@ -65,7 +65,7 @@ export class RaftState {
   /** The election messages that wait for it. */
   #held: readonly Sending[] = [];
   /** The configuration that the elector was last given. */
-  #synced: { readonly newest: SeatList | undefined; readonly isSeated: boolean } | undefined;
+  #synced: (Pick<Seats, 'isSeated' | 'formerVoters'> & { readonly newest: SeatList | undefined }) | undefined;
 
   constructor({ log, membership, stoppedAtMs, ...options }: RaftGroupOptions, parts: RaftStateParts) {
     const { hardState, voters, storageId } = log;
@@ -152,11 +152,14 @@ export class RaftState {
   syncConfiguration({ nowMs, wallMs }: Instant): void {
     const configuration = this.#replicator?.configuration;
     if (configuration === undefined) return;
-    const { newest, isSeated } = configuration;
-    if (this.#synced?.isSeated === isSeated && this.#synced.newest === newest) return;
-    this.#synced = { newest, isSeated };
+    const { newest, saved, isSeated } = configuration;
+    const members = newest?.roster?.members;
+    const formerVoters = members !== undefined && saved?.roster === undefined ? saved?.seats : undefined;
+    const synced = this.#synced;
+    if (synced?.isSeated === isSeated && synced.newest === newest && synced.formerVoters === formerVoters) return;
+    this.#synced = { newest, isSeated, formerVoters };
     const { own, storageIds: listed, electorate } = configuration;
-    const seats = { storageId: own.storageId, isSeated, listed, electorate, members: newest?.roster?.members };
+    const seats = { storageId: own.storageId, isSeated, listed, electorate, members, formerVoters };
     this.stepElector({ kind: 'seats', seats, nowMs, wallMs });
   }
 

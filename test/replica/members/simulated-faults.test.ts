@@ -90,3 +90,30 @@ describe('a follower is rolled back just before the first change of members', ()
     await cluster.until(() => d.role === 'voter');
   });
 });
+
+test('a follower whose first change of members was never committed catches up while the member that it would remove leads', async () => {
+  const cluster = new Cluster();
+  const members: Member[] = [];
+  for (const member of await cluster.found('abcde', () => ({ isOld: true }))) {
+    members.push(await cluster.restart(member, { isOld: false }));
+  }
+  const [a, b, c] = members;
+  await cluster.elect(a);
+  cluster.drop((flight) => isLog(flight) && flight.from === a && flight.to !== b && a.status.format === 2);
+  void codeOf(a.members.remove('c'));
+  await cluster.until(() => b.status.format === 2);
+  a.kill();
+  // Failed campaigns raise its term, so it accepts no entries until it has rejected a heartbeat of the next leader.
+  const { term } = b.status;
+  const allowElections = cluster.drop(
+    ({ from, message }) => message.kind === (from === b ? 'voteRequest' : 'preVoteRequest'),
+  );
+  await cluster.until(() => b.status.term > term + 4);
+  allowElections();
+  const heal = cluster.cutOff(b);
+  await cluster.elect(c);
+  await cluster.write('later');
+  heal();
+  expect(await cluster.outcome(b.map.get('later'))).toBe('done');
+  expect([b.roles, b.status.format]).toEqual(['a b c d e', 1]);
+});
