@@ -59,3 +59,23 @@ test('mutant: if a successor may acknowledge slowly, balancing costs the group i
   onTestFinished(() => spy.mockRestore());
   expect(await survivesBalancing(600)).toBe(false);
 });
+
+test('balancing backs off while the preferred host is slow, since each attempt pauses the group', async () => {
+  const hosts = await Hosts.start();
+  await hosts.create(1);
+  await hosts.clock.advance(5_000);
+  const [preferred] = hosts.leadersOf('g0');
+  await hosts.handTo(
+    hosts.ids.find((id) => id !== preferred),
+    'g0',
+  );
+  await hosts.untilResting();
+  slowDown(hosts, [preferred]);
+  const transfers = vi.spyOn(RaftLeadership.prototype, 'transfer');
+  onTestFinished(() => transfers.mockRestore());
+  await hosts.clock.advance(80_000);
+  expect(transfers).toHaveBeenCalledTimes(4);
+  hosts.beforeWrite.delete(preferred);
+  await hosts.clock.advance(50_000);
+  expect(hosts.leadersOf('g0')).toEqual([preferred]);
+});

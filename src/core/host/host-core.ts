@@ -162,6 +162,7 @@ function emptyState(name: string): NameState {
     restoreCalls: 0,
     restore: undefined,
     balanceAtMs: undefined,
+    balanceBackoffMs: undefined,
   };
 }
 

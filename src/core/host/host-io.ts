@@ -156,6 +156,8 @@ export interface NameState extends Requester {
   barrier?: { readonly number: GroupNumber; readonly expiresAtMs: number } | undefined;
   /** When this host hands the leadership to a preferred one. */
   balanceAtMs: number | undefined;
+  /** Set once a transfer for balancing has failed during this leadership. */
+  balanceBackoffMs: number | undefined;
 }
 
 export type RequestEvent =

@@ -7,6 +7,8 @@ import { hasReachableQuorum, isReachable, type Target, targetOf, targetVoters, v
 
 /** How long the preferred host must have covered a group before it gets the leadership (rule G13, balance). */
 const BALANCE_AFTER_MS = 3_000;
+/** That time doubles after each failed transfer, up to this, because every attempt pauses the group's writes and work. */
+const MAX_BALANCE_BACKOFF_MS = 300_000;
 
 /**
  * What a host does for a group while it leads it: reports its members, makes them follow the target, and hands the group to
@@ -32,7 +34,8 @@ export class LeaderRules {
     const copy = state.copies.find(({ phase }) => phase.kind === 'running');
     const view = copy && this.facts.viewOf(copy.number);
     const to = this.#options.balance ? view?.betterLeader : undefined;
-    state.balanceAtMs = to === undefined ? undefined : (state.balanceAtMs ?? step.nowMs + BALANCE_AFTER_MS);
+    scheduleBalancing(state, to, step.nowMs);
+    if (view?.leaderTerm === undefined) state.balanceBackoffMs = undefined;
     if (copy === undefined || view?.leaderTerm === undefined) return undefined;
     const { number } = copy;
     const group = this.#groupOf(state, number);
@@ -139,6 +142,16 @@ export class LeaderRules {
   protected hasReadInTerm({ readAfter }: NameState, number: GroupNumber, view: MembershipView): boolean {
     return readAfter === electionOf(number, view);
   }
+}
+
+function scheduleBalancing(state: NameState, to: NodeId | undefined, nowMs: number): void {
+  const { attempt } = state;
+  const hasAttemptEnded = attempt?.request.kind === 'transfer' && (to === undefined || attempt.retryAtMs !== undefined);
+  if (hasAttemptEnded) {
+    state.balanceBackoffMs = Math.min(MAX_BALANCE_BACKOFF_MS, 2 * (state.balanceBackoffMs ?? BALANCE_AFTER_MS));
+  }
+  if (hasAttemptEnded || to === undefined) state.balanceAtMs = undefined;
+  if (to !== undefined) state.balanceAtMs ??= nowMs + (state.balanceBackoffMs ?? BALANCE_AFTER_MS);
 }
 
 function electionOf(number: GroupNumber, { leaderTerm }: MembershipView): string {
