@@ -27,13 +27,14 @@ export function splitScript(script: string): ScriptStatement[] {
 
 function outlineToken(token: string): string {
   if (/^(--|\/\*)/.test(token)) return '';
-  if (token.startsWith("'")) return "' ";
-  const isQuoted = /^["`[]/.test(token);
+  // SQLite also accepts a string literal as the name of a table.
+  if (token.startsWith("'") && !/^'graft(_migrations|_command)?'$/i.test(token)) return "' ";
+  const isQuoted = /^['"`[]/.test(token);
   const name = isQuoted ? `"${token.slice(1, -1).replace(/\W/g, '_')}` : token;
   return `${name.toUpperCase()} `;
 }
 
-/** Returns the outline of the first statement. The driver refuses a text that has several. */
+/** Returns the outline of the first statement. The driver rejects a text that has several. */
 export function sqlOutline(text: string): string {
   return splitScript(text)[0]?.outline.replace(/^EXPLAIN (QUERY PLAN )?/, '') ?? '';
 }
@@ -62,7 +63,7 @@ const ANYWHERE: readonly Refusal[] = [
 const IN_COMMANDS: readonly Refusal[] = [
   ...ANYWHERE,
   [
-    /\b(TABLE|EXISTS|INTO|UPDATE( OR \w+)?|FROM|JOIN|ON|TO|SAVEPOINT|RELEASE) ("?(MAIN|TEMP) \. )?"?GRAFT(_MIGRATIONS|_COMMAND)? /,
+    /\b(TABLE|EXISTS|INTO|UPDATE( OR \w+)?|(?<!DISTINCT )FROM|JOIN|ON|TO|SAVEPOINT|RELEASE) ("?(MAIN|TEMP) \. )?"?GRAFT(_MIGRATIONS|_COMMAND)? /,
     'the names graft, graft_migrations and graft_command belong to the replica: leave them out',
   ],
   [

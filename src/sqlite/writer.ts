@@ -100,7 +100,9 @@ export class SqliteWriter implements SqlExecutor {
     this.#isIsolated = true;
     this.transaction(() => {
       this.db.exec('CREATE TABLE graft (bookmark TEXT); INSERT INTO graft VALUES (NULL)');
-      this.#run(body);
+      // Unlike a migration, a schema cannot be corrected later, so one whose defaults conflict with an index still opens.
+      body();
+      this.#assertNothingTemporary();
       return null;
     });
     this.#functions.setCommand(undefined);

@@ -16,7 +16,7 @@ export const COMMAND_RULES: readonly Rule[] = [
       ['!DETERMINISTIC_CODES.test(code)', 'true'],
       ['assertReplicable(outline, this.#place);', ''],
       ['needsOwnTransaction && !this.#isIsolated', 'false'],
-      ['this.#assertNothingTemporary();', ';'],
+      ['if (name === void 0) return;', 'return;'],
       ['probe?.get() === void 0', 'true'],
       ['isThenable(result)', 'false'],
     ],
@@ -34,7 +34,12 @@ export const COMMAND_RULES: readonly Rule[] = [
         ...[['SELECT ?', true], ['SELECT ?'], ['SELECT :name', {}], [7], insert("'text'"), insert(2n ** 63n - 1n)],
         ...['/* ; */ ; commit', 'END', 'ROLLBACK', 'RELEASE graft_command', 'VACUUM', "ATTACH ':memory:' AS other"],
         ...['PRAGMA foreign_keys = OFF', 'explain pragma "query_only" = 1', 'PRAGMA defer_foreign_keys = 1'],
-        ...['DROP TABLE IF EXISTS "graft"', 'DELETE FROM main.graft', 'SELECT * FROM pragma_database_list'],
+        ...[
+          'DROP TABLE IF EXISTS "graft"',
+          'DELETE FROM main.graft',
+          "DELETE FROM 'graft'",
+          'SELECT * FROM pragma_database_list',
+        ],
         ...[
           'SELECT total_changes()',
           'SELECT sqlite_version()',
@@ -121,6 +126,17 @@ export const COMMAND_RULES: readonly Rule[] = [
       const add = (value) => [`INSERT INTO events (at) VALUES (${value})`];
       expect(machine.outcomes(add("'now'"), add('CURRENT_TIMESTAMP'))).toEqual([rejected, 1]);
       expect(machine.outcomes(['CREATE INDEX hours ON numbers (time(value))'])).toEqual([rejected]);
+    },
+  },
+  {
+    title: 'a schema of 0.4 with such a conflict still opens, so that its backup can be restored and migrated',
+    mutants: [],
+    async check({ create }) {
+      const schema = "CREATE TABLE events (at DEFAULT (date('now'))); CREATE INDEX days ON events (date(at))";
+      const machine = create('a', { schema });
+      await machine.open();
+      const add = ['INSERT INTO events DEFAULT VALUES'];
+      expect(machine.outcomes(add, migration(0, 'DROP INDEX days'), add)).toEqual([text("'now'"), undefined, 1]);
     },
   },
   {
