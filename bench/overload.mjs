@@ -35,8 +35,8 @@ async function measure(trio, system, { factors, capacityMs, loadMs, outstanding 
     rows.push(
       row('offered', (1_000 * counts.offered) / loadMs, 'a second'),
       row('goodput', (1_000 * counts.inTime) / loadMs, 'a second', { atLeast: 0.8 * Math.min(1, factor) * capacity }),
-      row('refused', counts.refused, ''),
-      row('unknown', counts.unknown, '', { atMost: 0 }),
+      row('refused', (1_000 * counts.refused) / loadMs, 'a second'),
+      row('unknown', (1_000 * counts.unknown) / loadMs, 'a second', { atMost: 0 }),
       row('peak memory', counts.peakBytes / 1e6, 'MB'),
     );
   }

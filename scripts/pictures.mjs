@@ -1,14 +1,20 @@
-// `npm run pictures`: regenerates the README's pictures from real runs.
+// `npm run pictures`: regenerates the documentation's pictures from real runs.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureDependencies } from './ensure-dependencies.mjs';
 import { comparisonPlot } from './pictures/comparison.mjs';
+import { overloadPlot } from './pictures/overload.mjs';
 
 const USAGE = `npm run pictures -- failover
     Starts three nodes and the dashboard, kills the leader, and takes a screenshot.
 
-npm run pictures -- kv [FILE]
-    Plots the JSON that \`npm run bench -- kv\` wrote (default .cache/bench/latest.json).`;
+npm run pictures -- kv|overload [FILE]
+    Plots the JSON that the benchmark of that name wrote (default .cache/bench/latest.json).`;
+
+const PLOTS = new Map([
+  ['kv', { name: 'kv-etcd.svg', draw: comparisonPlot }],
+  ['overload', { name: 'overload.svg', draw: overloadPlot }],
+]);
 
 const project = join(import.meta.dirname, '..');
 
@@ -23,9 +29,10 @@ try {
     ensureDependencies();
     const { failoverScreenshot } = await import('./pictures/failover.mjs');
     save('failover.png', await failoverScreenshot());
-  } else if (picture === 'kv' && args.length <= 1) {
+  } else if (PLOTS.has(picture) && args.length <= 1) {
     const file = args[0] ?? join(project, '.cache/bench/latest.json');
-    save('kv-etcd.svg', comparisonPlot(JSON.parse(readFileSync(file, 'utf8'))));
+    const { name, draw } = PLOTS.get(picture);
+    save(name, draw(JSON.parse(readFileSync(file, 'utf8'))));
   } else {
     console.log(USAGE);
     process.exitCode = picture === '--help' ? 0 : 2;

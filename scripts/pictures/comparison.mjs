@@ -1,4 +1,5 @@
 // Plots `graft kv` against etcd. Bars start at parity on a logarithmic axis, so that half as fast is as long as twice as fast.
+import { assertFullRun, plot, rect, text } from './svg.mjs';
 
 const CASES = ['writes', 'reads'].flatMap((operation) =>
   [1, 16, 256].map((count) => `${operation}, ${count} outstanding`),
@@ -15,9 +16,9 @@ const PANELS = [
 const [WIDTH, TOP, ROW, BAR, LONGEST_BAR] = [780, 112, 40, 14, 98];
 const BOTTOM = TOP + ROW * CASES.length;
 
-/** Returns an SVG of a run of `npm run bench -- kv`. It has its own background, to be readable on light and dark pages. */
+/** Returns an SVG of a run of `npm run bench -- kv`. */
 export function comparisonPlot(run) {
-  if (run.tiny) throw new Error('The run was made with --tiny, so its figures mean nothing. Run the full benchmark.');
+  assertFullRun(run);
   const rowOf = (figure) => {
     const row = run.results?.kv?.rows.find((each) => each.figure === figure);
     if (row?.value > 0 && row.beside?.value > 0) return row;
@@ -33,12 +34,14 @@ export function comparisonPlot(run) {
   );
   const scale = LONGEST_BAR / Math.max(1, ...bars.map(({ ratio }) => Math.abs(Math.log2(ratio))));
   const etcd = rowOf(`${CASES[0]}, ${TRANSPORTS[0].name}`).beside.name;
-  const { cpu, node } = run.machine;
-  const height = BOTTOM + 40;
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" font-family="Helvetica, Arial, sans-serif" font-size="13" fill="#1f2328">`,
-    '<title>Throughput and p99 latency of graft kv, relative to etcd</title>',
-    rect({ x: 0, y: 0, width: WIDTH, height, fill: '#fff', rx: 8 }),
+  const frame = {
+    title: 'Throughput and p99 latency of graft kv, relative to etcd',
+    caption: 'Logarithmic scale. Reads are linearizable.',
+    machine: run.machine,
+    width: WIDTH,
+    height: BOTTOM + 40,
+  };
+  return plot(frame, [
     text(`graft kv beside ${etcd}, three nodes each`, { x: 18, y: 34, 'font-size': 17, 'font-weight': 'bold' }),
     ...TRANSPORTS.flatMap(({ name, color }, index) => [
       rect({ x: 490 + index * 142, y: 22, width: BAR, height: BAR, fill: color }),
@@ -50,14 +53,7 @@ export function comparisonPlot(run) {
     ]),
     ...bars.flatMap((bar) => drawBar(bar, scale)),
     ...PANELS.flatMap(drawAxis),
-    text(`Logarithmic scale. Reads are linearizable. ${cpu}, Node.js ${node}.`, {
-      x: 18,
-      y: BOTTOM + 25,
-      'font-size': 12,
-      fill: '#59636e',
-    }),
-    '</svg>\n',
-  ].join('\n');
+  ]);
 }
 
 function drawAxis({ title, center }) {
@@ -78,11 +74,3 @@ function drawBar({ panel: { center, direction }, color, ratio, y }, scale) {
     text(`${ratio.toFixed(2)}×`, { x: center + length + gap, y: y + BAR - 2, 'text-anchor': anchor }),
   ];
 }
-
-const attributesOf = (values) =>
-  Object.entries(values)
-    .map(([name, value]) => `${name}="${value}"`)
-    .join(' ');
-const rect = (attributes) => `<rect ${attributesOf(attributes)}/>`;
-const text = (content, attributes) =>
-  `<text ${attributesOf(attributes)}>${content.replaceAll('&', '&amp;').replaceAll('<', '&lt;')}</text>`;
