@@ -264,7 +264,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
 
   onStep(replica: ReplicaControl): void {
     // Each recovered group is a cluster of one, and would take writes beside its working original (rule G19).
-    if (this.#context.catalogue.control.isHeld) replica.stopLeading();
+    replica.setYielding(this.#context.catalogue.control.isYielding);
     if (this.#catchUpEndsAtMs !== undefined && replica.isResting) this.#releaseSlot();
   }
 

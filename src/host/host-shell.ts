@@ -297,8 +297,8 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.#links.setPeers(hosts.map(({ id }) => id).filter((id) => id !== this.id));
     this.facts.noteSilentHosts();
     // Each recovered group is a cluster of one, and would take writes beside its working original (rule G19).
-    if (control.isHeld)
-      for (const { run } of this.groups.copies.values()) if (run?.replica?.hasJoined) run.replica.stopLeading();
+    for (const { run } of this.groups.copies.values())
+      if (run?.replica?.hasJoined) run.replica.setYielding(control.isYielding);
     this.reconciler.allChanged();
   }
 

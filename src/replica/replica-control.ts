@@ -41,6 +41,8 @@ export class ReplicaControl {
   #seenList: unknown;
   #seenSleep: unknown;
   #seenFlags = 0;
+  #isToldToYield = false;
+  #hasHandedOver = false;
 
   constructor(shell: ControlledShell, clock: Clock) {
     this.shell = shell;
@@ -70,7 +72,7 @@ export class ReplicaControl {
 
   /** Whether the view, or the knowledge of a leader, may have changed since the last call. It is cheap enough for every step. */
   takeChange(): boolean {
-    const { elector, replicator, isRemoved, isHeld } = this.shell.group;
+    const { elector, replicator, isRemoved, isYielding } = this.shell.group;
     const list = replicator?.configuration.saved;
     const sleep = elector.heartbeats?.sleep;
     const flags =
@@ -78,7 +80,7 @@ export class ReplicaControl {
       (Number(replicator?.readIndex !== undefined) << 1) |
       (Number(replicator?.configuration.isChanging) << 2) |
       (Number(isRemoved) << 3) |
-      (Number(isHeld) << 4) |
+      (Number(isYielding) << 4) |
       (Number(this.#hasApplied) << 5) |
       (this.shell.machineVersion << 6);
     if (list === this.#seenList && sleep === this.#seenSleep && flags === this.#seenFlags) return false;
@@ -148,9 +150,9 @@ export class ReplicaControl {
     return this.shell.elector.isResting;
   }
 
-  /** Whether it was recovered beside a working cluster (rule 43, recovery). */
-  get isHeld(): boolean {
-    return this.shell.group.isHeld;
+  /** Whether it was recovered, and its old cluster works or may still work (rule 43, recovery). */
+  get isYielding(): boolean {
+    return this.shell.group.isYielding;
   }
 
   /** Whether its log has not caught up since it was created. */
@@ -236,9 +238,11 @@ export class ReplicaControl {
     await this.shell.transfer(this.shell.term, to, { isBalancing: true });
   }
 
-  /** Gives up leadership, and never campaigns again. The replica goes on voting. */
-  stopLeading(): void {
-    this.shell.eligibility.setAvailable(false);
+  /** While this is set, the replica neither leads nor campaigns. It goes on voting. */
+  setYielding(isYielding: boolean): void {
+    if (isYielding === this.#isToldToYield || this.#hasHandedOver) return;
+    this.#isToldToYield = isYielding;
+    this.shell.eligibility.setAvailable(!isYielding);
   }
 
   /** Stops the work under `lead()` for good, and waits up to `drainTimeoutMs` for it. */
@@ -246,11 +250,15 @@ export class ReplicaControl {
     return this.shell.leaderTasks.stop(reason, undefined);
   }
 
-  /** Like {@link stopLeading}, but only if a successor is reachable, and it waits for the transfer. */
+  /** If a successor is reachable, gives up leadership for good, and waits for the transfer. */
   async handOver(isReachable: (id: NodeId) => boolean): Promise<void> {
     const { elector, leadershipTransfer, term } = this.shell;
     this.shell.proposals.beforeHandOver();
-    if (elector.heirs().some(isReachable)) await leadershipTransfer.stepDown(term, () => this.stopLeading());
+    if (!elector.heirs().some(isReachable)) return;
+    await leadershipTransfer.stepDown(term, () => {
+      this.setYielding(true);
+      this.#hasHandedOver = true;
+    });
   }
 
   /** Closes the election without a transfer, where no successor could take over. Work under `lead()` is aborted. */

@@ -1,8 +1,9 @@
 // A new cluster from one surviving host (docs/internals/groups.md, rule G19).
 import { buffer } from 'node:stream/consumers';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { recoverHost } from '../../src/host/host-recovery.js';
 import { ReplicatedMap } from '../../src/host/index.js';
+import { ReplicaControl } from '../../src/replica/replica-control.js';
 import { seededRng } from '../../src/testing/index.js';
 import { Hosts } from './hosts.js';
 
@@ -229,4 +230,37 @@ test('a recovered host that reaches only a follower of an idle cluster is held b
   const { election } = await hosts.start('a');
   await hosts.until(() => election.status().replica.isHeld || election.isLeader());
   expect(election.isLeader()).toBe(false);
+});
+
+test.each([
+  ['no group takes a write if the old cluster works', { works: true }, 'NO_LEADER'],
+  ['the groups lead afterwards if its leader is dead', { works: false }, 'acknowledged'],
+  ['mutant: a group that does not wait takes a write', { works: true, isMutant: true }, 'acknowledged'],
+])('a follower is unsure at the end of the wait of a recovered host: %s', async (_, { works, isMutant }, expected) => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  if (isMutant) vi.spyOn(ReplicaControl.prototype, 'setYielding').mockReturnValue();
+  const hosts = await Hosts.start({ balance: false }, [...'abcde']);
+  await hosts.create(1);
+  await hosts.handTo('c');
+  hosts.kill('a');
+  await recover(hosts, 'a');
+  const frozen = hosts.processes.get('b').clock;
+  frozen.pause();
+  await hosts.clock.advance(1_000);
+  for (const id of 'cde') works ? hosts.cut('a', id) : hosts.kill(id);
+  let outcome: string | undefined;
+  const start = async (options) => {
+    const map = await ReplicatedMap.start(options);
+    outcome = await map.set('name', 'recovered').then(
+      () => 'acknowledged',
+      ({ code }) => code,
+    );
+    return map;
+  };
+  const { election } = await hosts.start('a', { start });
+  await hosts.clock.advance(900);
+  frozen.resume();
+  await hosts.until(() => outcome !== undefined);
+  await hosts.until(() => election.status().replica.isHeld || election.isLeader());
+  expect([outcome, election.isLeader()]).toEqual([expected, !works]);
 });

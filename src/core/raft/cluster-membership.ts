@@ -208,8 +208,6 @@ export class ClusterMembership {
   /** Handles a message of a second cluster with this name. Unless one of the two was recovered, it is only reported. */
   #onOtherCluster(message: Message | ReplicaMessage, replicator: OwnLog, at: Instant): void {
     const { nowMs } = at;
-    const isUnsure = message.kind === 'seatNotice' && message.answer?.incarnation === this.#state.elector.incarnation;
-    if (isUnsure) this.#succession.keepAsking(nowMs);
     const verdict = this.#succession.onForeign(message, replicator.configuration.saved, this.#ledBy, nowMs);
     if (verdict.kind === 'replaced') {
       this.#state.closeAsReplaced(verdict.record);
@@ -238,14 +236,14 @@ export class ClusterMembership {
   }
 
   /**
-   * A report of a leader can hold the sender of a hello for good. So a replica whose leader may be long dead answers
-   * `unknown` instead, which is the only `answer` that another cluster ever gets.
+   * A report of a leader can hold the sender of a hello for good. So a replica whose leader may be long dead adds the
+   * answer `unknown`. Release 0.4 ignores that, and without `hasLeader` it would begin beside a working cluster.
    */
   #reportLeader(hello: Hello | undefined, at: Instant): Pick<SeatNotice, 'hasLeader' | 'answer'> {
     if (this.#ledBy === 'nobody' || this.#succession.isHeld) return { hasLeader: false };
     if (hello === undefined || this.#state.elector.isLeader(at) || this.#contact.isSteady(at))
       return { hasLeader: true };
-    return { answer: { incarnation: hello.incarnation, verdict: 'unknown', addresses: [] } };
+    return { hasLeader: true, answer: { incarnation: hello.incarnation, verdict: 'unknown', addresses: [] } };
   }
 
   get #ledBy(): LedBy {

@@ -48,7 +48,8 @@ export const REPLACED: Diagnosis = Object.freeze({
  * Decides which of two clusters with one name goes on, after a recovery (docs/internals/replication.md, rule 43, recovery).
  *
  * - **A recovered replica asks before it begins.** If it finds a working cluster or a later recovery, it is *held*: it stores
- *   that, and never leads. Only a forced recovery ends a hold.
+ *   that, and never leads. Only a forced recovery ends a hold. A member that is unsure of its leader gets time to find
+ *   out, and its report counts unless it withdraws it.
  * - **Silence proves nothing**, since the network may be down. So until the new cluster is established, it is also held if it
  *   finds the old one working later on, and old members that have not been stopped do not close for it.
  * - **Otherwise the old cluster yields.** Members of the new one send it a notice, and its replicas stop.
@@ -62,6 +63,8 @@ export class Succession {
   #reportAtMs = Number.NEGATIVE_INFINITY;
   /** The voters of other clusters that have sent a notice before this one has begun. */
   #seen: readonly StorageId[] = [];
+  /** The members of other clusters whose last answer, before this one has begun, reported a leader that may be dead. */
+  #unsure: readonly StorageId[] = [];
   /** The id of the last other cluster that has sent anything but a notice. */
   #contactedBy: number | undefined;
   /** As of the last time that the log was open. */
@@ -112,6 +115,7 @@ export class Succession {
     this.#hasBegun = !this.isAboutToBegin(log);
     this.#asksUntilMs ??= nowMs + this.#waitMs;
     this.#isAsking = !this.#hasBegun && nowMs < this.#asksUntilMs;
+    this.#isHeld ||= !this.#hasBegun && !this.#isAsking && this.hasUnsureReport();
     // Over NATS, and among nodes with fixed peers, the former members reach this replica by themselves.
     this.#isInviting = ledBy === 'self' && address !== undefined && awaitedMembers(saved?.roster).length > 0;
     if (this.#isHeld || !(this.#isAsking || this.#isInviting) || nowMs < this.#helloAtMs) return false;
@@ -153,12 +157,13 @@ export class Succession {
     }
     if (message.voters === undefined) return { kind: 'none' };
     const theirs = rosterOf(message.voters);
-    const isLed = message.hasLeader === true;
+    const isLed = message.hasLeader === true && message.answer === undefined;
     // Only a cluster with a leader replaces another. A stray directory of an abandoned one must not end a working one.
     if (isLed && succeeds(theirs, ours) && (!this.mayBeWorking() || overrules(theirs, ours))) {
       return { kind: 'replaced', record: replacedRecord(own) };
     }
     if (!this.#hasBegun) {
+      this.#noteReport(message, nowMs);
       const isSuperseded = isLaterRecovery(theirs, ours) && theirs.isHeld !== true;
       this.#isHeld ||= isLed || isSuperseded || this.completesQuorum(message, message.voters);
       return { kind: 'none' };
@@ -173,15 +178,29 @@ export class Succession {
     return { kind: 'none' };
   }
 
+  #noteReport({ storageId, hello, hasLeader, answer }: SeatNotice, nowMs: number): void {
+    // A hello never reports a leader, so it withdraws nothing.
+    if (hello !== undefined) return;
+    this.#unsure = this.#unsure.filter((id) => id !== storageId);
+    if (!hasLeader || answer === undefined) return;
+    this.#unsure = [...this.#unsure, storageId].slice(-MAX_SEEN);
+    this.#keepAsking(nowMs);
+  }
+
+  /** At the end of the wait, such a member has fallen silent, and its leader may well be alive. */
+  protected hasUnsureReport(): boolean {
+    return this.#unsure.length > 0;
+  }
+
   /** Restarts the wait of a replica that has not begun, because another cluster may or may not be working. */
-  keepAsking(nowMs: number): void {
+  #keepAsking(nowMs: number): void {
     this.#asksUntilMs = nowMs + HELLO_MS + this.#waitMs;
   }
 
   /** Whether a message may be left over from a cluster that was stopped just now. If so, the next hello finds out. */
   #defersJudgement(nowMs: number): boolean {
     if (nowMs >= (this.#startedAtMs ?? nowMs) + IN_FLIGHT_MS) return false;
-    this.keepAsking(nowMs);
+    this.#keepAsking(nowMs);
     return true;
   }
 

@@ -55,7 +55,7 @@ export interface SeatNotice {
   readonly format?: number | undefined;
   readonly address?: string | undefined;
   readonly hello?: Hello | undefined;
-  /** In a notice to another cluster, it means that the sender is unsure whether its leader is alive (rule 43, recovery). */
+  /** Together with `hasLeader`, it means that the sender is unsure whether its leader is alive (rule 43, recovery). */
   readonly answer?: HelloAnswer | undefined;
   /** In a notice to another cluster of the same name: whether the sender's has a leader (rule 43, recovery). */
   readonly hasLeader?: boolean | undefined;

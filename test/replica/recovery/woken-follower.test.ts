@@ -44,7 +44,7 @@ test('mutant: a follower that trusts a burst of heartbeats holds the recovery', 
 });
 
 /** The recovered node reaches only a follower, and starts asking `askedMs` before that learns of a newly elected leader. */
-async function askBesideNewLeader(askedMs: number) {
+async function askBesideNewLeader(askedMs: number, { losesContact = false } = {}) {
   const world = new RecoveryWorld();
   const hosts = [...'abcde'].map((id) => world.host(id));
   const options = { cluster: { name: 'flags', voters: [...'abcde'] } };
@@ -63,6 +63,11 @@ async function askBesideNewLeader(askedMs: number) {
   await world.clock.advance(askedMs);
   world.network.heal();
   cutOff(recovered);
+  if (losesContact) {
+    await world.clock.advance(300);
+    expect(isHeld(recovered)).toBe(false);
+    world.network.isolate(recovered.id);
+  }
   await world.until(() => isHeld(recovered) || recovered.status.isLeader);
   return recovered;
 }
@@ -74,7 +79,19 @@ test.each([0, 400, 750])(
   },
 );
 
-test('mutant: a node that does not wait for an unsure follower leads beside a working cluster', async () => {
-  vi.spyOn(Succession.prototype, 'keepAsking').mockReturnValue();
-  expect((await askBesideNewLeader(750)).status.isLeader).toBe(true);
+test('mutant: a node that forgets a silent, unsure follower leads beside a working cluster', async () => {
+  vi.spyOn(Succession.prototype, 'hasUnsureReport').mockReturnValue(false);
+  expect((await askBesideNewLeader(400, { losesContact: true })).status.isLeader).toBe(true);
+});
+
+test('a node that loses contact with an unsure follower is held', async () => {
+  expect(isHeld(await askBesideNewLeader(400, { losesContact: true }))).toBe(true);
+});
+
+test('a node that ignores `answer`, as release 0.4 does, is held by an unsure follower', async () => {
+  const { onForeign } = Succession.prototype;
+  vi.spyOn(Succession.prototype, 'onForeign').mockImplementation(function (this: Succession, message, ...rest) {
+    return onForeign.call(this, { ...message, answer: undefined }, ...rest);
+  });
+  expect(isHeld(await askBesideNewLeader(750))).toBe(true);
 });

@@ -34,6 +34,7 @@ test.each([
   [{ Group: recoveries.SendsNoNotice }, /goes on alone, though a working cluster's leader has reached it/],
   [{ Group: recoveries.YieldsToAnyRecovery }, /stops, though no later cluster has begun/],
   [{ Group: recoveries.IgnoresUnsureAnswers }, /begins, though . has told it of a leader/],
+  [{ Group: recoveries.OutwaitsUnsureAnswers }, /takes silence for the loss of a leader/],
   [{ Group: recoveries.ForgetsItsHold }, /leads, though it was held/],
   [{ Group: recoveries.ObeysASingleNode }, /was never stopped, and closes for a single node/],
 ])('mutant %#: a recovery that lacks a part of rule 43 does harm', { timeout: 60_000 }, (mutant, harm) => {

@@ -50,7 +50,7 @@ const GROWS = 'a second voter in a recovered cluster';
  * - it keeps every committed entry that the survivor or the backup had;
  * - no directory takes a term or an entry from another cluster;
  * - a recovered cluster does not begin while it reaches a member of one that has a leader;
- * - it is held if that member keeps receiving heartbeats;
+ * - it is held if that member keeps receiving heartbeats, or falls silent;
  * - a replica that was held never leads, even after a restart, until it is recovered again;
  * - a survivor stops when it reaches the leader of a later cluster, and never before such a cluster has begun;
  * - but one that has known a leader since its start never stops for a single node, and if it leads, that node is held.
@@ -171,7 +171,11 @@ export class RecoveryCluster extends ExchangeCluster {
         words: `waits, and reaches ${other === undefined ? 'nobody' : this.ids[other]}`,
         run: () => this.#wait(at, other),
       }));
-      return [...waits, ...others.flatMap((other) => this.#waitsBesideFollower(before, at, other))];
+      return [
+        ...waits,
+        ...others.flatMap((other) => this.#waitsBesideFollower(before, at, other)),
+        ...others.flatMap((other) => this.#losesContact(before, at, other)),
+      ];
     }
     const leads = machine.group.elector.state === 'LEADER';
     const hasNews = (other: number): boolean => {
@@ -218,6 +222,18 @@ export class RecoveryCluster extends ExchangeCluster {
         this.violate(`${this.ids[at]} is not held by a follower that is sure of its leader`);
     };
     return [{ at, words: `waits, and reaches ${this.ids[other]}, which keeps receiving heartbeats`, run }];
+  }
+
+  #losesContact({ machines }: World, at: number, other: number): readonly Move[] {
+    const { group, disk } = machines[other];
+    if (group.elector.leader === undefined || disk.voters === undefined || machines[at].group.isHeld) return [];
+    const run = (): void => {
+      this.#wait(at, other);
+      if (isStopped(this.machine(at))) return;
+      this.#wait(at, undefined);
+      if (!this.machine(at).group.isHeld) this.violate(`${this.ids[at]} takes silence for the loss of a leader`);
+    };
+    return [{ at, words: `waits, reaches ${this.ids[other]}, and then nobody`, run }];
   }
 
   /** A leader sends a heartbeat, and anybody else a hello. Then the two go on until both are silent. */

@@ -70,7 +70,19 @@ export const YieldsToAnyRecovery = groupWith(
 /** A recovered replica takes the answer of an unsure follower for a denial. */
 export const IgnoresUnsureAnswers = groupWith(
   class extends Succession {
-    override keepAsking(): void {}
+    override onForeign(message: Message | ReplicaMessage, own: SeatList | undefined, ledBy: LedBy, nowMs: number) {
+      const isUnsure = message.kind === 'seatNotice' && message.answer !== undefined;
+      return super.onForeign(isUnsure ? { ...message, hasLeader: false } : message, own, ledBy, nowMs);
+    }
+  },
+);
+
+/** A recovered replica begins once an unsure follower has fallen silent. */
+export const OutwaitsUnsureAnswers = groupWith(
+  class extends Succession {
+    protected override hasUnsureReport(): boolean {
+      return false;
+    }
   },
 );
 
