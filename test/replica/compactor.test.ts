@@ -64,3 +64,18 @@ test.each([
   await finished;
   expect(trim).toHaveBeenCalledTimes(trims);
 });
+
+// test/verification/replica-model/compaction.test.ts checks the limit itself, but not that it gets the replica's state.
+test.each([
+  ['nothing else', {}, 5],
+  ['unapplied entries', { applied: 2 }, 2],
+  ['an unfinished installation', { commitIndex: 3 }, 4],
+  ['a truncation that is not durable', { isTruncating: true }, 4],
+  ['a database that is ahead of the commit index', { commitIndex: 3, persistence: {} }, 3],
+])('a trim is limited by the snapshot and by %s', async (_, state, upTo) => {
+  const { applied = 6, commitIndex = 6, isTruncating = false, persistence } = state;
+  const log = { snapshot: { index: 5 }, isTruncating, isSnapshotIntact: async () => true, dropPrefix: vi.fn() };
+  const deps = { group: { replicator: { commitIndex } }, log, persistence, queue: { applied } };
+  await new SnapshotTaker(deps).trim('nothing');
+  expect(log.dropPrefix.mock.calls.map(([index]) => index)).toEqual([upTo]);
+});
