@@ -179,6 +179,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       ended: (error) => this.fail(error),
     });
     this.#links = links;
+    this.limits.load.beats = links.pace;
     this.requests = links.requests;
     this.server = new CallServer(this, serve);
     this.router = new CallRouter(this);
@@ -414,6 +415,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     if (catalogue.control.isOpen) {
       const { drainTimeoutMs, timeoutMs } = settings.catalogue;
       await within(clock, drainTimeoutMs + timeoutMs, groups.handOver());
+      await groups.finishProposals();
     }
     // The other hosts lose one epoch, instead of getting a notice for each group.
     const closingLinks = this.#links.close();

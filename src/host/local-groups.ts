@@ -162,6 +162,11 @@ export class LocalGroups<Group> implements CopyStoreListener {
     await Promise.all(transfers);
   }
 
+  /** Waits for the outcomes of the commands that this host has sent, and refuses further ones. */
+  async finishProposals(): Promise<void> {
+    await Promise.all([...this.copies.values()].map(({ replica }) => replica?.finishProposals()));
+  }
+
   /** Closes all replicas. Stop the reconciler first. */
   async close(): Promise<void> {
     this.#store.close();

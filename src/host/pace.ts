@@ -50,6 +50,11 @@ export class HostPace {
     times.bestMs = Math.min(times.bestMs, times.latestMs);
   }
 
+  /** The shortest round trip of a beat to that host; `Infinity` if it is unknown. */
+  shortestMs(peer: NodeId): number {
+    return this.#peers.get(peer)?.bestMs ?? Number.POSITIVE_INFINITY;
+  }
+
   /** Forgets a host that is not reachable any more. */
   forget(id: NodeId): void {
     this.#peers.delete(id);

@@ -184,6 +184,11 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
 
   protected abstract closeStorage(): Promise<unknown>;
 
+  /** What a closing node waits for while it still follows its leader. Must not reject. */
+  protected finishCalls(): Promise<unknown> | undefined {
+    return undefined;
+  }
+
   protected closeDriver(): Promise<unknown> {
     return this.#options.rpc.close();
   }
@@ -458,6 +463,8 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     await this.leaderTasks.stop(`node ${this.settings.id} is closing`, failure);
     if (this.fencingToken !== undefined && failure === undefined) await this.stepDown(this.term);
     await this.leadershipTransfer.settled();
+    const calls = failure === undefined ? this.finishCalls() : undefined;
+    if (calls !== undefined) await calls;
     // The lease may have expired unnoticed, or this node may have won another election in the meantime. Stepping down
     // ends and reports both.
     this.loop.post({ kind: 'stepDown' });

@@ -5,9 +5,11 @@ import type { RaftGroup } from '../core/raft/raft-group.js';
 import { SHORTAGE } from '../core/replication/disk-budget.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { ReplicaMessage } from '../core/replication/messages.js';
+import type { Clock } from '../runtime/clock.js';
 import type { Backlog } from './disk-guard.js';
 import { type ReplicaSpace, RUNBOOK } from './disk-space.js';
 import { HEAP_SHORTAGE, hasBudget, heapFull, type ReplicaLimits } from './limits.js';
+import { type LinkWindow, linkWindowOf } from './link-window.js';
 import { ProposalWindow, type WindowDeps } from './proposal-window.js';
 import type { ReplicaLog } from './replica-log.js';
 
@@ -28,6 +30,7 @@ export interface GrowthRefusal {
 }
 
 interface BackpressureDeps extends WindowDeps {
+  readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
   readonly log: Pick<ReplicaLog, 'isOpen' | 'isFailing'>;
   readonly group: Pick<RaftGroup, 'elector' | 'replicator'>;
   readonly queue: { readonly applied: LogIndex };
@@ -51,6 +54,7 @@ export class Backpressure implements Backlog {
   readonly unapplied: UnappliedBytes;
   readonly window: ProposalWindow;
   readonly #deps: BackpressureDeps;
+  #route: { readonly to: NodeId | readonly NodeId[]; readonly link: LinkWindow } | undefined;
   #pendingBytes = 0;
   #reopenedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -143,6 +147,24 @@ export class Backpressure implements Backlog {
   }
 
   // ---------------------------------------------------------------- may this batch be sent?
+
+  /** The window of the route that batches take now. Undefined if they cross no link. */
+  get link(): LinkWindow | undefined {
+    const { clock, electionTimeoutMinMs, group, limits } = this.#deps;
+    const { leader, settings } = group.elector;
+    const to = leader === settings.id ? group.replicator?.configuration.otherVoters : leader;
+    if (to === undefined || to.length === 0) return undefined;
+    if (this.#route?.to !== to) {
+      this.#route = { to, link: linkWindowOf([to].flat(), { clock, electionTimeoutMinMs, load: limits.load }) };
+    }
+    return this.#route.link;
+  }
+
+  entryApplied(index: LogIndex, bytes: number): void {
+    this.window.appliedBytes += bytes;
+    this.#deps.limits.load.appliedBytes += bytes;
+    this.unapplied.release(index);
+  }
 
   get canReachLeader(): boolean {
     const { leader, settings } = this.#deps.group.elector;

@@ -1,5 +1,5 @@
 import type { Clock } from '../runtime/clock.js';
-import { ApplyCost, type ApplyLoad } from './apply-load.js';
+import { ApplyCost, type ApplyLoad, MAX_BATCH_COMMANDS } from './apply-load.js';
 
 export interface WindowDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -23,13 +23,18 @@ export interface Flight extends Readonly<Amount> {
   /** All that was in flight then, including this batch. */
   readonly totalCommands: number;
   readonly totalBytes: number;
+  /** The commands that were in flight or waiting then. */
+  readonly demand: number;
   /** Whether so little was ahead of it that its latency is that of disks and network, and not that of a queue. */
   readonly isProbe: boolean;
 }
 
-/** Shares of `timeoutMs`: the work in the minimum window, the queueing that a window aims at, and the longest stay of an aborted batch. */
-const OF_TIMEOUT = { minWork: 1 / 20, queueing: 1 / 8, abandoned: 1 / 2 } as const;
-/** Heartbeats wait behind the bytes on a link, so those may queue only for this share of the election timeout. */
+/**
+ * Shares of `timeoutMs`: the work in the minimum window, the queueing that a window aims at, the longest stay of an aborted
+ * batch, and the pause after which a demand counts as new.
+ */
+const OF_TIMEOUT = { minWork: 1 / 20, queueing: 1 / 8, abandoned: 1 / 2, trust: 1 / 50 } as const;
+/** A disk that has fallen behind releases its backlog onto the links at once, so bytes may queue only for this share of the election timeout. */
 const LINK_QUEUEING = 1 / 4;
 /** The bytes in the minimum window, for each millisecond of the election timeout. */
 const MIN_BYTES_PER_MS = 512;
@@ -44,7 +49,8 @@ const RAMP_UP_ROUNDS = 8;
  *
  * By Little's law, a batch that took `latency` with `n` commands in flight shows a rate of `n / latency`. The window is that
  * rate times a target latency, so it follows the bottleneck wherever that is, and shrinks when other replicas compete. The
- * target includes twice the latency without queueing, or distance and slow disks would pass for overload.
+ * target includes twice the latency without queueing, or distance and slow disks would pass for overload. A batch also needs
+ * room in the `LinkWindow` of its route.
  */
 export class ProposalWindow {
   readonly cost: ApplyCost;
@@ -55,6 +61,8 @@ export class ProposalWindow {
   /** What the last applied batch has shown to be possible. */
   readonly #measured: Amount = { commands: 0, bytes: 0 };
   #baseLatencyMs = 0;
+  /** The highest recent demand of which a batch has been applied. */
+  readonly #sampled = { demand: 0, untilMs: 0 };
   /** By serial, the batches that all their callers have given up. They are part of the window, which bounds their number. */
   #abandoned: Map<number, Flight> | undefined;
 
@@ -77,13 +85,25 @@ export class ProposalWindow {
     const { commands, bytes } = this.#inFlight;
     return (
       commands < Math.max(this.#minCommands, this.#measured.commands) &&
-      bytes < Math.max(this.#minBytes, this.#measured.bytes)
+      bytes < Math.max(this.#minBytes, this.#measured.bytes) &&
+      (commands < MAX_BATCH_COMMANDS * this.#share || commands < this.trustedCommands)
     );
+  }
+
+  /**
+   * How far the measurements can be trusted. A sudden rise in demand may consist of other, much slower commands, so it has to
+   * wait until its first batch is applied. And the cost of a command shows a slowdown sooner than the rate does.
+   */
+  get trustedCommands(): number {
+    const { clock, timeoutMs } = this.#deps;
+    if (clock.nowMs() >= this.#sampled.untilMs) return 0;
+    const affordable = this.#targetMs(OF_TIMEOUT.queueing * timeoutMs) / (this.cost.commandMs ?? 0);
+    return Math.min(2 * this.#sampled.demand, affordable);
   }
 
   /** A batch is sent as a whole, so for a very slow state machine it has to be small. */
   get maxBatchCommands(): number {
-    return this.commandsWithin(OF_TIMEOUT.queueing * this.#deps.timeoutMs);
+    return Math.min(MAX_BATCH_COMMANDS, this.commandsWithin(OF_TIMEOUT.queueing * this.#deps.timeoutMs));
   }
 
   /** How many commands this replica can apply in its share of that time. Infinite until that has been measured. */
@@ -91,7 +111,8 @@ export class ProposalWindow {
     return Math.max(1, (ms * this.#share) / (this.cost.commandMs ?? 0));
   }
 
-  add(commands: number, bytes: number): Flight {
+  /** @param unsent the number of commands behind this batch. */
+  add({ commands, bytes }: Amount, unsent: number): Flight {
     const { clock, limits } = this.#deps;
     const inFlight = this.#inFlight;
     const isProbe = inFlight.commands < this.#minCommands && inFlight.bytes < this.#minBytes;
@@ -103,6 +124,7 @@ export class ProposalWindow {
       bytes,
       totalCommands,
       totalBytes,
+      demand: totalCommands + unsent,
       isProbe,
       sentAtMs: clock.nowMs(),
       spentMs: limits.load.spentMs,
@@ -111,9 +133,11 @@ export class ProposalWindow {
   }
 
   /** Resizes the window by a batch that has just been applied. */
-  measure({ commands, bytes, appliedBytes, sentAtMs, spentMs, totalCommands, totalBytes, isProbe }: Flight): void {
+  measure(flight: Flight): void {
+    const { commands, bytes, appliedBytes, sentAtMs, spentMs, totalCommands, totalBytes, demand, isProbe } = flight;
     const { clock, limits, timeoutMs, electionTimeoutMinMs } = this.#deps;
-    const latencyMs = Math.max(1, clock.nowMs() - sentAtMs);
+    const nowMs = clock.nowMs();
+    const latencyMs = Math.max(1, nowMs - sentAtMs);
     const transitMs = Math.max(1, latencyMs - (limits.load.spentMs - spentMs));
     // A replica that took the queue of the others for distance would enlarge its window, and then they would do the same.
     const wasQueued = this.appliedBytes - appliedBytes - bytes > 2 * MIN_BYTES_PER_MS * electionTimeoutMinMs;
@@ -122,7 +146,12 @@ export class ProposalWindow {
       // Behind other batches, applying overlaps with the transit, which then seems shorter than it is.
       this.#baseLatencyMs = Math.max(commands === totalCommands ? 0 : this.#baseLatencyMs, transitMs);
     }
-    this.#measured.commands = (totalCommands / latencyMs) * this.#targetMs(OF_TIMEOUT.queueing * timeoutMs);
+    const targetMs = this.#targetMs(OF_TIMEOUT.queueing * timeoutMs);
+    if (demand >= this.#sampled.demand || nowMs >= this.#sampled.untilMs) {
+      this.#sampled.demand = demand;
+      this.#sampled.untilMs = nowMs + OF_TIMEOUT.trust * timeoutMs + 2 * latencyMs;
+    }
+    this.#measured.commands = (totalCommands / latencyMs) * targetMs;
     this.#measured.bytes = (totalBytes / transitMs) * this.#targetMs(LINK_QUEUEING * electionTimeoutMinMs);
   }
 

@@ -2,10 +2,13 @@ import { GraftError } from '../base/errors.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
 import { instantOf } from '../runtime/clock.js';
+import { within } from '../runtime/timeouts.js';
 import { bytesOf, COMMAND_FRAME_BYTES } from '../wire/replica/codec.js';
+import { MAX_BATCH_COMMANDS } from './apply-load.js';
 import { busy } from './backpressure.js';
 import { Callers } from './callers.js';
 import { type Delivery, forwardToLeader, LeaderRequests } from './leader-requests.js';
+import type { LinkSender, ProbeKind } from './link-window.js';
 import { type AppenderDeps, ProposalAppender } from './proposal-appender.js';
 import { ProposalPacer } from './proposal-pacer.js';
 import type { Flight } from './proposal-window.js';
@@ -37,8 +40,6 @@ interface OwnProposal<Result> extends RequestId {
 }
 
 const RETRY_AFTER_MS = 500;
-/** The callers of a batch wait until its last command is applied, so batches are kept small. */
-const MAX_BATCH_COMMANDS = 128;
 /** Includes the frames of the commands. Every server between the replicas has to accept this size. */
 const MAX_BATCH_BYTES = 32 * 1_024 + MAX_BATCH_COMMANDS * COMMAND_FRAME_BYTES;
 
@@ -53,13 +54,15 @@ const MAX_BATCH_BYTES = 32 * 1_024 + MAX_BATCH_COMMANDS * COMMAND_FRAME_BYTES;
  * propose() --> open batch --> WaitingBatches, while the ProposalWindow is full --> LeaderRequests --> ProposalAppender
  * ```
  */
-export class Proposals<Result> {
+export class Proposals<Result> implements LinkSender {
   readonly pacer: ProposalPacer;
   readonly #deps: ProposalDeps;
   readonly #requests: LeaderRequests<OwnProposal<Result>, ProposalOutcome<Result>>;
   readonly #appender: ProposalAppender;
   /** The batches that wait for {@link #flush}, in order. The last one is open. */
   #unsent: Batch<Result>[] = [];
+  /** The same for the commands that bypass the window. */
+  readonly #urgent: Batch<Result>[] = [];
   readonly #waiting: WaitingBatches<Batch<Result>>;
   /** Set if the batches in flight may need a retry, which a waiting batch must not overtake. */
   #mustDrain = false;
@@ -67,6 +70,9 @@ export class Proposals<Result> {
   #isHandingOver = false;
   /** The proposals after this serial are not retried before that time. */
   #queued: { readonly afterSerial: number; readonly untilMs: number } | undefined;
+  /** Set by {@link finish}. */
+  #onFinished: (() => void) | undefined;
+  #wasHeldBack = false;
   #isClosed = false;
 
   constructor(deps: ProposalDeps) {
@@ -84,6 +90,11 @@ export class Proposals<Result> {
     });
   }
 
+  /** Whether a batch has had to wait since this replica was last idle. */
+  get wasHeldBack(): boolean {
+    return this.#wasHeldBack && !this.isIdle;
+  }
+
   get isIdle(): boolean {
     return this.#deps.backpressure.pendingBytes === 0;
   }
@@ -92,9 +103,12 @@ export class Proposals<Result> {
    * Resolves with the command's result when this replica has applied it. Rejects with the error of `apply`; as
    * {@link LeaderRequests.send}; with `BUSY` when too many commands are pending, or this one came too late to be applied;
    * with the reason of `signal` when that aborts.
+   * @param priority an urgent command overtakes the unsent ones, and ignores the window. The caller limits their number.
    */
-  propose(command: Uint8Array, signal: AbortSignal | undefined): Promise<Result> {
-    const open = this.#unsent.at(-1);
+  propose(command: Uint8Array, signal: AbortSignal | undefined, priority?: 'urgent'): Promise<Result> {
+    if (this.#onFinished !== undefined) return Promise.reject(closed());
+    const batches = priority === 'urgent' ? this.#urgent : this.#unsent;
+    const open = batches.at(-1);
     const bytes = command.length + COMMAND_FRAME_BYTES;
     // The open batch fits into a message, so most commands skip the slow call into the driver.
     const fits = open !== undefined && bytes <= open.freeBytes && open.commands.length < open.maxCommands;
@@ -106,7 +120,7 @@ export class Proposals<Result> {
     if (signal?.aborted) return Promise.reject(signal.reason);
     const refusal = backpressure.commandRefusal(command, { opensBatch: !fits });
     if (refusal !== undefined) return Promise.reject(refusal);
-    const batch = fits ? open : this.#openBatch();
+    const batch = fits ? open : this.#openBatch(batches);
     batch.commands.push(command);
     batch.freeBytes -= bytes;
     batch.pendingBytes += backpressure.addPending(command);
@@ -147,6 +161,36 @@ export class Proposals<Result> {
     if (this.#waiting.commands > 0) this.pacer.hurry();
   }
 
+  /**
+   * Sends what {@link beforeHandOver} would, and refuses all other commands. Resolves when those in flight have an outcome,
+   * when there is no leader to give them one, or after half of `timeoutMs`.
+   */
+  async finish(): Promise<void> {
+    if (this.#onFinished !== undefined) return;
+    const finished = new Promise<void>((resolve) => {
+      this.#onFinished = resolve;
+      this.beforeHandOver();
+      this.pacer.run();
+    });
+    if (!this.isIdle) await within(this.#deps.clock, this.#deps.timeoutMs / 2, finished);
+  }
+
+  get isForwarding(): boolean {
+    return this.#deps.group.elector.state !== 'LEADER';
+  }
+
+  async probe(measures: ProbeKind): Promise<boolean> {
+    const { reads } = this.#deps;
+    if (measures === 'base' || reads.lastIndex !== undefined) return await reads.probe();
+    // The first batches leave only when the commit index is known, and the probe has to follow them.
+    if (await reads.probe()) await reads.probe();
+    return false;
+  }
+
+  onRoom(): void {
+    this.pacer.run();
+  }
+
   /** Appends the proposals that have waited for a compaction (rule 51, disk space). */
   resume(): void {
     this.pacer.hurry();
@@ -154,8 +198,11 @@ export class Proposals<Result> {
 
   /** Called after each entry, whatever it holds. */
   entryApplied(index: LogIndex, bytes: number): void {
-    this.#deps.backpressure.window.appliedBytes += bytes;
-    this.#deps.backpressure.unapplied.release(index);
+    const { backpressure, group } = this.#deps;
+    backpressure.entryApplied(index, bytes);
+    // Every term begins with an entry. Once the whole log is applied, the leader answers at once, and no backlog is on the link.
+    const { link } = backpressure;
+    if (link?.needsBase && index === group.replicator?.position.index) link.measureBase(this);
   }
 
   /** Retries after the current step of the loop, since the appender has to see the result of its own input at once. */
@@ -165,8 +212,9 @@ export class Proposals<Result> {
     this.#deps.backpressure.window.releaseAbandoned(Number.POSITIVE_INFINITY);
     this.#queued = undefined;
     this.#mustDrain = this.#waiting.commands > 0;
+    if (this.#mustDrain && this.#deps.backpressure.canReachLeader) this.#waiting.leaderFound();
     void Promise.resolve().then(() => this.#requests.retryAll());
-    if (this.#mustDrain) this.pacer.hurry();
+    if (this.#mustDrain || this.#onFinished !== undefined) this.pacer.hurry();
   }
 
   close(): void {
@@ -181,10 +229,11 @@ export class Proposals<Result> {
     this.#appender.forgetAccepted();
   }
 
-  #openBatch(): Batch<Result> {
+  #openBatch(batches: Batch<Result>[]): Batch<Result> {
     this.#deps.backpressure.batchOffered();
+    if (this.isIdle) this.#wasHeldBack = false;
     const freeBytes = Math.min(MAX_BATCH_BYTES, this.#deps.channel.maxDataBytes);
-    const maxCommands = Math.min(MAX_BATCH_COMMANDS, this.#deps.backpressure.window.maxBatchCommands);
+    const maxCommands = this.#deps.backpressure.window.maxBatchCommands;
     const batch = {
       commands: [],
       callers: new Callers<Result>(),
@@ -193,9 +242,9 @@ export class Proposals<Result> {
       serial: undefined,
       pendingBytes: 0,
     };
-    if (this.#unsent.length > 0 || this.#isClosed) this.pacer.hurry();
+    if (batches.length > 0 || this.#isClosed) this.pacer.hurry();
     else this.pacer.schedule({ isAlone: this.#requests.isIdle });
-    this.#unsent.push(batch);
+    batches.push(batch);
     return batch;
   }
 
@@ -203,22 +252,40 @@ export class Proposals<Result> {
   #flush(): void {
     const batches = this.#unsent;
     this.#unsent = [];
-    const { window } = this.#deps.backpressure;
+    const { backpressure } = this.#deps;
+    const { window, link } = backpressure;
     window.releaseAbandoned();
+    if (this.#urgent.length > 0) for (const batch of this.#urgent.splice(0)) void this.#settle(batch, 0);
+    let unsent = 0;
+    for (const { commands } of batches) unsent += commands.length;
     for (const batch of batches) {
-      if (batch.callers.isAbandoned || (this.#waiting.commands === 0 && window.hasRoom)) void this.#settle(batch);
+      unsent -= batch.commands.length;
+      if (batch.callers.isAbandoned || (this.#waiting.commands === 0 && this.#requestRoom()))
+        void this.#settle(batch, unsent);
       else this.#enqueue(batch);
     }
     if (this.#waiting.commands > 0) this.#serveWaiting();
     this.#isHandingOver = false;
     this.pacer.flushed();
     // Appending may apply entries, and the user's code may have proposed since the batches were taken.
-    if (this.#unsent.length > 0) this.pacer.hurry();
+    if (this.#unsent.length + this.#urgent.length > 0) this.pacer.hurry();
     if (!this.#isClosed) this.#appender.flush();
+    link?.flushed(this);
+    if (this.#onFinished !== undefined && (this.isIdle || !backpressure.canReachLeader)) this.#onFinished();
+  }
+
+  /** Returns whether a batch may be sent. If only the link is full, queues for a turn on it. */
+  #requestRoom(): boolean {
+    const { window, link } = this.#deps.backpressure;
+    if (!window.hasRoom) return false;
+    if (link === undefined || link.hasRoom) return true;
+    link.wait(this);
+    return false;
   }
 
   #enqueue(batch: Batch<Result>): void {
     if (this.#waiting.commands === 0) this.#mustDrain = false;
+    this.#wasHeldBack = true;
     this.#waiting.add(batch);
     batch.callers.onAbandoned = () => this.#withdraw(batch, undefined);
   }
@@ -242,10 +309,11 @@ export class Proposals<Result> {
       if (this.#isClosed || waiting.timeLeftMs <= 0) {
         refusal ??= this.#isClosed ? closed() : backpressure.waitRefusal();
         this.#withdraw(batch, refusal);
-      } else if (backpressure.canReachLeader && !this.#mustDrain && (sendsAll || window.hasRoom)) {
+      } else if (backpressure.canReachLeader && !this.#mustDrain && (sendsAll || this.#requestRoom())) {
         waiting.delete(batch);
-        void this.#settle(batch);
-      } else return;
+        void this.#settle(batch, waiting.commands);
+      } else if (this.#onFinished === undefined) return;
+      else this.#withdraw(batch, closed());
     }
   }
 
@@ -270,15 +338,16 @@ export class Proposals<Result> {
    * Proposes a batch, and settles its callers. Never rejects. The timeout starts anew, or a batch that has waited for most of
    * it would end as unknown.
    */
-  async #settle(batch: Batch<Result>): Promise<void> {
+  async #settle(batch: Batch<Result>, unsent: number): Promise<void> {
     const { queue, reads, backpressure } = this.#deps;
-    const { window } = backpressure;
+    const { window, link } = backpressure;
     const { callers } = batch;
-    const flight = window.add(batch.commands.length, bytesOf(batch.commands));
+    const flight = window.add({ commands: batch.commands.length, bytes: bytesOf(batch.commands) }, unsent);
     let abandonedSerial: number | undefined;
     try {
       if (this.#isClosed) throw closed();
       if (callers.isAbandoned) return;
+      const offset = link?.add(flight.bytes, this) ?? 0;
       const appliedIndex = Math.max(reads.lastIndex ?? (await this.#fetchCommitIndex(callers)), queue.applied);
       if (this.#isClosed) throw closed();
       if (callers.isAbandoned) return;
@@ -287,6 +356,7 @@ export class Proposals<Result> {
         callers,
       );
       this.#progressed(flight, batch);
+      link?.applied(offset, flight);
       if (outcomes === 'unknown') throw lostOutcome({ maybeApplied: queue.restored > appliedIndex });
       callers.finish().forEach(({ resolve, reject }, at) => {
         const outcome = outcomes[at];
@@ -300,7 +370,7 @@ export class Proposals<Result> {
       if (abandonedSerial === undefined) window.remove(flight);
       else window.abandon(abandonedSerial, flight);
       backpressure.removePending(batch.pendingBytes);
-      if (this.#waiting.commands > 0) this.pacer.hurry();
+      if (this.#waiting.commands > 0 || this.#onFinished !== undefined) this.pacer.hurry();
     }
   }
 

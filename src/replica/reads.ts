@@ -71,6 +71,21 @@ export class Reads {
     return index;
   }
 
+  /** Makes one round trip: to the leader, or on the leader to a quorum. Resolves with whether it ended in the same term. */
+  probe(): Promise<boolean> {
+    if (this.#isClosed) return Promise.resolve(false);
+    const { elector } = this.#deps.group;
+    const { term, leader } = elector;
+    const [from, byQuorum] = [this.#id, leader === this.#id];
+    this.#rounds?.hurry();
+    return this.#requests
+      .send(({ origin, serial }) => ({ kind: 'readRequest', from, byQuorum, origin, serial }), undefined)
+      .then(
+        () => elector.term === term,
+        () => false,
+      );
+  }
+
   receive(message: ReadRequest | ReadAnswer | ReadRound | ReadRoundAnswer): void {
     const { group, channel } = this.#deps;
     if (message.kind === 'readAnswer') this.#requests.settle(message, message.index);

@@ -18,7 +18,7 @@ interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
   readonly group: RaftGroup;
   readonly members: MemberRequests;
   readonly backups: Backups;
-  readonly proposals: { beforeHandOver(): void };
+  readonly proposals: { beforeHandOver(): void; finish(): Promise<void> };
   readonly queue: { readonly applied: LogIndex };
   readonly compactor: { readonly snapshots: { readonly savedCommandIndex: number } };
   readonly machineVersion: number;
@@ -251,6 +251,11 @@ export class ReplicaControl {
     const { elector, leadershipTransfer, term } = this.shell;
     this.shell.proposals.beforeHandOver();
     if (elector.heirs().some(isReachable)) await leadershipTransfer.stepDown(term, () => this.stopLeading());
+  }
+
+  /** {@inheritDoc Proposals.finish} */
+  finishProposals(): Promise<void> {
+    return this.shell.proposals.finish();
   }
 
   /** Closes the election without a transfer, where no successor could take over. Work under `lead()` is aborted. */

@@ -366,6 +366,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     return super.close();
   }
 
+  /** Commands that the window has held back might have had their outcome by now. */
+  protected override finishCalls(): Promise<unknown> | undefined {
+    return this.#failure === undefined && this.proposals.wasHeldBack ? this.proposals.finish() : undefined;
+  }
+
   /** See `Replica.leave`. */
   async leave(): Promise<void> {
     this.#isLeaving = true;

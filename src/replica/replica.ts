@@ -111,6 +111,20 @@ export class Replica<
   }
 
   /**
+   * Proposes a command of a map ahead of those that wait to be sent.
+   * @internal
+   */
+  static async proposeUrgently<Command, Result, Machine extends BasicMachine<Command, Result>>(
+    replica: Replica<Command, Result, Machine>,
+    command: Command,
+    signal: AbortSignal | undefined,
+  ): Promise<Result> {
+    replica.#assertServing('propose');
+    replica.#shell.environment.called();
+    return await replica.#shell.proposals.propose(replica.#encode(command), signal, 'urgent');
+  }
+
+  /**
    * Runs `action` as soon as the replica is not withheld.
    * @internal
    */

@@ -26,6 +26,8 @@ const OF_TIMEOUT = {
   expected: 3 / 2,
   /** The longest wait from then on. */
   shedding: 1 / 4,
+  /** The extra wait after an outage, in which the window opens for the batches that have outlasted it. */
+  grace: 1 / 8,
 } as const;
 
 /**
@@ -47,6 +49,7 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
   /** The total time spent on applying, at the end of that. */
   #spentMs = 0;
   #isShedding = false;
+  #graceUntilMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
 
   /** @param onTick is called regularly while batches wait. */
@@ -65,9 +68,14 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
 
   /** How much longer the first batch may wait. */
   get timeLeftMs(): number {
-    const { backpressure, timeoutMs } = this.#deps;
+    const { backpressure, clock, timeoutMs } = this.#deps;
     const limitMs = this.#isShedding ? OF_TIMEOUT.shedding * timeoutMs : timeoutMs + backpressure.window.rampUpMs;
-    return limitMs - this.#longestWaitMs;
+    const graceMs = clock.nowMs() < this.#graceUntilMs ? OF_TIMEOUT.grace * timeoutMs : 0;
+    return limitMs + graceMs - this.#longestWaitMs;
+  }
+
+  leaderFound(): void {
+    this.#graceUntilMs = this.#deps.clock.nowMs() + OF_TIMEOUT.grace * this.#deps.timeoutMs;
   }
 
   /** The measured cost of a command says little about a new queue: it may stem from one slow command long ago. */
@@ -128,7 +136,11 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
       return false;
     if (this.#newestMs - this.#beganMs < OF_TIMEOUT.burst * timeoutMs) return false;
     const drainMs = (this.#commands * (toMs - fromMs)) / commands;
-    return toMs - this.#newestMs + drainMs > OF_TIMEOUT.expected * timeoutMs || this.timeLeftMs <= 0;
+    // The margin is for bursts. After a lasting overload, it would leave a backlog that delays the recovery.
+    const isLasting = this.#newestMs - fromMs > timeoutMs;
+    const limitMs = OF_TIMEOUT.expected * timeoutMs;
+    const lastingLimitMs = Math.min(limitMs, timeoutMs + this.#deps.backpressure.window.rampUpMs);
+    return toMs - this.#newestMs + drainMs > (isLasting ? lastingLimitMs : limitMs) || this.timeLeftMs <= 0;
   }
 
   #arm(): void {

@@ -31,6 +31,11 @@ export class ReadIndex<Read> {
     if (this.#waiting.length < MAX_WAITING_READS) this.#waiting.push({ read, round: this.roundAfter(this.#begun) });
   }
 
+  /** Lets the next round begin although one is in flight. */
+  hurry(): void {
+    this.#begunAtMs = Number.NEGATIVE_INFINITY;
+  }
+
   /** Begins a round if reads are waiting and none is in flight. Returns the message for the other voters. */
   begin(nowMs: number): ReadRound | undefined {
     const oldest = this.#waiting[0];

@@ -21,6 +21,7 @@ import { MapMachine } from './map-machine.js';
 import { type MapOptions, parseMapOptions } from './map-options.js';
 import { DEADLINE_BYTES, defaultMaxBytes, type MapUsage, mapFull } from './map-size.js';
 import type { MapEntry, MapPage, MapView, PageRequest, RetentionMeter } from './map-state.js';
+import { WriteOrder } from './write-order.js';
 
 export type MapReplica<Value> = Replica<MapCommand<Value>, MapOutcome, MapMachine<Value>>;
 
@@ -32,6 +33,7 @@ interface MapStoreParts<Value> {
   /** Whether `maxBytes` is derived from the heap. A limit that the user has given is exact. */
   readonly isDefaultLimit?: boolean;
   readonly backpressure?: Pick<Backpressure, 'growthRefusal'> | undefined;
+  readonly proposeUrgently?: MapReplica<Value>['propose'] | undefined;
 }
 
 type WriteCommand<Value> = KeyCommand<Value> | TransactionCommand<Value>;
@@ -60,6 +62,8 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   readonly #baseBytes: number;
   readonly #isDefaultLimit: boolean;
   readonly #backpressure: MapStoreParts<Value>['backpressure'];
+  readonly #proposeUrgently: MapStoreParts<Value>['proposeUrgently'];
+  readonly #order = new WriteOrder();
   #caughtUpAt: number | undefined;
   /** Resolves when all writes that wait for this replica to catch up have been proposed. Undefined if none waits. */
   #lastWaiting: Promise<unknown> | undefined;
@@ -95,6 +99,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     machine.history.isHeapShort = () => !backpressure.mayHistoryGrow;
     return new MapStore({
       backpressure,
+      proposeUrgently: (command, waiting) => Replica.proposeUrgently(replica, command, waiting?.signal),
       replica,
       machine,
       clock: getClock(),
@@ -109,12 +114,14 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     clock,
     maxBytes,
     backpressure,
+    proposeUrgently,
     isDefaultLimit = false,
   }: MapStoreParts<Value> & { readonly replica: Below }) {
     this.replica = replica;
     this.machine = machine;
     this.#clock = clock;
     this.#backpressure = backpressure;
+    this.#proposeUrgently = proposeUrgently;
     this.#baseBytes = maxBytes;
     this.#isDefaultLimit = isDefaultLimit;
     const timer = new ExpiryTimer({ clock, machine, replica });
@@ -197,11 +204,17 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     }
     const isRemoval = 'key' in command && command.value === undefined;
     const limited = isRemoval ? command : withLimit(command, this.#limitFor(command));
-    let result = await (growth !== undefined
-      ? this.#proposeIfRoom(limited, growth, waiting)
-      : this.replica.propose(limited, waiting));
-    if (result.outcome === 'unsupported' && (await this.#awaitUpgrade(waiting))) {
-      result = await this.replica.propose(limited, waiting);
+    const priority = this.#order.add(command);
+    let result: MapOutcome;
+    try {
+      if (growth !== undefined) result = await this.#proposeIfRoom(limited, growth, waiting);
+      else if (priority === 'urgent' && this.#proposeUrgently) result = await this.#proposeUrgently(limited, waiting);
+      else result = await this.replica.propose(limited, waiting);
+      if (result.outcome === 'unsupported' && (await this.#awaitUpgrade(waiting))) {
+        result = await this.replica.propose(limited, waiting);
+      }
+    } finally {
+      this.#order.remove(command, priority);
     }
     if (result.outcome === 'unsupported') throw upgradeNeeded();
     if (result.outcome !== 'full') return result;

@@ -2,7 +2,7 @@
 import { Replica } from '../../../../src/host/index.js';
 import type { NodeStatus } from '../../../../src/node/status.js';
 import { timePassed } from '../../../../src/runtime/timeouts.js';
-import type { SimulatedClock } from '../../../../src/testing/index.js';
+import type { MemoryNetwork, SimulatedClock } from '../../../../src/testing/index.js';
 import { Hosts } from '../../../host/hosts.js';
 import { SimulatedReplicas, Tally } from '../../replica-worlds/simulated-replicas.js';
 
@@ -18,9 +18,15 @@ export interface Resources {
   readonly bytesPerSecond?: number;
 }
 
+/** A command that takes no time, whatever `applyMs` is. */
+export const CHEAP = 'cheap';
+
 /** Clients are numbered, and spread over the nodes and groups. */
 export interface FiniteCluster {
   readonly clock: SimulatedClock;
+  readonly network: MemoryNetwork;
+  /** The share of all commands that crosses the busiest link. */
+  readonly linkShare: number;
   write(client: number, command: string, signal?: AbortSignal): Promise<number>;
   /** Reads every copy, and returns the number of commands that all groups together have applied. */
   count(): Promise<number>;
@@ -37,7 +43,7 @@ class SlowTally extends Tally {
   }
 
   override apply(...args: Parameters<Tally['apply']>): number {
-    this.#work();
+    if (args[0] !== CHEAP) this.#work();
     return super.apply(...args);
   }
 }
@@ -48,7 +54,7 @@ async function countOf(replicas: readonly Replica<string, number, Tally>[]): Pro
 
 export async function finiteReplicas(
   { applyMs = 0, syncMs = 0, bytesPerSecond }: Resources,
-  through: 'leader' | 'follower' | 'all',
+  through: 'leader' | 'follower' | 'followers' | 'all',
   options = {},
 ): Promise<FiniteCluster & { readonly world: SimulatedReplicas }> {
   const work = (id: string) => applyMs > 0 && world.replicas.find((each) => each.id === id)?.cpu.spend(applyMs);
@@ -58,10 +64,13 @@ export async function finiteReplicas(
   world.network.setConditions({ bytesPerSecond });
   const all = world.replicas.map(({ replica }) => replica);
   const leader = world.leader.replica;
-  const entries = { all, leader: [leader], follower: [all.find((each) => each !== leader)] }[through];
+  const followers = all.filter((each) => each !== leader);
+  const entries = { all, leader: [leader], follower: followers.slice(0, 1), followers }[through];
   return {
     world,
     clock: world.clock,
+    network: world.network,
+    linkShare: 1,
     write: (client, command, signal) => entries[client % entries.length].propose(command, { signal }),
     count: () => countOf(all),
     terms: () => all.map(({ election }) => election.term).join(),
@@ -73,7 +82,7 @@ export async function finiteHosts(
   { applyMs = 0, syncMs = 0, bytesPerSecond }: Resources,
   groups: number,
   through: 'propose' | 'call',
-): Promise<FiniteCluster> {
+): Promise<FiniteCluster & { readonly hosts: Hosts }> {
   const hosts = await Hosts.start({
     balance: false,
     start: (options) => {
@@ -89,7 +98,14 @@ export async function finiteHosts(
   for (const id of hosts.ids)
     hosts.beforeWrite.set(id, (step) => step.startsWith('sync') && timePassed(hosts.clock, syncMs));
   hosts.network.setConditions({ bytesPerSecond });
+  const [most, next] = all
+    .map((_, at) => copies.filter((group) => group[at].election.isLeader()).length / groups)
+    .sort((one, other) => other - one);
   return {
+    hosts,
+    network: hosts.network,
+    // The entries of the sender's groups, and what it forwards to those of the receiver.
+    linkShare: most + next / all.length,
     clock: hosts.clock,
     write(client, command, signal) {
       const [group, host] = [client % groups, Math.floor(client / groups) % all.length];

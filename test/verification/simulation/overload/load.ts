@@ -1,6 +1,6 @@
 // Clients that keep sending at a fixed rate, and the properties that a cluster must have under them.
 import { verdictOf } from '../../../support/verdict.js';
-import { type FiniteCluster, TIMEOUT_MS } from './clusters.js';
+import { CHEAP, type FiniteCluster, TIMEOUT_MS } from './clusters.js';
 
 export interface Load {
   /** The commands per second that the scarcest resource allows. */
@@ -9,6 +9,8 @@ export interface Load {
   readonly factor?: number;
   readonly forMs?: number;
   readonly commandBytes?: number;
+  /** The number of cheap commands just before the load, from which the windows learn too high a rate. */
+  readonly cheapCommands?: number;
 }
 
 /** Says for each violated property what was seen. */
@@ -22,8 +24,9 @@ const NORMAL_MS = 2_000;
 const FAILING_SECONDS = 3;
 
 export async function violationsUnder(cluster: FiniteCluster, load: Load): Promise<Violations> {
-  const { capacity, factor = 10, forMs = 2 * TIMEOUT_MS, commandBytes = 1 } = load;
+  const { capacity, factor = 10, forMs = 2 * TIMEOUT_MS, commandBytes = 1, cheapCommands = 0 } = load;
   const { clock } = cluster;
+  await clock.settled(Promise.all(Array.from({ length: cheapCommands }, (_, client) => cluster.write(client, CHEAP))));
   const [command, terms] = ['x'.repeat(commandBytes), cluster.terms()];
   const violations: Violations = {};
   const outcomes: Record<string, number> = { done: 0, BUSY: 0 };
@@ -55,7 +58,7 @@ export async function violationsUnder(cluster: FiniteCluster, load: Load): Promi
     .write(0, command)
     .then(cluster.count)
     .then(
-      (count) => (applied = count - 1),
+      (count) => (applied = count - 1 - cheapCommands),
       () => undefined,
     );
   await clock.advance(NORMAL_MS);

@@ -1,9 +1,10 @@
 // Rule 29, bounds: an overloaded cluster slows down, refuses the excess, says so, and recovers.
 import { afterEach, expect, test, vi } from 'vitest';
 import { ApplyLoad } from '../../../../src/replica/apply-load.js';
+import { LinkWindow } from '../../../../src/replica/link-window.js';
 import { ProposalWindow } from '../../../../src/replica/proposal-window.js';
 import { runsAll } from '../../../support/rounds.js';
-import { finiteHosts, finiteReplicas, TIMEOUT_MS } from './clusters.js';
+import { CHEAP, finiteHosts, finiteReplicas, TIMEOUT_MS } from './clusters.js';
 import { violationsUnder } from './load.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -12,10 +13,14 @@ const SLOW_MACHINE = { applyMs: 20, syncMs: 2 };
 const MACHINE_LOAD = { capacity: 50 };
 const SLOW_LINK = { bytesPerSecond: 4_000_000, syncMs: 2 };
 const LINK_LOAD = { capacity: 100, commandBytes: 40_000, forMs: 6_000 };
-/** Several proposers can fill all of the leader's requests in flight, and its heartbeats wait behind those. */
+const SLOWER_LINK = { bytesPerSecond: 1_000_000, syncMs: 2 };
+const SLOWER_LINK_LOAD = { capacity: 50, commandBytes: 20_000, forMs: 3_000 };
+const AFTER_CHEAP = { ...MACHINE_LOAD, cheapCommands: 3_000, forMs: 13_000 };
+/** Heartbeats wait for the command that is being applied. */
 const LONG_LEASE = { timings: { electionTimeoutMinMs: 3_000, electionTimeoutMaxMs: 4_000 } };
 
 const QUICK = [
+  ['slow commands after cheap ones', () => finiteReplicas(SLOW_MACHINE, 'all'), AFTER_CHEAP],
   ['a slow machine, through all replicas', () => finiteReplicas(SLOW_MACHINE, 'all'), MACHINE_LOAD],
   [
     'a short overload, through a follower',
@@ -25,6 +30,7 @@ const QUICK = [
   ['slow groups behind call()', () => finiteHosts(SLOW_MACHINE, 3, 'call'), { ...MACHINE_LOAD, forMs: 13_000 }],
 ];
 const MORE = [
+  ['slower links, through all replicas', () => finiteReplicas(SLOWER_LINK, 'all'), SLOWER_LINK_LOAD],
   ['a slow machine, through the leader', () => finiteReplicas(SLOW_MACHINE, 'leader'), MACHINE_LOAD],
   [
     '200 ms for a command',
@@ -35,7 +41,14 @@ const MORE = [
   ['half the capacity', () => finiteReplicas(SLOW_MACHINE, 'all'), { ...MACHINE_LOAD, factor: 0.5 }],
   ['a slow machine on slow disks', () => finiteReplicas({ ...SLOW_MACHINE, syncMs: 200 }, 'all'), MACHINE_LOAD],
   ['slow links, through a follower', () => finiteReplicas(SLOW_LINK, 'follower'), LINK_LOAD],
-  ['slow links, through all replicas', () => finiteReplicas(SLOW_LINK, 'all', LONG_LEASE), LINK_LOAD],
+  ['slow links, through all replicas', () => finiteReplicas(SLOW_LINK, 'all'), LINK_LOAD],
+  ['slow links between hosts', () => finiteHosts(SLOWER_LINK, 12, 'propose'), { ...SLOWER_LINK_LOAD, capacity: 112 }],
+  [
+    'commands that take 100 ms on a link, through a follower',
+    () => finiteReplicas(SLOWER_LINK, 'follower'),
+    { capacity: 10, commandBytes: 100_000, forMs: 5_000 },
+  ],
+  ['slow commands after cheap ones, on hosts', () => finiteHosts(SLOW_MACHINE, 3, 'propose'), AFTER_CHEAP],
   ['20 slow groups on hosts', () => finiteHosts(SLOW_MACHINE, 20, 'propose'), { ...MACHINE_LOAD, forMs: 13_000 }],
 ];
 
@@ -55,9 +68,23 @@ test.each([
   expect(Object.keys(violations).sort()).toEqual(violated);
 });
 
+test.each([
+  ['a burst through all replicas on slow links keeps the leader', false],
+  ['mutant: it does not without the window of the link', true],
+])('%s', async (_title, isMutant) => {
+  if (isMutant) vi.spyOn(LinkWindow.prototype, 'hasRoom', 'get').mockReturnValue(true);
+  const { clock, write, terms } = await finiteReplicas(SLOWER_LINK, 'all');
+  await clock.settled(Promise.all(upTo(3).map((client) => write(client, 'x'))));
+  const before = terms();
+  for (let client = 0; client < 60; client++) write(client, 'x'.repeat(20_000)).catch(() => undefined);
+  await clock.advance(3_000);
+  expect(terms() !== before).toBe(isMutant);
+});
+
 const upTo = (length: number) => Array.from({ length }, (_, at) => at + 1);
 /** Each command returns how many have been applied, so this finds both failures and changes of order. */
 const misplaced = (results: readonly unknown[]) => results.filter((result, at) => result !== at + 1);
+const failuresOf = (results: readonly unknown[]) => new Set(results.filter((result) => typeof result === 'string'));
 const burst = (cluster, count: number, command = 'x') =>
   Promise.all(upTo(count).map(() => cluster.write(0, command).catch(({ code }) => code)));
 
@@ -97,6 +124,69 @@ test.each([
   await cluster.clock.advance(1_000);
   await cluster.clock.settled(cluster.world.leader.replica.election.stepDown());
   expect(misplaced(await cluster.clock.settled(results))).toEqual([]);
+});
+
+test.each([
+  ['a burst of slow commands is not sent at the rate of earlier cheap ones', 'BUSY'],
+  ['mutant: it is if that rate is always trusted', 'OUTCOME_UNKNOWN'],
+])('%s', async (_title, code) => {
+  if (code !== 'BUSY') vi.spyOn(ProposalWindow.prototype, 'trustedCommands', 'get').mockReturnValue(Infinity);
+  const cluster = await finiteReplicas(SLOW_MACHINE, 'leader');
+  await cluster.clock.settled(burst(cluster, 2_000, CHEAP));
+  await cluster.clock.advance(500);
+  expect(failuresOf(await cluster.clock.settled(burst(cluster, 2_000)))).toEqual(new Set([code]));
+});
+
+test.each(['leader', 'follower'])(
+  'a route that gets longer is not taken for a slow link by the %s',
+  async (through) => {
+    const cluster = await finiteReplicas({}, through);
+    const { clock } = cluster;
+    await clock.settled(burst(cluster, 5, 'x'.repeat(20_000)));
+    cluster.network.setConditions({ delayMs: 100 });
+    const startMs = clock.nowMs();
+    expect(failuresOf(await clock.settled(burst(cluster, 100, 'x'.repeat(20_000))))).toEqual(new Set());
+    // One batch in each round trip would take 20 s.
+    expect(clock.nowMs() - startMs).toBeLessThan(4_000);
+  },
+);
+
+test.each(['leader', 'follower'])(
+  'a %s that is cut off in a burst leaves at most a window in doubt',
+  async (through) => {
+    const cluster = await finiteReplicas({ applyMs: 2 }, through);
+    const { clock, world } = cluster;
+    const pending = burst(cluster, 3_000);
+    await clock.advance(500);
+    world.network.isolate(world.replicas.find((each) => (each === world.leader) === (through === 'leader')).id);
+    const results = await clock.settled(pending);
+    world.network.heal();
+    const countOf = (code) => results.filter((result) => result === code).length;
+    expect(failuresOf(results)).toEqual(new Set(['OUTCOME_UNKNOWN', 'NO_LEADER']));
+    expect(countOf('OUTCOME_UNKNOWN')).toBeLessThan(TIMEOUT_MS / 8 / 2);
+    expect(await clock.settled(cluster.count())).toBeLessThanOrEqual(3_000 - countOf('NO_LEADER'));
+  },
+);
+
+test.each([
+  ['completes a burst', 0.1, 1, []],
+  ['under overload leaves no command in doubt', 10, 2_000, ['NODE_CLOSED']],
+])('host.close() %s', async (_what, applyMs, afterMs, codes) => {
+  const { clock, hosts, write, count } = await finiteHosts({ applyMs, syncMs: 2 }, 3, 'propose');
+  await clock.settled(Promise.all([count(), write(0, 'x'), write(1, 'x'), write(2, 'x')]));
+  const results = Promise.all(upTo(3_000).map((at) => write(at % 3, 'x'.repeat(500)).catch(({ code }) => code)));
+  await clock.advance(afterMs);
+  await hosts.settle(hosts.host('a').close());
+  expect(failuresOf(await results)).toEqual(new Set(codes));
+});
+
+test('a follower that closes waits for the burst that it has held back', async () => {
+  const cluster = await finiteReplicas({ syncMs: 2 }, 'follower');
+  const { clock, world } = cluster;
+  const results = burst(cluster, 2_000, 'x'.repeat(500));
+  await clock.advance(20);
+  await clock.settled(world.replicas.find((each) => each !== world.leader).replica.close());
+  expect(misplaced(await results)).toEqual([]);
 });
 
 test('close() does not overtake a burst', async () => {

@@ -1,0 +1,53 @@
+// Rule 29, bounds: the renewal of a lock does not wait for the other writes of its process.
+import { afterEach, expect, test, vi } from 'vitest';
+import { WriteOrder } from '../../../../src/replica/map/write-order.js';
+import { Hosts } from '../../../host/hosts.js';
+import { variants } from '../../../support/rounds.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+const LIFETIME = { ttlMs: 1_000 };
+
+/** Takes a lock, and then starts writes that need two of its lifetimes. */
+async function lockAndBurst() {
+  const hosts = await Hosts.start({ balance: false });
+  const map = await hosts.settle(hosts.host('a').open('locks'));
+  await hosts.untilResting();
+  await hosts.settle(map.set('lock', 1, LIFETIME));
+  hosts.network.setConditions({ bytesPerSecond: 500_000 });
+  const burst = Promise.all(Array.from({ length: 50 }, () => map.set('data', 'x'.repeat(20_000))));
+  await hosts.clock.advance(300);
+  return { map, settle: (...calls) => hosts.settle(burst.then(() => Promise.all(calls))) };
+}
+
+test.each(
+  variants([
+    ['a renewal overtakes a burst', undefined],
+    ['mutant: the lock is lost if its renewal waits', 'normal'],
+  ]),
+)('%s', async (_title, priority) => {
+  const { map, settle } = await lockAndBurst();
+  if (priority) vi.spyOn(WriteOrder.prototype, 'add').mockReturnValue(priority);
+  expect(await settle(map.renew('lock', LIFETIME))).toEqual([!priority]);
+});
+
+test.each(
+  variants([
+    ['a renewal does not overtake a write of its key', undefined],
+    ['mutant: it misses the key if it does', 'urgent'],
+  ]),
+)('%s', async (_title, priority) => {
+  const { map, settle } = await lockAndBurst();
+  const created = map.set('other', 1, LIFETIME);
+  if (priority) vi.spyOn(WriteOrder.prototype, 'add').mockReturnValue(priority);
+  expect((await settle(created, map.renew('other', LIFETIME)))[1]).toBe(!priority);
+});
+
+test('only a limited number of plain renewals is urgent', () => {
+  const order = new WriteOrder();
+  const renewal = (key, conditions = []) => ({ conditions, writes: [{ key, ...LIFETIME }] });
+  expect(order.add(renewal('a', [{ key: 'b', version: 1 }]))).toBe('normal');
+  expect(Array.from({ length: 5_000 }, () => order.add(renewal('c'))).indexOf('normal')).toBe(4_096);
+  order.remove(renewal('c'), 'urgent');
+  expect(['c', 'd', 'e'].map((key) => order.add(renewal(key)))).toEqual(['normal', 'urgent', 'normal']);
+});

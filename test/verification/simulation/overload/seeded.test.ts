@@ -1,0 +1,43 @@
+// The properties of overload in worlds that a seed draws: the bottleneck, the proposers, the commands and the distance.
+import { expect, test } from 'vitest';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
+import { seeds } from '../simulated.js';
+import { finiteHosts, finiteReplicas } from './clusters.js';
+import { violationsUnder } from './load.js';
+
+const SEEDS = { quick: 1, all: Number(process.env['GRAFT_OVERLOAD_SEEDS'] ?? 6) };
+
+function planOf(seed: number) {
+  const random = new PlanRandom(derivedRng(seed, 'overload'));
+  const draw = (min: number, max: number) => Math.round(min * (max / min) ** random.upTo(1));
+  const bottleneck = random.chance(0.5)
+    ? { bytesPerSecond: draw(1_000_000, 2_000_000), commandBytes: draw(2_000, 40_000), forMs: 4_000 }
+    : { applyMs: draw(10, 40), commandBytes: draw(1, 2_000), forMs: 13_000 };
+  const through = random.pick(['leader', 'follower', 'followers', 'all', 'hosts']);
+  return {
+    ...bottleneck,
+    through,
+    groups: draw(1, 8),
+    // A simulated host syncs so often that a slower disk would be the bottleneck.
+    syncMs: draw(1, through === 'hosts' ? 2 : 20),
+    delayMs: draw(1, 25),
+    factor: random.pick([2, 5, 10]),
+    cheapCommands: random.pick([0, 30, 2_000]),
+  };
+}
+
+/** Its queue is too short to seem hopeless, but too long to be gone in time. */
+const MILD_OVERLOAD_SEED = 31;
+
+test.each([...new Set([...seeds(SEEDS), MILD_OVERLOAD_SEED])])(
+  'goodput, recovery and honest status hold with seed %i',
+  async (seed) => {
+    const plan = planOf(seed);
+    const { through, groups, delayMs, applyMs, bytesPerSecond, commandBytes } = plan;
+    const cluster = await (through === 'hosts' ? finiteHosts(plan, groups, 'propose') : finiteReplicas(plan, through));
+    cluster.network.setConditions({ delayMs: [delayMs, 1.2 * delayMs] });
+    const capacity = applyMs === undefined ? bytesPerSecond / commandBytes / cluster.linkShare : 1_000 / applyMs;
+    const replay = `replay with GRAFT_SEED=${seed}: ${JSON.stringify(plan)}`;
+    expect(await violationsUnder(cluster, { capacity, ...plan }), replay).toEqual({});
+  },
+);
