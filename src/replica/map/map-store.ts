@@ -204,17 +204,17 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     }
     const isRemoval = 'key' in command && command.value === undefined;
     const limited = isRemoval ? command : withLimit(command, this.#limitFor(command));
-    const priority = this.#order.add(command);
+    const ticket = this.#order.add(command);
     let result: MapOutcome;
     try {
       if (growth !== undefined) result = await this.#proposeIfRoom(limited, growth, waiting);
-      else if (priority === 'urgent' && this.#proposeUrgently) result = await this.#proposeUrgently(limited, waiting);
+      else if (ticket === 'urgent' && this.#proposeUrgently) result = await this.#proposeUrgently(limited, waiting);
       else result = await this.replica.propose(limited, waiting);
       if (result.outcome === 'unsupported' && (await this.#awaitUpgrade(waiting))) {
         result = await this.replica.propose(limited, waiting);
       }
     } finally {
-      this.#order.remove(command, priority);
+      this.#order.remove(ticket);
     }
     if (result.outcome === 'unsupported') throw upgradeNeeded();
     if (result.outcome !== 'full') return result;

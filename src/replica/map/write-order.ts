@@ -1,7 +1,8 @@
 import type { KeyCommand, TransactionCommand } from './commands.js';
 
 type Write = KeyCommand<unknown> | TransactionCommand<unknown>;
-type Priority = 'urgent' | 'normal';
+/** A write that keeps its order gets the number of its slot. */
+type Ticket = 'urgent' | number;
 
 /** Further renewals wait like other writes, so that a flood of them cannot bypass the window (rule 29, bounds). */
 const MAX_URGENT = 4_096;
@@ -11,34 +12,54 @@ const MAX_URGENT = 4_096;
  * process a lock. It never overtakes a write of its own key, which may be the one that creates or releases the lock.
  */
 export class WriteOrder {
-  /** By key, the number of pending writes of normal priority. */
-  readonly #pending = new Map<string, number>();
+  /** The pending writes that keep their order. */
+  readonly #slots: (Write | undefined)[] = [];
+  readonly #freeSlots: number[] = [];
+  /** Their number for each key. Counting slows every write, so it lasts only from a renewal until none is pending. */
+  #counts: Map<string, number> | undefined;
   #urgent = 0;
 
-  add(write: Write): Priority {
+  add(write: Write): Ticket {
     const key = renewedKeyOf(write);
-    if (key !== undefined && this.#urgent < MAX_URGENT && !this.#pending.has(key)) {
+    if (key !== undefined && this.#urgent < MAX_URGENT && !this.#hasPendingWrite(key)) {
       this.#urgent += 1;
       return 'urgent';
     }
+    const slot = this.#freeSlots.pop() ?? this.#slots.length;
+    this.#slots[slot] = write;
     this.#count(write, 1);
-    return 'normal';
+    return slot;
   }
 
-  remove(write: Write, priority: Priority): void {
-    if (priority === 'urgent') this.#urgent -= 1;
-    else this.#count(write, -1);
+  remove(ticket: Ticket): void {
+    if (ticket === 'urgent') {
+      this.#urgent -= 1;
+      return;
+    }
+    this.#count(this.#slots[ticket], -1);
+    this.#slots[ticket] = undefined;
+    if (this.#freeSlots.push(ticket) < this.#slots.length) return;
+    this.#slots.length = 0;
+    this.#freeSlots.length = 0;
+    this.#counts = undefined;
   }
 
-  #count(write: Write, change: number): void {
-    if ('key' in write) this.#countKey(write.key, change);
-    else for (const { key } of write.writes) this.#countKey(key, change);
+  #hasPendingWrite(key: string): boolean {
+    if (this.#counts === undefined) {
+      this.#counts = new Map();
+      for (const write of this.#slots) this.#count(write, 1);
+    }
+    return this.#counts.has(key);
   }
 
-  #countKey(key: string, change: number): void {
-    const count = (this.#pending.get(key) ?? 0) + change;
-    if (count === 0) this.#pending.delete(key);
-    else this.#pending.set(key, count);
+  #count(write: Write | undefined, change: number): void {
+    const counts = this.#counts;
+    if (counts === undefined || write === undefined) return;
+    for (const { key } of 'key' in write ? [write] : write.writes) {
+      const count = (counts.get(key) ?? 0) + change;
+      if (count === 0) counts.delete(key);
+      else counts.set(key, count);
+    }
   }
 }
 

@@ -23,12 +23,12 @@ async function lockAndBurst() {
 test.each(
   variants([
     ['a renewal overtakes a burst', undefined],
-    ['mutant: the lock is lost if its renewal waits', 'normal'],
+    ['mutant: the lock is lost if its renewal waits', 1],
   ]),
-)('%s', async (_title, priority) => {
+)('%s', async (_title, ticket) => {
   const { map, settle } = await lockAndBurst();
-  if (priority) vi.spyOn(WriteOrder.prototype, 'add').mockReturnValue(priority);
-  expect(await settle(map.renew('lock', LIFETIME))).toEqual([!priority]);
+  if (ticket) vi.spyOn(WriteOrder.prototype, 'add').mockReturnValue(ticket);
+  expect(await settle(map.renew('lock', LIFETIME))).toEqual([!ticket]);
 });
 
 test.each(
@@ -36,18 +36,21 @@ test.each(
     ['a renewal does not overtake a write of its key', undefined],
     ['mutant: it misses the key if it does', 'urgent'],
   ]),
-)('%s', async (_title, priority) => {
+)('%s', async (_title, ticket) => {
   const { map, settle } = await lockAndBurst();
   const created = map.set('other', 1, LIFETIME);
-  if (priority) vi.spyOn(WriteOrder.prototype, 'add').mockReturnValue(priority);
-  expect((await settle(created, map.renew('other', LIFETIME)))[1]).toBe(!priority);
+  if (ticket) vi.spyOn(WriteOrder.prototype, 'add').mockReturnValue(ticket);
+  expect((await settle(created, map.renew('other', LIFETIME)))[1]).toBe(!ticket);
 });
 
 test('only a limited number of plain renewals is urgent', () => {
   const order = new WriteOrder();
   const renewal = (key, conditions = []) => ({ conditions, writes: [{ key, ...LIFETIME }] });
-  expect(order.add(renewal('a', [{ key: 'b', version: 1 }]))).toBe('normal');
-  expect(Array.from({ length: 5_000 }, () => order.add(renewal('c'))).indexOf('normal')).toBe(4_096);
-  order.remove(renewal('c'), 'urgent');
-  expect(['c', 'd', 'e'].map((key) => order.add(renewal(key)))).toEqual(['normal', 'urgent', 'normal']);
+  expect(order.add(renewal('a', [{ key: 'b', version: 1 }]))).toBe(0);
+  expect(Array.from({ length: 5_000 }, () => order.add(renewal('c'))).indexOf(1)).toBe(4_096);
+  order.remove('urgent');
+  expect(['c', 'd', 'e'].map((key) => order.add(renewal(key)) === 'urgent')).toEqual([false, true, false]);
+  order.remove('urgent');
+  order.remove(0);
+  expect(order.add(renewal('a'))).toBe('urgent');
 });
