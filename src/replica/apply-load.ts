@@ -23,6 +23,8 @@ export class ApplyLoad {
   beats: BeatRoundTrips | undefined;
   /** The number of replicas that have pending commands. */
   proposers = 0;
+  /** The commands that were refused since the last slice of applying, because too many were pending. */
+  shedCommands = 0;
   readonly #clock: Pick<Clock, 'nowMs'>;
   #firstRefusalMs = 0;
   #lastRefusalMs = Number.NEGATIVE_INFINITY;

@@ -21,6 +21,8 @@ export interface ApplyQueueDeps {
    * @param bytes the size of the entry's payload; 0 for a snapshot.
    */
   readonly onApplied?: (index: LogIndex, bytes: number) => void;
+  /** Called before each time slice, which it may extend. */
+  readonly takeExtraMs?: () => number;
   /** Called after each time slice, with its duration. */
   readonly onSpent?: (ms: number) => void;
   /** An entry could not be read or applied, or a snapshot could not be restored. Nothing is applied after that. */
@@ -211,8 +213,8 @@ export class ApplyQueue {
   /** @returns undefined if all is applied, and otherwise the wait for the next turn. */
   #applyOrWait(read: readonly LogEntry[], upTo: LogIndex): Promise<void> | undefined {
     return this.#deps.limits.turns.use((endsAtMs) => {
-      this.#turnEndsAtMs = endsAtMs;
-      const { clock, state, onSpent } = this.#deps;
+      const { clock, state, onSpent, takeExtraMs } = this.#deps;
+      this.#turnEndsAtMs = endsAtMs + (takeExtraMs?.() ?? 0);
       const startMs = clock.nowMs();
       const isDone =
         state.transaction === undefined ? this.#applyInTurn(read, upTo) : this.#applyInTransaction(read, upTo);

@@ -42,6 +42,8 @@ interface BackpressureDeps extends WindowDeps {
 const PENDING_COMMAND_BYTES = 512;
 /** A command of up to this size may be a delete, so it is accepted until a heap is exhausted. */
 const SMALL_COMMAND_BYTES = 256;
+/** What each refused command adds to the next slice of applying, and the limit of that. */
+const EXTRA_APPLY = { msPerRefusal: 0.02, ofElectionTimeout: 1 / 10 } as const;
 /** The limits for the proposals that a leader holds back during a compaction. */
 const MAX_HELD = { bytes: 16 * 1_048_576, proposals: 16_384 } as const;
 
@@ -56,6 +58,8 @@ export class Backpressure implements Backlog {
   readonly #deps: BackpressureDeps;
   #route: { readonly to: NodeId | readonly NodeId[]; readonly link: LinkWindow } | undefined;
   #pendingBytes = 0;
+  /** Shared until a command has an outcome. A stack trace for each refusal would cost more than a write of a map. */
+  #pendingRefusal: GraftError | undefined;
   #reopenedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: BackpressureDeps) {
@@ -90,7 +94,10 @@ export class Backpressure implements Backlog {
     const { group, limits } = this.#deps;
     const hasLeader = group.elector.leader !== undefined;
     if (!hasBudget({ ownBytes: this.#pendingBytes, totalBytes: limits.pending.bytes, hasLeader })) {
-      return this.#overloaded('too many proposals of this replica are pending');
+      if (this.canReachLeader) limits.load.refused();
+      limits.load.shedCommands += 1;
+      this.#pendingRefusal ??= busy('too many proposals of this replica are pending');
+      return this.#pendingRefusal;
     }
     return this.#heapRefusal(length) ?? (opensBatch ? this.#diskRefusal() : undefined);
   }
@@ -105,11 +112,23 @@ export class Backpressure implements Backlog {
   }
 
   removePending(bytes: number): void {
+    this.#pendingRefusal = undefined;
     this.#pendingBytes -= bytes;
     this.#deps.limits.pending.bytes -= bytes;
     if (this.#pendingBytes > 0) return;
     this.#deps.limits.load.proposers -= 1;
     this.window.forgetRate();
+  }
+
+  /**
+   * Returns how much longer the next slice of applying may be. Callers that keep proposing although they are refused can
+   * fill each turn of the event loop, and a fixed slice would then leave the accepted commands almost no time.
+   */
+  takeExtraApplyMs(): number {
+    const { limits, electionTimeoutMinMs } = this.#deps;
+    const extraMs = EXTRA_APPLY.msPerRefusal * limits.load.shedCommands;
+    limits.load.shedCommands = 0;
+    return Math.min(extraMs, EXTRA_APPLY.ofElectionTimeout * electionTimeoutMinMs);
   }
 
   /** Call it for each batch, local or forwarded, so that a shared disk notices a backlog that does not commit. */

@@ -206,6 +206,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       state,
       onFailure,
       limits,
+      takeExtraMs: () => this.backpressure.takeExtraApplyMs(),
       onSpent: (ms) => this.backpressure.window.cost.spent(ms),
       onApplied: (index, bytes) => {
         this.#comparison.applied(index);

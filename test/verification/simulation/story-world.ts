@@ -1,4 +1,5 @@
 import type { Rng } from '../../../src/base/random.js';
+import { DEFAULT_LIMIT_MS } from '../../../src/testing/clock/simulated-clock.js';
 import type { Note } from '../../../src/testing/engine/coverage.js';
 import type { EndOfFault } from '../../../src/testing/engine/fault-injector.js';
 import {
@@ -7,7 +8,7 @@ import {
   describeCommonFault,
   type NetworkPlan,
 } from '../../../src/testing/engine/plan.js';
-import { DEFAULT_LIMIT_MS, Simulation } from '../../../src/testing/engine/simulation.js';
+import { Simulation } from '../../../src/testing/engine/simulation.js';
 import type { FrameFacts } from '../../../src/testing/network/memory-network.js';
 import { seededRng } from '../../../src/testing/random.js';
 

@@ -1,6 +1,7 @@
 // Rule 29, bounds: an overloaded cluster slows down, refuses the excess, says so, and recovers.
 import { afterEach, expect, test, vi } from 'vitest';
 import { ApplyLoad } from '../../../../src/replica/apply-load.js';
+import { Backpressure } from '../../../../src/replica/backpressure.js';
 import { LinkWindow } from '../../../../src/replica/link-window.js';
 import { ProposalWindow } from '../../../../src/replica/proposal-window.js';
 import { runsAll } from '../../../support/rounds.js';
@@ -302,4 +303,36 @@ test("the round trips in which a distant follower's window grows do not count as
   cluster.world.network.setConditions({ delayMs: 75 });
   const writes = Array.from({ length: 500 }, () => cluster.write(0, 'x'.repeat(10_000)).catch(({ code }) => code));
   expect(misplaced(await cluster.clock.settled(Promise.all(writes)))).toEqual([]);
+});
+
+/** Floods a leader with more commands than may be pending, from callers that take 25 ms of each turn of its event loop. */
+async function floodEventLoop() {
+  const { clock, world, write } = await finiteReplicas({ applyMs: 1 }, 'leader');
+  const { cpu } = world.leader;
+  const [command, errors] = ['x'.repeat(1_000), new Set()];
+  const counts = { done: 0, refused: 0 };
+  const refused = (error) => errors.add(error) && counts.refused++;
+  const offer = (commands) => {
+    for (let client = 0; client < commands; client++) write(client, command).then(() => counts.done++, refused);
+  };
+  const turn = () => {
+    offer(1_000);
+    cpu.spend(25);
+    cpu.afterPendingInput(turn);
+  };
+  offer(22_000);
+  turn();
+  await clock.advance(2_000);
+  return { ...counts, errors: errors.size };
+}
+
+test('refused callers share their errors, and leave the accepted commands a fair part of the event loop', async () => {
+  const { done, refused, errors } = await floodEventLoop();
+  expect(done).toBeGreaterThan(500);
+  expect(errors).toBeLessThan(refused / 100);
+});
+
+test('mutant: with a fixed slice for applying, refused callers starve the accepted commands', async () => {
+  vi.spyOn(Backpressure.prototype, 'takeExtraApplyMs').mockReturnValue(0);
+  expect((await floodEventLoop()).done).toBeLessThan(333);
 });
