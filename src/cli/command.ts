@@ -1,5 +1,5 @@
 import { EXIT, EXIT_HELP } from './exit.js';
-import { type Flags, type FlagValues, flagsHelp } from './flags/flags.js';
+import { type Flags, type FlagValues, flagsHelp, type StrayArguments } from './flags/flags.js';
 import type { Terminal } from './output/terminal.js';
 
 /** The arguments of {@link Command.run}. */
@@ -29,6 +29,8 @@ export interface Command {
   readonly takesProgram?: boolean;
   /** True if it has positional arguments, which it reads from `flags.words`. */
   readonly takesWords?: boolean;
+  /** Returns the message of a usage error, if it has a better one for these arguments than the parser. */
+  readonly explainStray?: (stray: StrayArguments) => string | undefined;
   /** True if it handles signals itself. */
   readonly ownsSignals?: boolean;
   /** Whether it streams results, and so should exit when their reader goes away. */

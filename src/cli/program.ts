@@ -3,7 +3,7 @@ import { VERSION } from '../version.js';
 import { allFlags, type Command, commandHelp } from './command.js';
 import { EXIT, endAtOnce, exitCodeOf, failureText, UsageError } from './exit.js';
 import { withFlagHint } from './flags/flag-hints.js';
-import { type FlagValues, parseFlags } from './flags/flags.js';
+import { type FlagValues, findStrayArguments, parseFlags } from './flags/flags.js';
 import type { Output } from './output/output.js';
 import { Terminal } from './output/terminal.js';
 
@@ -136,8 +136,13 @@ async function execute(
     const [beforeWords] = split(args, KV_COMMANDS.has(name));
     if (beforeWords.includes('--help') || beforeWords.includes('-h')) {
       out.write(`${commandHelp(name, command)}\n`);
+      // In `graft kv put KEY "$VALUE"`, exit code 0 would pass for a write.
+      if (name === 'kv put' && args.length > 1)
+        error.write('graft: nothing was stored. Put -- before a value that begins with a dash\n');
       return EXIT.done;
     }
+    const mistake = command.explainStray?.(findStrayArguments(allFlags(command), args));
+    if (mistake !== undefined) throw new UsageError(mistake);
     flags = parseFlags(allFlags(command), args, env);
     isJson = flags.switch('json');
     if (flags.words.length > 0 && command.takesWords !== true) {

@@ -109,7 +109,7 @@ describe.each(RELEASES)('Replicas of $release', (samples) => {
 
 describe.each(RELEASES)('`graft kv` on the data of $release', (samples) => {
   const clockEnv = setWallClock(samples.clockMs);
-  const SERVES = /serves (http:\S+\/kv)/;
+  const SERVES = /serves (http:\/\/[\d.:]+)/;
 
   async function startKv(server: NatsServer, cluster: string, id: string, flags: string[]): Promise<GraftProcess> {
     const args = ['kv', '--cluster', cluster, '--id', id, '--serve', '0', ...flags];
@@ -119,7 +119,7 @@ describe.each(RELEASES)('`graft kv` on the data of $release', (samples) => {
   async function request(kv: GraftProcess, path: string, init?: RequestInit) {
     await kv.says(SERVES);
     return await vi.waitFor(async () => {
-      const response = await fetch(SERVES.exec(kv.stdout + kv.stderr)?.[1] + path, init);
+      const response = await fetch(`${SERVES.exec(kv.stdout + kv.stderr)?.[1]}/kv${path}`, init);
       const text = await response.text();
       expect(response.status, text).toBe(200);
       return text

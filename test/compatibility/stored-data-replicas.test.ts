@@ -120,9 +120,9 @@ describe.concurrent.each([
 
   /** Waits until the process serves clients, and returns the URL of its map. */
   async function urlOf(kv: GraftProcess): Promise<string> {
-    const serves = /serves (http:\S+\/kv)/;
+    const serves = /serves (http:\/\/[\d.:]+)/;
     await kv.says(serves);
-    return String(serves.exec(kv.stdout + kv.stderr)?.[1]);
+    return `${serves.exec(kv.stdout + kv.stderr)?.[1]}/kv`;
   }
 
   async function reportOf(server: NatsServer, id: string): Promise<NodeReport> {

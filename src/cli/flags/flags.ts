@@ -178,8 +178,34 @@ export function parseFlags(flags: Flags, args: readonly string[], env: NodeJS.Pr
   return parsed;
 }
 
-function splitArguments(flags: Flags, args: readonly string[]) {
-  const options = Object.fromEntries(
+interface Argument {
+  /** Counted from 1, after the name of the command. */
+  readonly position: number;
+  readonly text: string;
+}
+
+/** The arguments that are neither a known option nor its value. */
+export interface StrayArguments {
+  readonly words: readonly Argument[];
+  /** The first one, without its `=value`. */
+  readonly unknownOption: Argument | undefined;
+}
+
+export function findStrayArguments(flags: Flags, args: readonly string[]): StrayArguments {
+  const { tokens } = parseArgs({ args: [...args], options: parserOptions(flags), strict: false, tokens: true });
+  const words: Argument[] = [];
+  let unknownOption: Argument | undefined;
+  for (const token of tokens) {
+    const position = token.index + 1;
+    if (token.kind === 'positional') words.push({ position, text: token.value });
+    if (token.kind === 'option' && !Object.hasOwn(flags, token.name))
+      unknownOption ??= { position, text: token.rawName };
+  }
+  return { words, unknownOption };
+}
+
+function parserOptions(flags: Flags) {
+  return Object.fromEntries(
     Object.entries(flags).map(([name, { short, value }]) => [
       name,
       {
@@ -189,8 +215,11 @@ function splitArguments(flags: Flags, args: readonly string[]) {
       },
     ]),
   );
+}
+
+function splitArguments(flags: Flags, args: readonly string[]) {
   try {
-    return parseArgs({ args: [...args], options, allowPositionals: true, strict: true });
+    return parseArgs({ args: [...args], options: parserOptions(flags), allowPositionals: true, strict: true });
   } catch (error) {
     // Node's message names the option and the mistake in its first sentence. The rest is about positional arguments.
     throw new UsageError(causeText(error).replace(/\.\s.*/s, ''));

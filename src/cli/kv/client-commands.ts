@@ -1,15 +1,14 @@
 // `graft kv get`, `put`, `del`, `list` and `watch`.
-import { isUtf8 } from 'node:buffer';
-import { addAbortSignal } from 'node:stream';
 import { causeText, GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { KV_TIMEOUT_MS, KvClient } from '../../client/kv/kv-client.js';
-import { MAX_VALUE_BYTES } from '../../client/kv/kv-protocol.js';
 import { Credentials } from '../../transport/peers/credentials.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
-import type { Flags } from '../flags/flags.js';
+import type { Flags, FlagValues } from '../flags/flags.js';
 import { parseTtl } from './kv-transaction.js';
+import { readPutValue } from './put-value.js';
+import { suggestDoubleDash } from './stray-arguments.js';
 
 const CONNECTION_FLAGS = {
   endpoints: { value: 'URLS', env: 'GRAFT_KV_ENDPOINTS', help: "comma-separated URLs of the nodes' --serve addresses" },
@@ -51,15 +50,33 @@ export const kvPutCommand: Command = clientCommand({
   words: ['KEY', '[VALUE]'],
   details: [
     'Without VALUE it stores the standard input as it is, which must be UTF-8. --json prints the version.',
-    'Put -- before a key or a value that begins with a dash.',
+    'VALUE is always literal: - and @FILE are not read. It warns about those, and about an empty standard input.',
+    'Put -- before a key or a value that begins with a dash. In a script, write: graft kv put -- "$KEY" "$VALUE"',
   ],
-  examples: ['graft kv put colour blue --ttl 7d', 'graft kv put settings < settings.json'],
-  flags: { ttl: { value: 'TIME', help: 'the key expires after this time', default: 'never' } },
-  async run(client, { flags, terminal, signal }) {
-    const [key = '', value] = flags.words;
+  examples: [
+    'graft kv put colour blue --ttl 7d',
+    'graft kv put settings < settings.json',
+    'graft kv put lock me --if-version 0 --ttl 30s --json',
+  ],
+  flags: {
+    ttl: { value: 'TIME', help: 'the key expires after this time', default: 'never' },
+    'if-version': {
+      value: 'VERSION',
+      help: `exit with ${EXIT.refused} unless the key has this version; 0 means that it must not exist`,
+    },
+  },
+  async run(client, call) {
+    const { flags, terminal, signal } = call;
+    const [key = ''] = flags.words;
     const ttlMs = flags.isGiven('ttl') ? await asUsage(() => parseTtl(flags.text('ttl') ?? '', '--ttl')) : undefined;
-    const version = await client.set(key, value ?? (await readInput(signal)), { ttlMs, signal });
-    terminal.result({ key, version }, []);
+    const version = readIfVersion(flags, 0);
+    const value = await readPutValue(call);
+    const result =
+      version === undefined
+        ? { succeeded: true as const, version: await client.set(key, value, { ttlMs, signal }) }
+        : await client.transaction({ conditions: [{ key, version }], writes: [{ key, value, ttlMs }] }, { signal });
+    if (!result.succeeded) return reportConflict(key, result.conflicts[0]?.version ?? 0, call);
+    terminal.result({ key, version: result.version }, []);
     return EXIT.done;
   },
 });
@@ -68,12 +85,24 @@ export const kvDeleteCommand: Command = clientCommand({
   summary: 'removes a key',
   words: ['KEY'],
   details: ['The exit code says whether the key existed.'],
-  examples: ['graft kv del colour'],
+  examples: ['graft kv del colour', 'graft kv del lock --if-version 538100704'],
+  flags: { 'if-version': { value: 'VERSION', help: `exit with ${EXIT.refused} if the key has another version` } },
   exits: ['missing'],
   async run(client, call) {
-    const [key = ''] = call.flags.words;
-    if (!(await client.delete(key, { signal: call.signal }))) return reportMissing(key, call);
-    call.terminal.result({ key }, []);
+    const { flags, terminal, signal } = call;
+    const [key = ''] = flags.words;
+    const version = readIfVersion(flags, 1);
+    if (version !== undefined) {
+      const result = await client.transaction(
+        { conditions: [{ key, version }], writes: [{ key, delete: true }] },
+        { signal },
+      );
+      if (!result.succeeded) {
+        const current = result.conflicts[0]?.version ?? 0;
+        return current === 0 ? reportMissing(key, call) : reportConflict(key, current, call);
+      }
+    } else if (!(await client.delete(key, { signal }))) return reportMissing(key, call);
+    terminal.result({ key }, []);
     return EXIT.done;
   },
 });
@@ -124,6 +153,7 @@ function clientCommand({ words, flags, exits = [], isEndless = false, run, ...he
     flags: [{ title: 'Options', flags: { ...flags, ...CONNECTION_FLAGS } }],
     exits: ['noLeader', 'refused', 'unreachable', ...(isEndless ? [] : ['unanswered' as const]), ...exits],
     takesWords: true,
+    explainStray: (stray) => suggestDoubleDash(stray, words),
     endsWithReader: true,
     async run(call) {
       const { length } = call.flags.words;
@@ -177,26 +207,23 @@ async function asUsage<Result>(read: () => Result | Promise<Result>): Promise<Re
   }
 }
 
-async function readInput(signal: AbortSignal): Promise<string> {
-  if (process.stdin.isTTY) throw new UsageError('VALUE is missing: give it, or redirect the standard input');
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of addAbortSignal(signal, process.stdin)) {
-    chunks.push(chunk);
-    length += chunk.length;
-    if (length > MAX_VALUE_BYTES)
-      throw new GraftError(
-        'COMMAND_TOO_LARGE',
-        `the standard input is too long: give at most ${MAX_VALUE_BYTES} bytes`,
-      );
-  }
-  const bytes = Buffer.concat(chunks);
-  if (isUtf8(bytes)) return bytes.toString();
-  throw new UsageError('the standard input is not valid UTF-8: encode binary data as base64');
+/** An empty value, as from a failed lookup in a script, must not make the write unconditional. */
+function readIfVersion(flags: FlagValues, min: number): number | undefined {
+  if (flags.isGiven('if-version')) flags.required('if-version');
+  return flags.count('if-version', { min, max: Number.MAX_SAFE_INTEGER });
 }
 
-function reportMissing(key: string, { terminal }: CommandCall): number {
-  const message = `there is no key ${describe(key)}`;
-  terminal.note(terminal.json ? JSON.stringify({ error: 'NO_SUCH_KEY', message }) : `graft: ${message}`);
+function reportMissing(key: string, call: CommandCall): number {
+  report({ error: 'NO_SUCH_KEY', message: `there is no key ${describe(key)}` }, call);
   return EXIT.missing;
+}
+
+function reportConflict(key: string, version: number, call: CommandCall): number {
+  const message = `nothing was changed: the key ${describe(key)} ${version === 0 ? 'does not exist' : `has version ${version}`}`;
+  report({ error: 'CONDITION_FAILED', message, version }, call);
+  return EXIT.refused;
+}
+
+function report(failure: { error: string; message: string; version?: number }, { terminal }: CommandCall): void {
+  terminal.note(terminal.json ? JSON.stringify(failure) : `graft: ${failure.message}`);
 }

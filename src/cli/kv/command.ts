@@ -15,6 +15,7 @@ import { terminalLogger } from '../output/terminal-logger.js';
 import { limitHeapGrowth, limitYoungGeneration } from './heap-growth.js';
 import { KvAccess, KvServer } from './kv-server.js';
 import { openPeersWarning } from './open-peers.js';
+import { suggestClientCommand } from './stray-arguments.js';
 
 const REPLICA_FLAGS = {
   cluster: NODE_FLAGS.cluster,
@@ -96,6 +97,7 @@ export const kvCommand: Command = {
     ...transportFlags(ADDRESS_FLAGS),
   ],
   exits: ['unreachable', 'log'],
+  explainStray: suggestClientCommand,
   run: serveKv,
 };
 
@@ -148,7 +150,7 @@ async function serveKv(call: CommandCall): Promise<number> {
   if (health?.prometheus) new NodeMetrics(health.prometheus).watchMap({ replica, usage: () => store.usage });
   limitHeapGrowth(store.machine);
   server.serve(store);
-  logger.info(`graft kv ${replica.id}: serves ${server.url}/kv`);
+  logger.info(`graft kv ${replica.id}: serves ${server.url}`);
   logSizeLimit(store, logger);
   const { counts, awaitsCluster } = replica.election.status().replica ?? {};
   if (awaitsCluster) {

@@ -107,6 +107,7 @@ export const WRONG_VALUES: Readonly<Record<string, readonly WrongValues[]>> = {
   'max-size': [{ values: SIZES }],
   'history-size': [{ values: SIZES }],
   ttl: [{ values: [...TIMES, '0ms', '3651d'] }],
+  'if-version': [{ values: COUNTS }],
   after: [{ values: COUNTS }],
   'initial-cluster-state': [{ values: ['exists', 'true'] }],
   reads: [{ values: ['fast'] }],

@@ -1,6 +1,8 @@
 // graft kv get, put, del, list and watch. Pipes are in test/client/kv/processes.long.test.ts.
-import { expect, test } from 'vitest';
+import { PassThrough } from 'node:stream';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { frozen, gateway, rejects } from '../../client/kv/gateway.js';
+import { recordWarnings } from '../../support/warnings.js';
 import { graftHere } from '../graft-here.js';
 import { serve, until } from './served-map.js';
 
@@ -59,4 +61,88 @@ test('the token comes from a file or the environment, and a wrong one is not sho
   expect((await kvAt(server, 'list', { env: { GRAFT_KV_TOKEN: token } })).code).toBe(0);
   const { code, stderr } = await kvAt(server, 'put k v', { env: { GRAFT_KV_TOKEN: `${token}x` } });
   expect([code, stderr.includes('token is missing or wrong'), stderr.includes(token)]).toEqual([6, true, false]);
+});
+
+function pipeToStdin(): PassThrough {
+  const input = new PassThrough();
+  const spy = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input);
+  onTestFinished(() => spy.mockRestore());
+  return input;
+}
+
+test.each([
+  ['k -', 'piped', '-', /leave VALUE out/],
+  ['k @-', 'piped', '@-', /leave VALUE out/],
+  ['k /dev/stdin', 'piped', '/dev/stdin', /leave VALUE out/],
+  ['k /dev/fd/63', '', '/dev/fd/63', /leave VALUE out/],
+  ['k @package.json', '', '@package.json', /leave VALUE out/],
+  ['k hunter2\r', '', 'hunter2\r', /carriage return/],
+  ['k hunter2\uFFFD', '', 'hunter2\uFFFD', /not UTF-8/],
+  ['k', '', '', /standard input is empty/],
+  ['k --json', '', '', /standard input is empty/],
+  ['k=hunter2', '', '', /not KEY=VALUE/],
+  // These are unambiguous. In a `while read` loop, the standard input has the remaining lines.
+  ['k v', 'next line\n', 'v', /^$/],
+  ['k ', '', '', /^$/],
+  ['k @alice', '', '@alice', /^$/],
+  ['k package.json', '', 'package.json', /^$/],
+  ['k', '-', '-', /^$/],
+  ['k=1', 'v\r\n', 'v\r\n', /^$/],
+  ['k -- -5', '', '-5', /^$/],
+])('put %j with the input %j stores %j as release 0.4 did, and warns %s', async (words, input, stored, warning) => {
+  const [{ server, machine }, warnings] = [await serve(), recordWarnings()];
+  pipeToStdin().end(input);
+  expect((await kvAt(server, `put ${words}`)).code).toBe(0);
+  expect(machine.get(words.split(' ')[0]).value).toBe(stored);
+  expect(String(await warnings())).toMatch(warning);
+  expect(String(await warnings())).not.toContain('hunter2');
+});
+
+test('put says that it is waiting for a standard input that stays silent', async () => {
+  const [{ server }, warnings, exit] = [await serve(), recordWarnings(), new AbortController()];
+  pipeToStdin();
+  const result = kvAt(server, 'put k --timeout 1ms', { signal: exit.signal });
+  await until(async () => String(await warnings()).includes('still waiting for the standard input'));
+  exit.abort();
+  expect((await result).code).toBe(10);
+});
+
+test.each([
+  ['set k --hunter2', 2, /use graft kv put/],
+  ['delete k', 2, /use graft kv del/],
+  ['ls', 2, /use graft kv list/],
+  ['k=hunter2', 2, /put, del, list or watch/],
+  ['--json put k --hunter2', 2, /write put directly after graft kv/],
+  ['--endpoints 127.0.0.1:1 get k', 2, /write get directly after graft kv/],
+  ['put k -5', 2, /argument 2 .* put -- before/],
+  ['put --ttl 1s k --hunter2', 2, /argument 4 .* put -- before/],
+  ['put k -----BEGIN-hunter2', 2, /put -- before/],
+  ['get -5', 2, /"-5" .* put -- before/],
+  ['put k -h', 0, /nothing was stored/],
+  ['put -h', 0, /^$/],
+])('kv %s exits with %i and advice, without showing a value', async (line, code, advice) => {
+  const result = await kvAt({ url: '' }, line);
+  expect(result).toMatchObject({ code, stderr: expect.stringMatching(advice) });
+  expect(result.stderr).not.toContain('hunter2');
+});
+
+test('--if-version makes put and del conditional, and an empty one is an error', async () => {
+  const { server, machine } = await serve();
+  expect((await kvAt(server, 'put k a --if-version 0 --ttl 1h --json')).stdout).toBe('{"key":"k","version":1}\n');
+  for (const [line, code, stderr] of [
+    ['put k b --if-version 0', 5, /"k" has version 1/],
+    ['put k b --if-version 9 --json', 5, /^\{"error":"CONDITION_FAILED",.*"version":1\}/],
+    ['put other b --if-version 1', 5, /does not exist/],
+    ['put k b --if-version=', 2, /--if-version/],
+    ['del k --if-version=', 2, /--if-version/],
+    ['del k --if-version 0', 2, /from 1/],
+    ['del k --if-version 9', 5, /has version 1/],
+    ['del other --if-version 1', 11, /no key/],
+  ]) {
+    expect(await kvAt(server, line), line).toEqual({ code, stdout: '', stderr: expect.stringMatching(stderr) });
+  }
+  expect(machine.get('k')).toMatchObject({ value: 'a', expiresAtMs: 3_600_000 });
+  const { version } = JSON.parse((await kvAt(server, 'put k b --if-version 1 --json')).stdout);
+  expect((await kvAt(server, `del k --if-version ${version}`)).code).toBe(0);
+  expect(machine.size).toBe(0);
 });

@@ -13,9 +13,9 @@ const LIMIT = { timeout: 60_000, interval: 100 };
 /** Asks a node about the key `colour`, again and again while it starts or has no leader. */
 function ask(node: ShellCommand, init?: RequestInit) {
   return vi.waitFor(async () => {
-    const url = /serves (\S+\/kv)/.exec(node.output)?.[1];
+    const url = /serves (http\S+)/.exec(node.output)?.[1];
     expect(url, node.output).toBeDefined();
-    const answer = await fetch(`${url}/colour`, init);
+    const answer = await fetch(`${url}/kv/colour`, init);
     const text = await answer.text();
     expect([503, 504], text).not.toContain(answer.status);
     return { status: answer.status, text };

@@ -41,7 +41,7 @@ async function behindNginx() {
   const kv = await GraftProcess.start([...line.split(' '), '--serve', '0', '--token-file', tokens], { cwd });
   onTestFinished(() => kv[Symbol.asyncDispose]());
   await kv.logs(/serves http/);
-  const upstream = /serves (\S+)\/kv/.exec(kv.stderr)?.[1] ?? '';
+  const upstream = /serves (http\S+)/.exec(kv.stderr)?.[1] ?? '';
   const gateway = new Subprocess(nginx, ['-p', cwd, '-c', await write('nginx.conf', configOf(port, upstream))]);
   onTestFinished(() => gateway.stop());
   const ask = (method: string, path: string, { body, ...headers }: Record<string, string> = {}) =>
