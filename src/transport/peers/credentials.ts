@@ -155,6 +155,8 @@ export function toPeerWhere(accepts: (name: string) => boolean, wanted: string) 
 interface PresentedCredentials {
   /** The first secret is sent to others, and each of them is accepted. Empty if no secret is used. */
   readonly secrets: readonly string[];
+  /** Those of `secrets` that a token file marks as read-only. */
+  readonly readOnly?: ReadonlySet<string>;
   readonly tls: PresentedTls | undefined;
 }
 
@@ -231,8 +233,8 @@ export class Credentials {
     ]);
     const fingerprint = JSON.stringify([file, cert, key, ca]);
     if (this.#current !== undefined && fingerprint === this.#fingerprint) return false;
-    const { secrets, warnings } = file === undefined ? givenSecret(this.#options) : this.#secretsIn(file);
-    this.#current = { secrets, tls: cert && key && ca && presentedTls({ cert, key, ca }) };
+    const { warnings, ...secrets } = file === undefined ? givenSecret(this.#options) : this.#secretsIn(file);
+    this.#current = { ...secrets, tls: cert && key && ca && presentedTls({ cert, key, ca }) };
     this.#fingerprint = fingerprint;
     for (const text of warnings) warn(new GraftError('INVALID_OPTION', text));
     return true;
@@ -250,7 +252,7 @@ export class Credentials {
       const warning = `the only line of ${name} begins with #, and is accepted as a token, including the #. If it is a comment or a retired token, put a blank after the #`;
       return { secrets: [text.trim()], warnings: [warning] };
     }
-    const found = parseSecrets(file);
+    const found = parseSecrets(file, { hasTokens });
     if (text.trim() !== '') this.#acceptsLoneToken = false;
     if (found.secrets.length > 0) return found;
     // An empty file may be in the middle of a rewrite.
@@ -268,8 +270,14 @@ export class Credentials {
 /** Excludes a ruler such as `#-----`, and `##abc`, which is how the token `#abc` is commented out. */
 const LONE_TOKEN = /^#(?!#).*[a-z\d]/i;
 
-interface Secrets {
-  readonly secrets: readonly string[];
+/**
+ * Begins the line of a token that cannot write. Earlier releases reject a line with a blank, so no existing file changes
+ * its meaning, and no older node takes the token for one with full access. As a suffix, it could be missing from a
+ * half-written file.
+ */
+const READ_ONLY = /^read-only[ \t]+/;
+
+interface Secrets extends Omit<PresentedCredentials, 'tls'> {
   readonly warnings: readonly string[];
 }
 
@@ -282,19 +290,23 @@ function givenSecret({ secret }: CredentialOptions): Secrets {
 }
 
 /** Reads one secret per line. A `#` at the start of a line, or after a blank, begins a comment. */
-function parseSecrets({ name, text }: NamedText): Secrets {
+function parseSecrets({ name, text }: NamedText, { hasTokens }: { readonly hasTokens: boolean }): Secrets {
   const secrets: string[] = [];
+  const readOnly = new Set<string>();
+  const syntax = `A comment begins with #${hasTokens ? ', and a token that cannot write with `read-only `' : ''}`;
   // Keyed by the mistake, so that a long file causes few warnings.
   const warnings = new Map<string, string>();
   for (const [index, line] of text.split('\n').entries()) {
-    const secret = line.replace(/(?:^|\s)#.*/s, '').trim();
+    const entry = line.replace(/(?:^|\s)#.*/s, '').trim();
+    const secret = hasTokens ? entry.replace(READ_ONLY, '') : entry;
     const where = `line ${index + 1} of ${name}`;
-    if (secret !== '' && !isSecret(secret)) throw failed(`${where} is ${BAD_SECRET}. A comment begins with #`);
+    if (secret !== '' && !isSecret(secret)) throw failed(`${where} is ${BAD_SECRET}. ${syntax}`);
+    if (secret !== entry) readOnly.add(secret);
     if (secret !== '') secrets.push(secret);
     const mistake = secretMistake(secret) ?? commentMistake(line);
     if (mistake !== undefined && !warnings.has(mistake)) warnings.set(mistake, `${where} ${mistake}`);
   }
-  return { secrets, warnings: [...warnings.values()] };
+  return { secrets, readOnly, warnings: [...warnings.values()] };
 }
 
 /** Describes a line that can be taken for either a comment or a secret. */
@@ -325,7 +337,7 @@ const POLL_INTERVAL_MS = 1_000;
 const FAILURES_UNTIL_REPORT = 5;
 
 interface CredentialWatchOptions {
-  readonly credentials: Credentials;
+  readonly credentials: Pick<Credentials, 'areInFiles' | 'read'>;
   readonly renewed: () => void;
   /** Called once when the files have been unusable for some seconds, and again only after they have recovered. */
   readonly report: (error: GraftError) => void;

@@ -1,0 +1,74 @@
+import type { SecureContextOptions } from 'node:tls';
+import { causeText } from '../../base/errors.js';
+import { checkTls, readCredentialFile } from '../../transport/credential-files.js';
+import { UsageError } from '../exit.js';
+import type { Flags, FlagValues } from '../flags/flags.js';
+
+/**
+ * Separate from `--tlscert`, `--tlskey` and `--tlsca`: those name a node to its peers or to NATS, and whoever has a
+ * certificate from their CA can use the peer port.
+ */
+export const SERVED_TLS_FLAGS = {
+  'serve-cert': { value: 'FILE', help: 'serve clients over HTTPS with this certificate, PEM; reloaded when it changes' },
+  'serve-key': { value: 'FILE', help: 'private key of --serve-cert, PEM' },
+  'client-ca': { value: 'FILE', help: 'admit only clients with a certificate from this CA, PEM' },
+} as const satisfies Flags;
+
+interface CertificateFiles {
+  readonly cert: string;
+  readonly key: string;
+  readonly ca: string | undefined;
+}
+
+/** The certificate that a node presents to clients, and the CA of theirs. The files may be replaced at any time. */
+export class ServedCertificate {
+  readonly areInFiles = true;
+  readonly #files: CertificateFiles;
+  #pem: SecureContextOptions = {};
+
+  /**
+   * @returns `undefined` if clients are served without TLS.
+   * @throws UsageError, also for an empty flag: an unset variable must not turn off encryption or authentication.
+   */
+  static async fromFlags(flags: FlagValues): Promise<ServedCertificate | undefined> {
+    if (!Object.keys(SERVED_TLS_FLAGS).some((name) => flags.isGiven(name))) return undefined;
+    const certificate = new ServedCertificate({
+      cert: flags.required('serve-cert'),
+      key: flags.required('serve-key'),
+      ca: flags.isGiven('client-ca') ? flags.required('client-ca') : undefined,
+    });
+    await certificate.read().catch((error: unknown) => {
+      throw new UsageError(causeText(error));
+    });
+    return certificate;
+  }
+
+  private constructor(files: CertificateFiles) {
+    this.#files = files;
+  }
+
+  get verifiesClients(): boolean {
+    return this.#files.ca !== undefined;
+  }
+
+  /** The last usable content of the files. */
+  get pem(): SecureContextOptions {
+    return this.#pem;
+  }
+
+  /**
+   * @returns whether the content has changed.
+   * @throws GraftError `DRIVER_FAILED` if a file cannot be read or used.
+   */
+  async read(): Promise<boolean> {
+    const files = this.#files;
+    const cert = await readCredentialFile('--serve-cert', files.cert);
+    const key = await readCredentialFile('--serve-key', files.key);
+    const ca = files.ca === undefined ? undefined : await readCredentialFile('--client-ca', files.ca);
+    const pem = { cert: cert.text, key: key.text, ca: ca?.text };
+    if (JSON.stringify(pem) === JSON.stringify(this.#pem)) return false;
+    checkTls({ cert, key, ...(ca && { ca }) }, {});
+    this.#pem = pem;
+    return true;
+  }
+}
