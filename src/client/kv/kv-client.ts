@@ -2,7 +2,8 @@
 
 // KvClient      checks arguments, and turns each method into requests
 // KvEndpoints   chooses the node, and decides what may be retried
-// KvExchange    one request on `fetch`
+// KvExchange    one request and its response
+// KvTransport   connections, on `fetch` or `node:http`
 // KvWatcher     follows and resumes a change stream
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
@@ -30,6 +31,7 @@ import {
 } from '../../runtime/map-calls.js';
 import { checkWaiting, type Waiting } from '../../runtime/timeouts.js';
 import { HTTP, parseUrl } from '../../transport/peers/addresses.js';
+import type { HttpTlsOptions } from '../../transport/peers/credentials.js';
 import { type KvCall, KvEndpoints } from './kv-endpoints.js';
 import {
   MAX_KEY_BYTES,
@@ -40,6 +42,8 @@ import {
   readKvVersion,
   responseFailure,
 } from './kv-protocol.js';
+import { KV_TLS_GROUP, KvTls } from './kv-tls.js';
+import { KvTransport } from './kv-transport.js';
 import { KvWatcher } from './kv-watcher.js';
 
 /** The options of {@link KvClient}. */
@@ -48,6 +52,12 @@ export interface KvClientOptions {
   readonly endpoints: readonly string[];
   /** A line of the nodes' `--token-file`. */
   readonly token?: string | undefined;
+  /**
+   * For `https:` endpoints. `ca` replaces the system's authorities, and `cert` with `key` is a client certificate. Each is
+   * optional, and is given in PEM or as a file, which may be replaced while the client runs. A node's certificate must
+   * name the host of its endpoint. With this option the client connects directly, and not through `fetch`.
+   */
+  readonly tls?: Omit<HttpTlsOptions, 'names' | 'members'> | undefined;
   /** How long a request may take, including its retries. Default 15 000. */
   readonly timeoutMs?: number | undefined;
 }
@@ -55,7 +65,7 @@ export interface KvClientOptions {
 /** Longer than a node waits for a leader, so that its `NO_LEADER` arrives before a write has to count as unknown. */
 export const KV_TIMEOUT_MS = 15_000;
 
-const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, timeoutMs: milliseconds(1) };
+const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, tls: true, timeoutMs: milliseconds(1) };
 
 /**
  * A client of `graft kv`, with the methods of `ReplicatedMap`. Values are strings, and reads are linearizable.
@@ -75,7 +85,7 @@ export class KvClient implements AsyncDisposable {
 
   /** @throws GraftError `INVALID_OPTION`. */
   constructor(options: KvClientOptions) {
-    checkOptions(options, { call: 'new KvClient', prefix: '', names: OPTIONS });
+    checkOptions(options, { call: 'new KvClient', prefix: '', names: OPTIONS }, [KV_TLS_GROUP]);
     const { endpoints, token, timeoutMs = KV_TIMEOUT_MS } = options;
     if (!Array.isArray(endpoints) || endpoints.length === 0)
       throw new GraftError('INVALID_OPTION', "endpoints is not a list of URLs: give one such as ['http://a:7500']");
@@ -85,8 +95,9 @@ export class KvClient implements AsyncDisposable {
         'INVALID_OPTION',
         'the token is not 16 to 1024 visible ASCII characters: give one line of the token file',
       );
-    const urls = endpoints.map((url, at) => parseUrl(`endpoints[${at}]`, url, HTTP).href.replace(/[/?#]+$/, ''));
-    this.#endpoints = new KvEndpoints(urls, token?.trim(), timeoutMs);
+    const tls = options.tls === undefined ? undefined : new KvTls(options.tls);
+    const urls = endpoints.map((address, at) => parseEndpoint(`endpoints[${at}]`, address, tls));
+    this.#endpoints = new KvEndpoints(urls, new KvTransport(token?.trim(), tls), timeoutMs);
     this.#updates = new KeyUpdates({ clock: systemClock, rng: { next: Math.random }, timeoutMs });
   }
 
@@ -285,6 +296,14 @@ export class KvClient implements AsyncDisposable {
   #write<Result>(call: KvCall<Result>): Promise<Result> {
     return this.#endpoints.call({ ...call, notBefore: this.#watchersStarted });
   }
+}
+
+function parseEndpoint(name: string, address: unknown, tls: KvTls | undefined): string {
+  const lacksScheme = typeof address === 'string' && /^(?:[\w.-]+|\[[\da-f:.]+\]):\d+(?:\/|$)/i.test(address.trim());
+  const url = parseUrl(name, lacksScheme ? `${tls ? HTTP.secure : HTTP.plain}//${address.trim()}` : address, HTTP);
+  if (tls !== undefined && url.protocol !== HTTP.secure)
+    throw invalidOption(name, url.href, 'give an https: address, since tls is given');
+  return url.href.replace(/[/?#]+$/, '');
 }
 
 /** `fetch` removes these from a path, even if they are percent-encoded. They travel in a query or a body instead. */

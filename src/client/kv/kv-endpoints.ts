@@ -11,8 +11,9 @@ import {
   untilAborted,
   type Waiting,
 } from '../../runtime/timeouts.js';
-import { KvExchange, type KvHttpRequest } from './kv-exchange.js';
+import { KvExchange } from './kv-exchange.js';
 import { KvFailure, readKvVersion } from './kv-protocol.js';
+import type { KvHttpRequest, KvTransport } from './kv-transport.js';
 
 /** Each request takes a connection, and a node drops those beyond its limit, which would leave writes in doubt. */
 const MAX_IN_FLIGHT = 64;
@@ -46,14 +47,14 @@ export class KvEndpoints {
   readonly closed: AbortSignal = forManyCalls(this.#closing.signal);
   /** In the order in which they are tried, each with the time of its last success. */
   readonly #endpoints: Map<string, number>;
-  readonly #token: string | undefined;
+  readonly #transport: KvTransport;
   readonly #timeoutMs: number;
   readonly #permits = new Permits(MAX_IN_FLIGHT);
   #pending = 0;
 
-  constructor(endpoints: readonly string[], token: string | undefined, timeoutMs: number) {
+  constructor(endpoints: readonly string[], transport: KvTransport, timeoutMs: number) {
     this.#endpoints = new Map(endpoints.map((endpoint) => [endpoint, -Infinity]));
-    this.#token = token;
+    this.#transport = transport;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -93,6 +94,7 @@ export class KvEndpoints {
 
   close(): void {
     this.#closing.abort(new GraftError('DRIVER_CLOSED', 'the client is closed: create a new one'));
+    this.#transport.close();
   }
 
   async #failOver<Result>(call: KvCall<Result>, stop: AbortSignal, failures: Map<string, KvFailure>): Promise<Result> {
@@ -140,7 +142,7 @@ export class KvEndpoints {
     stop.throwIfAborted();
     const stopListening = onAbort(stop, () => exchange.abort());
     try {
-      await exchange.send(call, this.#token);
+      await exchange.send(call, this.#transport);
       const result = await call.read(exchange);
       this.#endpoints.set(exchange.endpoint, performance.now());
       // `fetch` frees a connection one turn after its response. Before that, the next request would take another one from

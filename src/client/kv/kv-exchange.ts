@@ -1,18 +1,11 @@
 import { type JsonObject, parseJsonObject } from '../../base/json.js';
 import { TimeLimit, untilAborted } from '../../runtime/timeouts.js';
-import { connectionFailure, KvFailure, responseFailure } from './kv-protocol.js';
+import { KvFailure, responseFailure } from './kv-protocol.js';
+import { connectionFailure, type KvHttpRequest, type KvHttpResponse, type KvTransport } from './kv-transport.js';
 
 /** The limit of a body that is read as a whole, and of one line of a stream. */
 const MAX_TEXT_BYTES = 64 * 1_048_576;
 const LINE_FEED = 10;
-
-export interface KvHttpRequest {
-  /** Absent for a read. */
-  readonly method?: 'PUT' | 'PATCH' | 'DELETE' | 'POST';
-  readonly path: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: string | undefined;
-}
 
 /** One request to one node, and its response. Its methods reject with a {@link KvFailure}. */
 export class KvExchange {
@@ -20,8 +13,7 @@ export class KvExchange {
   /** How long the node may be silent. Only waiting counts, so a slow consumer does not make a node look frozen. */
   silenceMs: number;
   readonly #stop = new AbortController();
-  #response: Response | undefined;
-  #reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
+  #response: KvHttpResponse | undefined;
   #unread: Uint8Array | undefined;
 
   constructor(endpoint: string, silenceMs: number) {
@@ -40,21 +32,11 @@ export class KvExchange {
   }
 
   header(name: string): string {
-    return this.#response?.headers.get(name) ?? '';
+    return this.#response?.header(name) ?? '';
   }
 
-  async send({ method, path, headers, body }: KvHttpRequest, token: string | undefined): Promise<void> {
-    this.#response = await this.#wait(
-      fetch(this.endpoint + path, {
-        method: method ?? 'GET',
-        headers: { ...headers, ...(token !== undefined && { authorization: `Bearer ${token}` }) },
-        body: body ?? null,
-        // Following a redirect could repeat a write, or turn it into a GET that succeeds.
-        redirect: 'manual',
-        signal: this.#stop.signal,
-      }),
-    );
-    this.#reader = this.#response.body?.getReader();
+  async send(request: KvHttpRequest, transport: KvTransport): Promise<void> {
+    this.#response = await this.#wait(transport.send(this.endpoint, request, this.#stop.signal));
   }
 
   /** Keeps a byte order mark, which `Response.text()` would drop from a value. */
@@ -89,7 +71,7 @@ export class KvExchange {
   async #readThrough(delimiter: number | undefined): Promise<Buffer> {
     const parts: Uint8Array[] = [];
     for (let length = 0; length <= MAX_TEXT_BYTES; ) {
-      const chunk = this.#unread ?? (this.#reader && (await this.#wait(this.#reader.read())).value);
+      const chunk = this.#unread ?? (this.#response && (await this.#wait(this.#response.read())));
       if (chunk === undefined) return Buffer.concat(parts);
       const end = delimiter === undefined ? 0 : chunk.indexOf(delimiter) + 1;
       this.#unread = end > 0 ? chunk.subarray(end) : undefined;

@@ -1,5 +1,5 @@
 // What the client knows of the HTTP API of `graft kv` (docs/reference/kv.openapi.yaml): its limits, lines and errors.
-import { causeText, type GraftErrorCode, isError } from '../../base/errors.js';
+import type { GraftErrorCode } from '../../base/errors.js';
 import {
   arrayOf,
   INVALID,
@@ -63,6 +63,10 @@ const REJECTIONS: ReadonlyMap<unknown, readonly [FailureKind, GraftErrorCode]> =
 /** Classifies an error response or line. A gateway's page is never quoted, since it may repeat the request's token. */
 export function responseFailure(status: number, { error, message }: JsonObject = {}): KvFailure {
   if (typeof message === 'string') {
+    if (error === 'WRONG_TOKEN' && status === 403) {
+      const problem = 'the token is read-only, so nothing was written: give a token that may write';
+      return new KvFailure('final', 'DRIVER_FAILED', problem, { isDefinite: true });
+    }
     const rejection = REJECTIONS.get(error);
     const text = error === 'WRONG_TOKEN' ? 'the token is missing or wrong: give a line of its token file' : message;
     if (rejection !== undefined) return new KvFailure(...rejection, text, { isDefinite: true });
@@ -76,21 +80,6 @@ export function responseFailure(status: number, { error, message }: JsonObject =
     'DRIVER_FAILED',
     `the response (status ${status}) is not from graft kv: check the address and its gateway`,
   );
-}
-
-/** Classifies an error of `fetch`. A reset proves nothing, even on an idle connection: the node may have read the request. */
-export function connectionFailure(error: unknown): KvFailure {
-  const cause = (isError(error) ? error.cause : undefined) ?? error;
-  // A name with several addresses has an error for each.
-  const causes: readonly unknown[] = isRecord(cause) && Array.isArray(cause['errors']) ? cause['errors'] : [cause];
-  const isDefinite = causes.every(
-    (each) =>
-      isRecord(each) &&
-      (each['syscall'] === 'connect' ||
-        each['syscall'] === 'getaddrinfo' ||
-        each['code'] === 'UND_ERR_CONNECT_TIMEOUT'),
-  );
-  return new KvFailure(isDefinite ? 'unreachable' : 'transient', 'DRIVER_FAILED', causeText(causes[0]), { isDefinite });
 }
 
 const VERSION = numberWhere(Number.isSafeInteger);

@@ -4,6 +4,7 @@ import { inspect } from 'node:util';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { KvClient } from '../../../src/client/index.js';
 import { KvEndpoints } from '../../../src/client/kv/kv-endpoints.js';
+import { KvTransport } from '../../../src/client/kv/kv-transport.js';
 import { KvWatcher } from '../../../src/client/kv/kv-watcher.js';
 import { serve, until } from '../../cli/kv/served-map.js';
 import { clientOf, type Fault, frozen, gateway, rejects, relay } from './gateway.js';
@@ -264,7 +265,7 @@ describe('a watcher', () => {
     const { server, port, apply } = await serve();
     apply(transaction('v'));
     const first = await gateway(port, (response) => response.writeHead(200, NDJSON).write(CURRENT));
-    const endpoints = new KvEndpoints([first.url, server.url], undefined, 60_000);
+    const endpoints = new KvEndpoints([first.url, server.url], new KvTransport(), 60_000);
     const watcher = new KvWatcher(endpoints, { prefix: '', after: 0, silenceMs: 20 });
     expect((await watcher.next()).value).toEqual(batch(1, 'v'));
     await watcher.return();

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
-import { onTestFinished } from 'vitest';
+import { createServer as createTlsServer, type ServerOptions } from 'node:https';
+import { onTestFinished, vi } from 'vitest';
 import { KvClient, type KvClientOptions } from '../../../src/client/index.js';
 
 /** `forward` passes the request to the node, and resolves with its response. */
@@ -16,24 +17,51 @@ export const rejects =
   (response) =>
     response.writeHead(status).end(JSON.stringify({ error, message: 'as told' }));
 
+interface GatewayOptions {
+  readonly tls?: ServerOptions;
+  readonly listen?: number;
+}
+
 /** A proxy in front of the node at `port`. Requests whose line matches `only` meet `fault`. */
-export async function gateway(port: number, fault: Fault, only = /./) {
+export async function gateway(port: number, fault: Fault, only = /./, { tls, listen = 0 }: GatewayOptions = {}) {
   const state = { fault, requests: [] as string[], url: '' };
-  const server = createServer((incoming, response) => {
-    const { method, url: path, headers } = incoming;
-    const line = `${method} ${path}`;
-    state.requests.push(line);
-    const forward = () =>
-      new Promise<IncomingMessage>((resolve) => {
-        const outgoing = request({ host: '127.0.0.1', port, method, path, headers, agent: false }, resolve);
-        incoming.pipe(outgoing.on('error', () => response.destroy()));
-        response.on('close', () => outgoing.destroy());
-      });
-    (only.test(line) ? state.fault : relay)(response, forward);
-  }).listen(0, '127.0.0.1');
+  const server = (tls ? createTlsServer(tls) : createServer())
+    .on('request', (incoming, response) => {
+      const { method, url: path, headers } = incoming;
+      const line = `${method} ${path}`;
+      state.requests.push(line);
+      const forward = () =>
+        new Promise<IncomingMessage>((resolve) => {
+          const outgoing = request({ host: '127.0.0.1', port, method, path, headers, agent: false }, resolve);
+          incoming.pipe(outgoing.on('error', () => response.destroy()));
+          response.on('close', () => outgoing.destroy());
+        });
+      (only.test(line) ? state.fault : relay)(response, forward);
+    })
+    .listen(listen, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => server.close().closeAllConnections());
-  return Object.assign(state, { server, url: `http://127.0.0.1:${server.address().port}` });
+  return Object.assign(state, {
+    server,
+    url: `${tls ? 'https://localhost' : 'http://127.0.0.1'}:${server.address().port}`,
+  });
+}
+
+export const failureOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'no error',
+    ({ code, message }) => `${code} ${message}`,
+  );
+
+/** Returns a function that moves the client's monotonic clock forward. Timers are not affected. */
+export function movableClock(): (ms: number) => void {
+  const now = performance.now.bind(performance);
+  let aheadMs = 0;
+  const spy = vi.spyOn(performance, 'now').mockImplementation(() => now() + aheadMs);
+  onTestFinished(() => spy.mockRestore());
+  return (ms) => {
+    aheadMs += ms;
+  };
 }
 
 export function clientOf(nodes: readonly { url: string }[], options: Partial<KvClientOptions> = {}): KvClient {
