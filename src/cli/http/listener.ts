@@ -1,7 +1,10 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
+import { Server as NetServer } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { Server as TlsServer } from 'node:tls';
 import { causeText } from '../../base/errors.js';
-import { pause, TimeLimit } from '../../runtime/timeouts.js';
+import { systemClock } from '../../runtime/clock.js';
+import { nextTurn, pause, TimeLimit } from '../../runtime/timeouts.js';
 import { answerJson } from '../../transport/http/server.js';
 import { UsageError } from '../exit.js';
 import type { ListenAddress } from '../flags/flags.js';
@@ -10,9 +13,16 @@ const SERVER_OPTIONS = { maxHeaderSize: 8_192, headersTimeout: 5_000, connection
 
 /** How long a client has to read an error before its connection is reset, which may discard the error. */
 const LINGER_MS = 1_000;
+/** A draining server waits for a gap of this length between new connections, and then between requests. */
+const QUIET_MS = 100;
+const DRAIN_POLL_MS = 10;
+/** Node's default length of the accept queue. */
+const MIN_BACKLOG = 511;
+
+type RawError = readonly [status: number, error: string, message: string];
 
 /** The responses to requests that Node's parser rejects, by the code of its error. */
-const PARSER_ERRORS: Readonly<Record<string, readonly [status: number, error: string, message: string]>> = {
+const PARSER_ERRORS: Readonly<Record<string, RawError>> = {
   HPE_HEADER_OVERFLOW: [
     431,
     'HEADERS_TOO_LARGE',
@@ -26,6 +36,15 @@ const MALFORMED = [
   'BAD_REQUEST',
   'the request is not valid HTTP/1.1: use http://, and percent-encode blanks in the URL',
 ] as const;
+/**
+ * The last bytes on an idle connection. A client whose request crosses them reads them as its response, and so knows that
+ * nothing was applied. HTTP clients expect the status 408 there (RFC 9110, 15.5.9); Go logs any other.
+ */
+const SHUTTING_DOWN = [
+  408,
+  'SLOW_BODY',
+  'this node shut down before it received the request: use another one',
+] as const;
 
 interface ListenerLimits {
   readonly maxConnections: number;
@@ -35,6 +54,8 @@ interface ListenerLimits {
   readonly requestTimeoutMs?: number;
   /** How long a connection may be idle. By default 5 s between requests, and without a limit during one. */
   readonly idleTimeoutMs?: number;
+  /** Called for each connection beyond `maxConnections` that is refused. */
+  readonly onFull?: (reason: string) => void;
 }
 
 type RequestListener = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;
@@ -49,15 +70,30 @@ export class HttpListener {
   /** The connections that count toward `maxConnections`. */
   readonly #admitted = new Set<Duplex>();
   readonly #lastResponses = new WeakMap<Duplex, ServerResponse>();
+  /** All TCP connections, including those in a TLS handshake. */
+  readonly #accepted = new Set<Duplex>();
+  /** The sockets that carry HTTP. With TLS, these wrap the accepted ones. */
+  readonly #connections = new Set<Duplex>();
+  #acceptedAtMs = Number.NEGATIVE_INFINITY;
+  #requestedAtMs = Number.NEGATIVE_INFINITY;
+  #recentAccepts = 0;
 
   constructor(
-    { maxConnections, spareConnections = 0, requestTimeoutMs = 10_000, idleTimeoutMs }: ListenerLimits,
+    { maxConnections, spareConnections = 0, requestTimeoutMs = 10_000, idleTimeoutMs, onFull }: ListenerLimits,
     handle: RequestListener,
   ) {
     this.#maxConnections = maxConnections;
+    const full = `${maxConnections} connections are open, which is the maximum`;
     this.#server = createServer({ ...SERVER_OPTIONS, requestTimeout: requestTimeoutMs }, async (request, response) => {
+      // The client has been told that this request is not carried out.
+      if (request.socket.writableEnded) return void request.resume();
+      this.#requestedAtMs = performance.now();
+      if (!this.#server.listening) response.shouldKeepAlive = false;
       this.#lastResponses.set(request.socket, response);
-      if (!this.#admit(request.socket)) return rejectSurplus(response, maxConnections);
+      if (!this.#admit(request.socket)) {
+        onFull?.(full);
+        return rejectSurplus(request, response, full);
+      }
       try {
         useOriginForm(request);
         await handle(request, response);
@@ -66,7 +102,12 @@ export class HttpListener {
         else response.writeHead(500, { 'content-type': 'text/plain' }).end(`internal error: ${causeText(error)}\n`);
       }
     });
-    this.#server.on('connection', (socket) => this.#admit(socket));
+    this.#server.on('connection', (socket) => this.#onAccepted(socket));
+    this.#server.on(this.#server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Duplex) => {
+      keepWhileOpen(this.#connections, socket);
+      this.#admit(socket);
+    });
+    this.#server.on('drop', () => onFull?.(full));
     this.#server.on('clientError', (error, socket) => this.#rejectUnparsed(error, socket));
     this.#server.maxConnections = maxConnections + spareConnections;
     if (idleTimeoutMs === undefined) return;
@@ -81,14 +122,17 @@ export class HttpListener {
   async listen({ host, port }: ListenAddress, flag: string): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       // The listener stays attached and swallows later errors: the client sees that its request failed.
-      this.#server.on('error', reject).listen({ host, port }, resolve);
+      this.#server
+        .on('error', reject)
+        .listen({ host, port, backlog: Math.max(MIN_BACKLOG, this.#maxConnections) }, resolve);
     }).catch((cause: Error) => {
       throw new UsageError(`--${flag} ${host}:${port} cannot be used: ${cause.message}`);
     });
   }
 
-  get isListening(): boolean {
-    return this.#server.listening;
+  /** Whether a connection was accepted in this turn of the event loop or the previous one, so that more may be queued. */
+  get isAccepting(): boolean {
+    return this.#recentAccepts > 0;
   }
 
   /** `http://HOST:PORT`; empty unless it is listening. */
@@ -98,21 +142,65 @@ export class HttpListener {
     return `http://${bound.family === 'IPv6' ? `[${bound.address}]` : bound.address}:${bound.port}`;
   }
 
-  /** Stops listening, gives requests in flight `graceMs` to finish, and closes all connections. Idempotent. */
+  /**
+   * Stops listening and ends the connections without leaving a request in doubt. A connection that is simply closed may
+   * have a request on its way, and the client cannot tell whether that was carried out.
+   * @param graceMs how long the last requests have to finish. The steps before take at most 3/4 of that again.
+   * @param endStreams called once clients can no longer reconnect.
+   */
+  async drain(graceMs: number, endStreams: () => void): Promise<void> {
+    // The kernel resets the connections that are in the accept queue when the port closes.
+    await pollUntil(() => performance.now() - this.#acceptedAtMs >= QUIET_MS, graceMs / 4);
+    // The HTTP server's own `close` would also destroy the idle connections.
+    NetServer.prototype.close.call(this.#server);
+    for (const socket of this.#connections) {
+      const last = this.#lastResponses.get(socket);
+      if (last?.headersSent === false) last.shouldKeepAlive = false;
+    }
+    endStreams();
+    // Each response now closes its connection, so busy clients leave without any error.
+    await pollUntil(
+      () => this.#accepted.size === 0 || performance.now() - this.#requestedAtMs >= QUIET_MS,
+      graceMs / 2,
+    );
+    await pollUntil(() => this.#endIdleConnections(), graceMs);
+  }
+
+  /** Stops listening, gives clients `graceMs` to disconnect, and closes all connections. Idempotent. */
   async close(graceMs = 0): Promise<void> {
-    const drained = new AbortController();
-    const closed = new Promise((resolve) => this.#server.close(resolve)).then(() => drained.abort());
-    if (graceMs > 0) await pause(graceMs, drained.signal);
-    this.#server.closeAllConnections();
+    if (graceMs > 0) await pollUntil(() => this.#endIdleConnections() && this.#accepted.size === 0, graceMs);
+    const closed = new Promise((resolve) => this.#server.close(resolve));
+    for (const socket of [...this.#connections, ...this.#accepted]) socket.destroy();
     await closed;
+  }
+
+  /** Returns whether all connections have been ended. It stops early, since thousands would hold up the heartbeats. */
+  #endIdleConnections(): boolean {
+    const endMs = performance.now() + DRAIN_POLL_MS;
+    let isDone = true;
+    for (const socket of this.#connections) {
+      if (!socket.writable) continue;
+      if (this.#lastResponses.get(socket)?.writableFinished === false) isDone = false;
+      else {
+        endWithError(socket, SHUTTING_DOWN);
+        if (performance.now() > endMs) return false;
+      }
+    }
+    return isDone;
+  }
+
+  #onAccepted(socket: Duplex): void {
+    keepWhileOpen(this.#accepted, socket);
+    this.#acceptedAtMs = performance.now();
+    this.#recentAccepts += 1;
+    setImmediate(() => setImmediate(() => this.#recentAccepts--));
   }
 
   /** Counts `socket` if there is room, and returns whether it is counted. */
   #admit(socket: Duplex): boolean {
     if (this.#admitted.has(socket)) return true;
     if (this.#admitted.size >= this.#maxConnections || socket.destroyed) return false;
-    this.#admitted.add(socket);
-    socket.once('close', () => this.#admitted.delete(socket));
+    keepWhileOpen(this.#admitted, socket);
     return true;
   }
 
@@ -128,21 +216,38 @@ export class HttpListener {
       socket.destroy();
       return;
     }
-    const [status, error, message] = PARSER_ERRORS[code] ?? MALFORMED;
-    const body = `${JSON.stringify({ error, message })}\n`;
-    const headers = `content-type: application/json\r\ncontent-length: ${body.length}\r\nconnection: close`;
-    socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n${body}`);
-    const linger = new TimeLimit(LINGER_MS, () => socket.destroy());
-    socket.once('close', () => linger.end());
+    endWithError(socket, PARSER_ERRORS[code] ?? MALFORMED);
     // After a timeout the parser still works, so the rejected request could complete and be carried out.
     if (!code.startsWith('HPE_')) socket.destroy();
   }
 }
 
-function rejectSurplus(response: ServerResponse, maxConnections: number): void {
+function keepWhileOpen(sockets: Set<Duplex>, socket: Duplex): void {
+  sockets.add(socket.on('close', () => sockets.delete(socket)));
+}
+
+/** Waits for `isDone`, but at most `timeoutMs`. Input that has arrived is handled before each check. */
+async function pollUntil(isDone: () => boolean, timeoutMs: number): Promise<void> {
+  const endMs = performance.now() + timeoutMs;
+  for (;;) {
+    await nextTurn(systemClock);
+    if (isDone() || performance.now() >= endMs) return;
+    await pause(Math.min(DRAIN_POLL_MS, timeoutMs));
+  }
+}
+
+function endWithError(socket: Duplex, [status, error, message]: RawError): void {
+  const body = `${JSON.stringify({ error, message })}\n`;
+  const headers = `content-type: application/json\r\ncontent-length: ${body.length}\r\nconnection: close`;
+  socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n${body}`);
+  const linger = new TimeLimit(LINGER_MS, () => socket.destroy());
+  socket.once('close', () => linger.end());
+}
+
+/** Responds after the body. Closing a connection with unread bytes resets it, which may discard the response. */
+function rejectSurplus(request: IncomingMessage, response: ServerResponse, message: string): void {
   response.shouldKeepAlive = false;
-  const message = `${maxConnections} connections are open, which is the maximum`;
-  answerJson(response.setHeader('retry-after', 1), { error: 'BUSY', message }, 429);
+  request.resume().once('end', () => answerJson(response.setHeader('retry-after', 1), { error: 'BUSY', message }, 429));
 }
 
 /** Rewrites the target `http://host/path`, as clients send it to a proxy. Its host overrides the `Host` header. */

@@ -104,6 +104,7 @@ export const kvCommand: Command = {
 //   KvServer    accepts connections. KvAccess authenticates a request, and readKvRequest parses it
 //   KvRoutes    answers from the MapStore, as ReplicatedMap does
 //   KvStreams   answers listings and watchers, each through a LineWriter
+//   Turns       gives each kind of client work a slice of each turn of the event loop; kvLimits bounds the rest
 
 /** Runs until the process is asked to exit or the replica fails. */
 async function serveKv(call: CommandCall): Promise<number> {
@@ -147,7 +148,7 @@ async function serveKv(call: CommandCall): Promise<number> {
   started = replica;
   if (health?.prometheus) new NodeMetrics(health.prometheus).watchMap({ replica, usage: () => store.usage });
   limitHeapGrowth(store.machine);
-  server.serve(store);
+  server.serve(store, (text) => logger.warn(`graft kv ${replica.id}: ${text}`));
   logger.info(`graft kv ${replica.id}: serves ${server.url}/kv`);
   logSizeLimit(store, logger);
   const { counts, awaitsCluster } = replica.election.status().replica ?? {};
@@ -160,9 +161,13 @@ async function serveKv(call: CommandCall): Promise<number> {
   }
   const ended = AbortSignal.any([signal, closed.signal]);
   while (!ended.aborted) await pause(Number.POSITIVE_INFINITY, ended);
-  // Close the server before the replica, so that writes in flight get their responses.
+  // Writes in flight need the replica. Closing it rejects those that are still waiting for a leader, and their connections
+  // stay open until then, so that the clients learn that nothing was applied.
+  await server.drain();
+  const exitCode = signal.aborted ? EXIT.done : exitCodeOf(lastError);
+  await replica.close();
   await server.close();
-  if (!isRemoved) return signal.aborted ? EXIT.done : exitCodeOf(lastError);
+  if (!isRemoved) return exitCode;
   if (options.rejoin) {
     logger.info(`graft kv ${replica.id}: was removed. It idles until it is stopped, since a restart would rejoin`);
     while (!signal.aborted) await pause(Number.POSITIVE_INFINITY, signal);

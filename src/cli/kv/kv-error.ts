@@ -58,6 +58,10 @@ export function badRequest(message: string): KvError {
   return new KvError('BAD_REQUEST', message);
 }
 
+export function nodeBusy(reason: string): KvError {
+  return new KvError('BUSY', `${reason}: try again, or use another node`, { headers: { 'retry-after': '1' } });
+}
+
 function isCode(code: string): code is Code {
   return Object.hasOwn(KV_STATUS, code);
 }

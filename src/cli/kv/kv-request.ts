@@ -3,7 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import { describe } from '../../base/names.js';
 import { MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES } from '../../client/kv/kv-protocol.js';
 import { MAP_LIMITS, type TransactionCommand } from '../../replica/map/commands.js';
-import { type BodyLimits, readBody } from '../../transport/http/server.js';
+import { readBody } from '../../transport/http/server.js';
+import type { BodyBuffer } from './client-bytes.js';
 import { badRequest, KvError } from './kv-error.js';
 import { type Preconditions, parseEtags } from './kv-preconditions.js';
 import { checkKeyLength, parseTransactionBody, parseTtl } from './kv-transaction.js';
@@ -48,17 +49,22 @@ export interface KvTransactionRequest {
 
 export type KvRequest = KvGetRequest | KvChangeRequest | KvTransactionRequest | KvStreamRequest;
 
+interface BodyOptions {
+  readonly buffer: BodyBuffer;
+  readonly timeoutMs: number;
+}
+
 /**
  * Parses a request, including its body.
  * @throws KvError if it is invalid.
  */
-export async function readKvRequest(request: IncomingMessage, bodyTimeoutMs: number): Promise<KvRequest> {
+export async function readKvRequest(request: IncomingMessage, options: BodyOptions): Promise<KvRequest> {
   // Not parsed as a URL, which would normalise the key `a/../b` to `b`.
   const { url = '' } = request;
   const path = url.includes('?') ? url.slice(0, url.indexOf('?')) : url;
   const search = url.slice(path.length);
   if (path === '/kv' || path === '/changes') return readStreamRequest(request, path, search);
-  if (path === '/txn') return await readTransactionRequest(request, search, bodyTimeoutMs);
+  if (path === '/txn') return await readTransactionRequest(request, search, options);
   if (!path.startsWith('/kv/')) {
     throw new KvError('NO_SUCH_ROUTE', `there is no ${describe(path)}: see /kv/KEY, /kv, /txn and /changes`);
   }
@@ -71,10 +77,7 @@ export async function readKvRequest(request: IncomingMessage, bodyTimeoutMs: num
   const ttlMs = ttl === undefined && method !== 'PATCH' ? undefined : parseTtl(ttl);
   // The client would take its body for stored.
   if (method === 'PATCH' && hasBody(request)) throw badRequest('PATCH only renews a key: send no body, or use PUT');
-  const value =
-    method === 'PUT'
-      ? await readText(request, 'value', { maxBytes: MAX_VALUE_BYTES, timeoutMs: bodyTimeoutMs })
-      : undefined;
+  const value = method === 'PUT' ? await readText(request, 'value', options) : undefined;
   return { kind: 'change', key, value, ttlMs, preconditions };
 }
 
@@ -103,13 +106,13 @@ function readStreamRequest(request: IncomingMessage, path: string, search: strin
 async function readTransactionRequest(
   request: IncomingMessage,
   search: string,
-  timeoutMs: number,
+  options: BodyOptions,
 ): Promise<KvTransactionRequest> {
   checkMethod(request, ['POST']);
   readQuery(search, []);
   const { match, noneMatch } = readPreconditions(request);
   if ((match ?? noneMatch) !== undefined) throw badRequest('a transaction has no ETag: give conditions in the body');
-  const body = await readText(request, 'transaction', { maxBytes: MAX_TRANSACTION_BYTES, timeoutMs });
+  const body = await readText(request, 'transaction', options);
   // Editors on Windows begin a file with a byte order mark, which a JSON parser may ignore (RFC 8259, 8.1).
   return { kind: 'transaction', command: parseTransactionBody(body.replace(/^\uFEFF/, '')) };
 }
@@ -198,19 +201,25 @@ function readPreconditions(request: IncomingMessage): Preconditions {
   return { match, noneMatch };
 }
 
-async function readText(request: IncomingMessage, what: 'value' | 'transaction', limits: BodyLimits): Promise<string> {
+async function readText(
+  request: IncomingMessage,
+  what: 'value' | 'transaction',
+  { buffer, timeoutMs }: BodyOptions,
+): Promise<string> {
   // The part would replace the whole value (RFC 9110, 14.5).
   if (request.headers['content-range'] !== undefined)
     throw badRequest(`Content-Range is not supported: send the whole ${what}`);
-  const body = await readBody(request, limits);
+  const maxBytes = what === 'value' ? MAX_VALUE_BYTES : MAX_TRANSACTION_BYTES;
+  const body = await readBody(request, { maxBytes, timeoutMs, onPart: (part) => buffer.add(part) });
   if ('bytes' in body) {
-    if (isUtf8(body.bytes)) return body.bytes.toString('utf8');
-    throw badRequest(explainInvalidText(request, what, body.bytes));
+    const bytes = buffer.take();
+    if (isUtf8(bytes)) return bytes.toString('utf8');
+    throw badRequest(explainInvalidText(request, what, bytes));
   }
   if (body.rejection === 'bodyTooLarge') {
-    throw new KvError('COMMAND_TOO_LARGE', `a ${what} may have at most ${limits.maxBytes} bytes`);
+    throw new KvError('COMMAND_TOO_LARGE', `a ${what} may have at most ${maxBytes} bytes`);
   }
-  throw new KvError('SLOW_BODY', `the ${what} was not received completely within ${limits.timeoutMs} ms`);
+  throw new KvError('SLOW_BODY', `the ${what} was not received completely within ${timeoutMs} ms`);
 }
 
 /** `Content-Encoding` alone rejects nothing: some clients put a charset there, and release 03c27d7 stored their text. */

@@ -1,25 +1,30 @@
 import type { ServerResponse } from 'node:http';
 import { describe } from '../../base/names.js';
 import type { KeyCommand, MapResult, TransactionCommand } from '../../replica/map/commands.js';
+import type { MapEntry } from '../../replica/map/map-state.js';
 import type { MapStore } from '../../replica/map/map-store.js';
 import { answerJson } from '../../transport/http/server.js';
-import { KvError } from './kv-error.js';
+import { KvError, nodeBusy } from './kv-error.js';
 import { answerIfUnmodified, asOneCondition, conditionFailed, failedPrecondition } from './kv-preconditions.js';
 import type { KvChangeRequest, KvGetRequest, KvRequest, KvStreamRequest } from './kv-request.js';
 import { answerChanged, answerValue, setCommonHeaders, setKeyHeaders } from './kv-response.js';
-import { type KvStreamLimits, KvStreams } from './kv-streams.js';
+import { type KvCapacity, KvStreams } from './kv-streams.js';
 
 /** How often a write with a list of ETags is proposed, while other writes keep changing its key. */
 const MAX_ATTEMPTS = 8;
+/** Such a value is served whatever slow readers hold, so that they cannot keep others from their locks and flags. */
+const SHORT_VALUE_LENGTH = 4_096;
 
 /** Answers the requests of `graft kv` from a replica of the map. */
 export class KvRoutes {
   readonly #store: MapStore<string>;
+  readonly #capacity: KvCapacity;
   readonly #streams: KvStreams;
 
-  constructor(store: MapStore<string>, limits: KvStreamLimits) {
+  constructor(store: MapStore<string>, capacity: KvCapacity) {
+    this.#capacity = capacity;
     this.#store = store;
-    this.#streams = new KvStreams(store, limits);
+    this.#streams = new KvStreams(store, capacity);
   }
 
   /**
@@ -43,9 +48,23 @@ export class KvRoutes {
     if (isStale) await this.#checkLocalState(response, signal);
     const found = isStale ? this.#store.machine.get(key) : await this.#store.get(key, { signal });
     if (found === undefined) throw noSuchKey(key);
-    if (failedPrecondition(preconditions, found.version) === undefined) return answerValue(response, found);
+    if (failedPrecondition(preconditions, found.version) === undefined)
+      return this.#respond(() => this.#sendValue(response, found));
     setKeyHeaders(setCommonHeaders(response), found);
-    answerIfUnmodified(preconditions, found.version, response);
+    await this.#respond(() => answerIfUnmodified(preconditions, found.version, response));
+  }
+
+  #sendValue(response: ServerResponse, entry: MapEntry<unknown>): void {
+    const { unsent } = this.#capacity;
+    const isShort = typeof entry.value === 'string' && entry.value.length <= SHORT_VALUE_LENGTH;
+    if (!isShort && unsent.untilRoom !== undefined) throw nodeBusy('too many responses are waiting for slow readers');
+    answerValue(response, entry);
+    if (!isShort) unsent.count(response);
+  }
+
+  /** One commit or read index can complete thousands of requests at once. */
+  #respond(send: () => void): void | Promise<void> {
+    return this.#capacity.turns.responses.run(send);
   }
 
   async #stream(request: KvStreamRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
@@ -78,7 +97,8 @@ export class KvRoutes {
       ? this.#writeIfMet(request, signal)
       : this.#store.write(commandFor(request, simple.only), { signal }));
     const version = versionAfter(result);
-    if (result.outcome === 'changed') return answerChanged(response, { key, version, expiresAtMs: result.expiresAtMs });
+    if (result.outcome === 'changed')
+      return this.#respond(() => answerChanged(response, { key, version, expiresAtMs: result.expiresAtMs }));
     setKeyHeaders(response, { version });
     throw result.outcome === 'noSuchKey' ? noSuchKey(key) : conditionFailed(version);
   }
@@ -100,7 +120,7 @@ export class KvRoutes {
 
   async #transact(command: TransactionCommand<string>, response: ServerResponse, signal: AbortSignal): Promise<void> {
     const { outcome, version, conflicts } = await this.#store.write(command, { signal });
-    if (outcome !== 'conditionFailed') return answerJson(response, { version });
+    if (outcome !== 'conditionFailed') return this.#respond(() => answerJson(response, { version }));
     throw new KvError('CONDITION_FAILED', 'these keys have other versions', { fields: { conflicts } });
   }
 }

@@ -9,52 +9,49 @@ import { Credentials, CredentialWatch } from '../../transport/peers/credentials.
 import { UsageError } from '../exit.js';
 import type { ListenAddress } from '../flags/flags.js';
 import { HttpListener } from '../http/listener.js';
+import { BodyBuffer, UnsentBytes } from './client-bytes.js';
 import { KV_STATUS, KvError } from './kv-error.js';
-import { readKvRequest } from './kv-request.js';
+import { type KvLimits, kvLimits } from './kv-limits.js';
+import { type KvRequest, readKvRequest } from './kv-request.js';
 import { setCommonHeaders } from './kv-response.js';
 import { KvRoutes } from './kv-routes.js';
+import type { KvCapacity } from './kv-streams.js';
 import { mayHaveLoneToken, writeMarker } from './token-comments.js';
+import { Turns } from './turns.js';
 
-/** Limits on the resources that clients can hold. */
-export const KV_LIMITS = {
-  /** Each connection has one request at a time, so this bounds the bodies in memory too. */
-  maxConnections: 512,
-  /** Further connections, which get `BUSY` and are closed. */
-  spareConnections: 128,
-  /** Together they leave half of the connections to other requests. */
-  maxListings: 128,
-  maxWatchers: 128,
-  bodyTimeoutMs: 5_000,
-  confirmEveryMs: 5_000,
-  /** An idle connection is closed after this time, which is longer than a request waits for a leader. */
-  stalledMs: 30_000,
-  /** How long requests in flight have to finish when the server closes. */
-  closingMs: 2_000,
-};
+const WARN_EVERY_MS = 60_000;
 
 /** The HTTP server for the clients of `graft kv`. */
 export class KvServer implements AsyncDisposable {
   readonly #listener: HttpListener;
   readonly #access: KvAccess;
-  readonly #limits: typeof KV_LIMITS;
+  readonly #capacity: KvCapacity;
+  readonly #bodyBudget: { freeBytes: number };
   readonly #disconnects = new WeakMap<Socket, AbortSignal>();
   #routes: KvRoutes | undefined;
+  #warn: ((text: string) => void) | undefined;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
+  #drained: Promise<void> | undefined;
 
   /**
    * Starts listening. Requests are rejected until {@link serve} is called.
    * @throws UsageError if the address cannot be used.
    */
-  static async start(address: ListenAddress, access: KvAccess, limits = KV_LIMITS): Promise<KvServer> {
+  static async start(address: ListenAddress, access: KvAccess, limits = kvLimits()): Promise<KvServer> {
     const server = new KvServer(access, limits);
     await server.#listener.listen(address, 'serve');
     return server;
   }
 
-  private constructor(access: KvAccess, limits: typeof KV_LIMITS) {
+  private constructor(access: KvAccess, limits: KvLimits) {
     this.#access = access;
-    this.#limits = limits;
+    const slice = (): Turns => new Turns(() => this.#listener.isAccepting);
+    const turns = { requests: slice(), responses: slice(), listings: slice(), changes: slice() };
+    const onFull = (reason: string): void => this.#warnOfRefusal(reason);
+    this.#capacity = { limits, turns, unsent: new UnsentBytes(limits), onFull };
+    this.#bodyBudget = { freeBytes: limits.maxBodyBytes };
     this.#listener = new HttpListener(
-      { ...limits, idleTimeoutMs: limits.stalledMs, requestTimeoutMs: 15_000 },
+      { ...limits, idleTimeoutMs: limits.stalledMs, requestTimeoutMs: 15_000, onFull },
       (request, response) =>
         this.#answer(request, response).catch((error) => sendError(request, response, KvError.of(error))),
     );
@@ -64,15 +61,23 @@ export class KvServer implements AsyncDisposable {
     return this.#listener.origin;
   }
 
-  serve(store: MapStore<string>): void {
-    this.#routes = new KvRoutes(store, this.#limits);
+  /** @param warn called at most once a minute while clients are refused for lack of connections. */
+  serve(store: MapStore<string>, warn?: (text: string) => void): void {
+    this.#routes = new KvRoutes(store, this.#capacity);
+    this.#warn = warn;
   }
 
-  /** Stops accepting requests, ends the streams, and waits briefly for requests in flight. Idempotent. */
+  /** Sends the clients to other nodes, and waits briefly for requests in flight. Idempotent. */
+  drain(): Promise<void> {
+    this.#drained ??= this.#listener.drain(this.#capacity.limits.closingMs, () => this.#routes?.close());
+    return this.#drained;
+  }
+
+  /** Drains, and closes the remaining connections. Idempotent. */
   async close(): Promise<void> {
-    this.#routes?.close();
+    await this.drain();
     this.#routes = undefined;
-    await this.#listener.close(this.#limits.closingMs);
+    await this.#listener.close(this.#capacity.limits.closingMs / 4);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -80,20 +85,36 @@ export class KvServer implements AsyncDisposable {
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { socket } = request;
-    response.on('close', () => {
-      if (!this.#listener.isListening) socket.end();
-    });
     this.#access.check(request);
     // A pipelined response has no socket while an earlier one on its connection is still open.
     if (response.socket === null) throw new KvError('BUSY', 'a connection takes one request at a time');
-    const parsed = await readKvRequest(request, this.#limits.bodyTimeoutMs);
-    // Discard an unneeded body. Left unread, it would hide that the reader of a stream has disconnected.
-    request.resume();
+    const { limits, turns } = this.#capacity;
+    const buffer = new BodyBuffer(this.#bodyBudget);
+    try {
+      const parsed = await readKvRequest(request, { buffer, timeoutMs: limits.bodyTimeoutMs });
+      // Discard an unneeded body. Left unread, it would hide that the reader of a stream has disconnected.
+      request.resume();
+      await turns.requests.run(() => {
+        buffer.release();
+        return this.#route(parsed, request.socket, response);
+      });
+    } catch (error) {
+      buffer.release();
+      await turns.responses.run(() => sendError(request, response, KvError.of(error)));
+    }
+  }
+
+  #route(parsed: KvRequest, socket: Socket, response: ServerResponse): Promise<void> {
     if (this.#routes === undefined)
       throw new KvError('NODE_CLOSED', 'this node is starting or shutting down: use another one');
     const isStream = parsed.kind === 'list' || parsed.kind === 'changes';
-    await this.#routes.answer(parsed, response, isStream ? abortsOnClose(response) : this.#disconnectOf(socket));
+    return this.#routes.answer(parsed, response, isStream ? abortsOnClose(response) : this.#disconnectOf(socket));
+  }
+
+  #warnOfRefusal(reason: string): void {
+    if (performance.now() - this.#warnedAtMs < WARN_EVERY_MS) return;
+    this.#warnedAtMs = performance.now();
+    this.#warn?.(`refuses clients, because ${reason}: raise ulimit -n or the heap and memory, or add nodes`);
   }
 
   /** The requests of a connection share a signal. Creating and aborting one for each would cost more than the request. */

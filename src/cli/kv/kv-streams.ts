@@ -1,14 +1,20 @@
 // The answers of `graft kv` that have many lines: listings, and the change streams of watchers. No reader has a buffer or a
 // copy of its own. It pulls lines from an immutable view of the map, and then from the history that all readers share.
 import type { ServerResponse } from 'node:http';
-import type { ChangeCursor, VersionedChange } from '../../replica/map/change-history.js';
+import type { VersionedChange } from '../../replica/map/change-history.js';
 import { type MapView, RetentionMeter } from '../../replica/map/map-state.js';
 import type { MapStore } from '../../replica/map/map-store.js';
+import { Permits } from '../../runtime/concurrency.js';
 import { pause } from '../../runtime/timeouts.js';
-import { KvError } from './kv-error.js';
+import type { UnsentBytes } from './client-bytes.js';
+import { Confirmations } from './confirmations.js';
+import { type IdleWatcher, IdleWatchers } from './idle-watchers.js';
+import { KvError, nodeBusy } from './kv-error.js';
+import type { KvLimits } from './kv-limits.js';
 import { answerIfUnmodified } from './kv-preconditions.js';
 import type { KvStreamRequest } from './kv-request.js';
-import { LineWriter, lineOf, Turns } from './line-writer.js';
+import { LineWriter, lineOf } from './line-writer.js';
+import type { Turns } from './turns.js';
 
 /** nginx buffers a response unless it has the second header, and would hold changes back. */
 const STREAM_HEADERS = { 'content-type': 'application/x-ndjson', 'x-accel-buffering': 'no' } as const;
@@ -20,33 +26,44 @@ const MAX_SUMMARY_CHANGES = 10_000;
 /** Half of what the head of a request may have, and more than any key that was written over HTTP needs. */
 const MAX_AFTER_LENGTH = 4_096;
 
-export interface KvStreamLimits {
-  readonly maxListings: number;
-  readonly maxWatchers: number;
-  /** How often a change stream confirms that it is up to date. */
-  readonly confirmEveryMs: number;
+/** What the clients of a node share. */
+export interface KvCapacity {
+  readonly limits: KvLimits;
+  /** Each kind of work has its own time slice, so that none can crowd out another. */
+  readonly turns: Readonly<Record<'requests' | 'responses' | 'listings' | 'changes', Turns>>;
+  readonly unsent: UnsentBytes;
+  /** Called when a client is refused for a limit that the operator can raise. */
+  readonly onFull: (reason: string) => void;
 }
 
-/** The streams of one kind. Each kind has its own limit and its own turns, so that watchers cannot crowd out a listing. */
-interface StreamGroup {
-  readonly name: string;
-  readonly max: number;
-  readonly open: Set<KvStream>;
-  readonly turns: Turns;
+/** What the streams of a node share. */
+interface SharedParts {
+  readonly store: MapStore<string>;
+  readonly turns: KvCapacity['turns'];
+  readonly idle: IdleWatchers;
+  readonly confirmations: Confirmations;
+  /** The streams that hold a view of the map. */
+  readonly listing: Set<KvStream>;
+  /** A view costs memory, and time in every write, so watchers queue for the listing with which they begin. */
+  readonly watcherViews: Permits;
 }
 
 /** Admits listings and watchers, and answers them. */
 export class KvStreams {
-  readonly #store: MapStore<string>;
-  readonly #confirmEveryMs: number;
-  readonly #groups: Readonly<Record<KvStreamRequest['kind'], StreamGroup>>;
+  readonly #capacity: KvCapacity;
+  readonly #shared: SharedParts;
+  readonly #open = { list: new Set<KvStream>(), changes: new Set<KvStream>() };
+  #closed: KvError | undefined;
 
-  constructor(store: MapStore<string>, { maxListings, maxWatchers, confirmEveryMs }: KvStreamLimits) {
-    this.#store = store;
-    this.#confirmEveryMs = confirmEveryMs;
-    this.#groups = {
-      list: { name: 'listings', max: maxListings, open: new Set(), turns: new Turns() },
-      changes: { name: 'change streams', max: maxWatchers, open: new Set(), turns: new Turns() },
+  constructor(store: MapStore<string>, capacity: KvCapacity) {
+    this.#capacity = capacity;
+    this.#shared = {
+      store,
+      turns: capacity.turns,
+      idle: new IdleWatchers(store.machine.history),
+      confirmations: new Confirmations(store, capacity.limits.confirmEveryMs),
+      listing: new Set(),
+      watcherViews: new Permits(capacity.limits.maxListings),
     };
   }
 
@@ -55,49 +72,59 @@ export class KvStreams {
    * @throws KvError, or an error of the replica.
    */
   async answer(request: KvStreamRequest, response: ServerResponse, closed: AbortSignal): Promise<void> {
-    const { name, max, open, turns } = this.#groups[request.kind];
-    if (open.size >= max) {
-      throw new KvError('BUSY', `${max} ${name} are open, which is the maximum`, { headers: { 'retry-after': '1' } });
-    }
-    const writer = new LineWriter(response, turns, closed);
-    const stream = new KvStream({
-      store: this.#store,
-      request,
-      response,
-      writer,
-      confirmEveryMs: this.#confirmEveryMs,
-    });
-    const { listeners } = this.#store.machine.history;
-    const listener = (): void => stream.onChange();
-    open.add(stream);
-    listeners.add(listener);
+    this.#checkRoom(request);
+    const writer = new LineWriter(response, this.#capacity.unsent, closed);
+    const stream = new KvStream({ ...this.#shared, request, response, writer });
+    const { listeners } = this.#shared.store.machine.history;
+    this.#open[request.kind].add(stream);
+    listeners.add(this.#onChange);
     try {
       await stream.run();
       // A reader that does not take the last lines still occupies a connection.
       while (!closed.aborted) await pause(Number.POSITIVE_INFINITY, closed);
     } finally {
-      listeners.delete(listener);
-      open.delete(stream);
+      this.#open[request.kind].delete(stream);
+      if (this.#open.list.size + this.#open.changes.size === 0) listeners.delete(this.#onChange);
     }
   }
 
+  /** Ends the change streams, and refuses new ones. */
   close(): void {
-    const error = new KvError('NODE_CLOSED', 'this node is shutting down: use another one');
-    for (const stream of this.#groups.changes.open) stream.endAfterChanges(error);
+    this.#closed = new KvError('NODE_CLOSED', 'this node is shutting down: use another one');
+    for (const stream of this.#open.changes) stream.endAfterChanges(this.#closed);
   }
+
+  #checkRoom({ kind }: KvStreamRequest): void {
+    const { limits, onFull } = this.#capacity;
+    const { size } = this.#open[kind];
+    if (kind === 'list') {
+      if (size >= limits.maxListings) throw nodeBusy(`${size} listings are open, which is the maximum`);
+      return;
+    }
+    if (this.#closed !== undefined) throw this.#closed;
+    if (size < limits.maxWatchers) return;
+    const reason = `${size} change streams are open, which is the maximum`;
+    onFull(reason);
+    throw nodeBusy(reason);
+  }
+
+  readonly #onChange = (): void => {
+    this.#shared.idle.onChange();
+    for (const stream of this.#shared.listing) stream.checkRetention();
+  };
 }
 
-interface KvStreamParts {
-  readonly store: MapStore<string>;
+interface KvStreamParts extends SharedParts {
   readonly request: KvStreamRequest;
   readonly response: ServerResponse;
   readonly writer: LineWriter;
-  readonly confirmEveryMs: number;
 }
 
 /** One listing or change stream. */
-class KvStream {
+class KvStream implements IdleWatcher {
   readonly #parts: KvStreamParts;
+  /** The version after which the next changes are looked for. */
+  #after = 0;
   /** Measures the view that is being listed. */
   #meter: RetentionMeter<string> | undefined;
   /** A version that a linearizable read has confirmed. `current` is written once the reader has reached it. */
@@ -108,26 +135,29 @@ class KvStream {
     this.#parts = parts;
   }
 
+  get prefixes(): readonly string[] {
+    return this.#parts.request.prefixes;
+  }
+
   /** Rejects only before the response has begun. Later errors become its last line. */
   async run(): Promise<void> {
     const { request, response, writer } = this.#parts;
     try {
-      const cursor = await (request.since === undefined ? this.#list() : this.#resume(request.since));
-      if (cursor !== undefined) await this.#follow(cursor);
+      const after = await (request.since === undefined ? this.#list() : this.#resume(request.since));
+      if (after !== undefined) await this.#follow(after);
       response.end();
     } catch (cause) {
       if (!response.headersSent) throw cause;
       const { code, message } = KvError.of(cause);
       const isMissed = code === 'VERSION_TOO_OLD' && request.kind === 'changes' && request.since === undefined;
       const line = lineOf({ kind: 'error', ...(isMissed ? MISSED : { error: code, message }) });
-      if (request.kind === 'changes') response.end(line);
+      if (request.kind === 'changes') await this.#parts.turns.responses.run(() => response.end(line));
       else writer.cutAfter(line);
     }
   }
 
-  onChange(): void {
+  checkRetention(): void {
     const { store, writer } = this.#parts;
-    writer.wake();
     if (this.#meter === undefined) return;
     if (this.#meter.bytes <= Math.max(MIN_RETAINED_BYTES, RETAINED_SHARE * store.usage.maxBytes)) return;
     writer.abort(new KvError('VERSION_TOO_OLD', 'too much has changed since the listing began: read it in pages'));
@@ -135,40 +165,55 @@ class KvStream {
 
   endAfterChanges(error: KvError): void {
     this.#lastError ??= error;
+    this.#parts.idle.wake(this);
+  }
+
+  confirm(version: number): void {
+    this.#confirmed ??= version;
+    this.#parts.idle.wake(this);
+  }
+
+  resumeAfter(version: number): void {
+    this.#after = Math.max(this.#after, version);
     this.#parts.writer.wake();
   }
 
-  /** Returns the cursor of the changes after the listing, if they are wanted. */
-  async #list(): Promise<ChangeCursor<string> | undefined> {
-    const { store, request, response, writer } = this.#parts;
-    const { prefixes } = request;
+  /** Returns the version of the listing, if the changes after it are wanted. */
+  async #list(): Promise<number | undefined> {
+    const { store, request, response, writer, turns, listing, watcherViews } = this.#parts;
+    // Without a leader all watchers fail together here, and not one timeout after another in the queue.
+    const queue = () => store.catchUp({ signal: writer.signal }).then(() => watcherViews.acquire());
+    const release = request.kind === 'list' ? undefined : (watcherViews.tryAcquire() ?? (await queue()));
     const meter = new RetentionMeter<string>();
     store.machine.meters.add(meter);
     try {
       const view = request.isStale ? store.machine.view(meter) : await store.view({ signal: writer.signal }, meter);
       this.#meter = meter;
+      listing.add(this);
       response.setHeader('graft-version', view.version);
-      const next = endOfPage(view, request);
+      const next = await turns.listings.run(() => endOfPage(view, request));
       if (next !== undefined) response.setHeader('link', `<${request.urlAfter(next)}>; rel="next"`);
       // nginx speaks HTTP/1.0 by default, which has no chunks. Without a length, a cut listing would look complete.
       if (request.kind === 'list' && !request.isHead && response.req.httpVersion === '1.0')
-        response.setHeader('content-length', await writer.measure(entryLines(view, request, next)));
+        response.setHeader('content-length', await writer.measure(entryLines(view, request, next), turns.listings));
       if (!this.#begin()) return undefined;
-      await writer.write(entryLines(view, request, next));
+      await writer.write(entryLines(view, request, next), turns.listings);
       if (request.kind === 'list') return undefined;
       this.#confirmed = view.version;
-      return store.machine.history.cursor({ after: view.version, prefixes, acceptsGaps: true });
+      return view.version;
     } finally {
       this.#meter = undefined;
       store.machine.meters.delete(meter);
+      listing.delete(this);
+      release?.();
     }
   }
 
-  async #resume(after: number): Promise<ChangeCursor<string> | undefined> {
+  async #resume(after: number): Promise<number | undefined> {
     const { store, request, writer } = this.#parts;
-    const cursor = await store.follow({ after, prefixes: request.prefixes }, { signal: writer.signal });
+    await store.follow({ after, prefixes: request.prefixes }, { signal: writer.signal });
     this.#confirmed = store.machine.version;
-    return this.#begin() ? cursor : undefined;
+    return this.#begin() ? after : undefined;
   }
 
   /** Writes the head of the response, and returns whether lines follow. */
@@ -179,34 +224,30 @@ class KvStream {
     return !request.isHead;
   }
 
-  async #follow(cursor: ChangeCursor<string>): Promise<never> {
-    const { writer } = this.#parts;
-    void this.#keepConfirming();
-    for (;;) {
-      await writer.write(this.#changeLines(cursor));
-      await writer.untilWoken();
-    }
-  }
-
-  /** Ends the stream if the replica is partitioned. Its reader would mistake the silence for an unchanged map. */
-  async #keepConfirming(): Promise<void> {
-    const { store, writer, confirmEveryMs } = this.#parts;
-    const { signal } = writer;
+  async #follow(after: number): Promise<never> {
+    const { writer, turns, idle, confirmations } = this.#parts;
+    this.#after = after;
+    const stopConfirming = confirmations.add(this);
     try {
-      while (!signal.aborted) {
-        await pause(confirmEveryMs, signal);
-        await store.catchUp({ signal });
-        this.#confirmed ??= store.machine.version;
-        writer.wake();
+      for (;;) {
+        await writer.write(this.#changeLines(), turns.changes);
+        await writer.untilWoken();
       }
-    } catch (error) {
-      this.endAfterChanges(KvError.of(error));
+    } finally {
+      stopConfirming();
+      idle.wake(this);
     }
   }
 
-  /** Yields lines until the reader has caught up. */
-  *#changeLines(cursor: ChangeCursor<string>): Generator<string, undefined> {
-    const isResumable = this.#parts.request.since !== undefined;
+  /** Yields lines until the reader has caught up. The stream is then idle. */
+  *#changeLines(): Generator<string, undefined> {
+    const { store, request, idle } = this.#parts;
+    const isResumable = request.since !== undefined;
+    const cursor = store.machine.history.cursor({
+      after: this.#after,
+      prefixes: this.prefixes,
+      acceptsGaps: !isResumable,
+    });
     for (;;) {
       if (this.#confirmed !== undefined && cursor.version >= this.#confirmed) {
         this.#confirmed = undefined;
@@ -222,6 +263,8 @@ class KvStream {
       else for (const change of changes) yield lineOf(changeOf(change, change.version));
     }
     if (this.#lastError !== undefined) throw this.#lastError;
+    this.#after = cursor.version;
+    idle.add(this);
   }
 }
 

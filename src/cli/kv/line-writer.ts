@@ -1,51 +1,26 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
+import type { UnsentBytes } from './client-bytes.js';
+import type { Turns } from './turns.js';
 
 /** In characters. A reader that takes nothing holds one chunk, which ends with the line that reaches this length. */
 const CHUNK_LENGTH = 64 * 1_024;
-/** How long the streams of one {@link Turns} together may run before the event loop gets a turn. */
-const TURN_MS = 2;
 
 export function lineOf(fields: object): string {
   return `${JSON.stringify(fields)}\n`;
 }
 
-/** Runs the steps of many streams in the order of their arrival, so that heartbeats and requests never wait for all of them. */
-export class Turns {
-  readonly #steps: (() => void)[] = [];
-
-  run<Result>(step: () => Result): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      const waiting = this.#steps.push(() => {
-        try {
-          resolve(step());
-        } catch (error) {
-          reject(error);
-        }
-      });
-      if (waiting === 1) setImmediate(() => this.#takeTurn());
-    });
-  }
-
-  #takeTurn(): void {
-    const endMs = performance.now() + TURN_MS;
-    do this.#steps.shift()?.();
-    while (this.#steps.length > 0 && performance.now() < endMs);
-    if (this.#steps.length > 0) setImmediate(() => this.#takeTurn());
-  }
-}
-
 /** Writes lines to a response, and asks for them only as fast as the client reads. */
 export class LineWriter {
   readonly #response: ServerResponse;
-  readonly #turns: Turns;
+  readonly #unsent: UnsentBytes;
   readonly #stop = new AbortController();
   #isWoken = false;
   #wake: (() => void) | undefined;
 
-  constructor(response: ServerResponse, turns: Turns, closed: AbortSignal) {
+  constructor(response: ServerResponse, unsent: UnsentBytes, closed: AbortSignal) {
     this.#response = response;
-    this.#turns = turns;
+    this.#unsent = unsent;
     if (closed.aborted) this.abort(closed.reason);
     else closed.addEventListener('abort', () => this.abort(closed.reason), { once: true });
   }
@@ -60,20 +35,23 @@ export class LineWriter {
     this.wake();
   }
 
-  async write(lines: Iterator<string, undefined>): Promise<void> {
+  async write(lines: Iterator<string, undefined>, turns: Turns): Promise<void> {
     const { signal } = this;
-    while (await this.#takeChunk(lines, (chunk) => this.#response.write(Buffer.from(chunk)))) {
+    const step = (): boolean | Promise<boolean> =>
+      this.#unsent.untilRoom?.then(() => true) ?? this.#takeChunk(lines, (chunk) => this.#send(chunk));
+    for (let hasMore = true; hasMore; ) {
+      hasMore = await turns.enqueue(step);
       if (this.#response.writableNeedDrain) await once(this.#response, 'drain', { signal }).catch(() => undefined);
     }
   }
 
   /** Returns the bytes that {@link write} would write. */
-  async measure(lines: Iterator<string, undefined>): Promise<number> {
+  async measure(lines: Iterator<string, undefined>, turns: Turns): Promise<number> {
     let bytes = 0;
     const add = (chunk: string): void => {
       bytes += Buffer.byteLength(chunk);
     };
-    while (await this.#takeChunk(lines, add));
+    while (await turns.enqueue(() => this.#takeChunk(lines, add)));
     return bytes;
   }
 
@@ -96,20 +74,27 @@ export class LineWriter {
     this.#response.socket?.destroySoon();
   }
 
-  /** Gives the next lines to `use`, and resolves with whether there were any. */
-  #takeChunk(lines: Iterator<string, undefined>, use: (chunk: string) => void): Promise<boolean> {
-    return this.#turns.run(() => {
-      this.signal.throwIfAborted();
-      let chunk = '';
-      try {
-        for (let line = lines.next().value; line !== undefined; line = lines.next().value) {
-          chunk += line;
-          if (chunk.length >= CHUNK_LENGTH) break;
-        }
-      } finally {
-        if (chunk !== '') use(chunk);
+  /** Left to itself, Node.js uncorks in the next tick, where the system call would not count toward the time slice. */
+  #send(chunk: string): void {
+    const { socket } = this.#response;
+    socket?.cork();
+    this.#response.write(Buffer.from(chunk));
+    socket?.uncork();
+    this.#unsent.count(this.#response);
+  }
+
+  /** Gives the next lines to `use`, and returns whether more may follow. */
+  #takeChunk(lines: Iterator<string, undefined>, use: (chunk: string) => void): boolean {
+    this.signal.throwIfAborted();
+    let chunk = '';
+    try {
+      for (let line = lines.next().value; line !== undefined; line = lines.next().value) {
+        chunk += line;
+        if (chunk.length >= CHUNK_LENGTH) return true;
       }
-      return chunk !== '';
-    });
+      return false;
+    } finally {
+      if (chunk !== '') use(chunk);
+    }
   }
 }

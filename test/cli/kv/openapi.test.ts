@@ -65,7 +65,7 @@ function check(
 }
 
 test('every response is as described, and every described response occurs', async () => {
-  const { open, ask, state, server, machine, apply } = await serve({ closingMs: 30_000, historyBytes: 1_000 });
+  const { open, ask, state, server, apply } = await serve({ closingMs: 30_000, historyBytes: 1_000 });
   const seen = new Set<string>();
   const send = async (line: string, headers = {}, body?: object) => {
     if (body) expectValid(api.paths['/txn'].post.requestBody.content['application/json'].schema, body);
@@ -101,9 +101,10 @@ test('every response is as described, and every described response occurs', asyn
   for (const line of ['PUT /kv/k', 'DELETE /kv/k', 'PATCH /kv/k?ttl=1h']) await send(line);
   await send('POST /txn', {}, { writes });
 
-  state.gate = async () => undefined;
+  let reads = 0;
+  state.gate = async () => reads++;
   const following = Promise.all([send('GET /changes'), send(`GET /changes?since=${state.index}`)]);
-  await until(() => machine.history.listeners.size === 2);
+  await until(() => reads === 2);
   for (const method of ['PUT', 'DELETE']) await ask(`${method} /kv/k`);
   await Promise.all([following, server.close()]);
 

@@ -2,18 +2,19 @@ import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished, vi } from 'vitest';
-import { KV_LIMITS, KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
+import { type KvLimits, kvLimits } from '../../../src/cli/kv/kv-limits.js';
+import { KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
 import { loneStore, type StoreOptions } from '../../support/lone-store.js';
 
 export const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000, interval: 5 });
 
 /** Starts the HTTP side of graft kv over a state machine that stands alone. */
-export async function serve(limits: Partial<typeof KV_LIMITS> & StoreOptions = {}, tokenFile?: string) {
+export async function serve(limits: Partial<KvLimits> & StoreOptions = {}, tokenFile?: string) {
   const lone = loneStore(limits);
   const host = '127.0.0.1';
   const access = await KvAccess.open({ host, tokenFile, warn: () => undefined });
   const patient = { confirmEveryMs: 60_000, bodyTimeoutMs: 60_000, closingMs: 1 };
-  const server = await KvServer.start({ host, port: 0 }, access, { ...KV_LIMITS, ...patient, ...limits });
+  const server = await KvServer.start({ host, port: 0 }, access, { ...kvLimits(), ...patient, ...limits });
   server.serve(lone.store);
   onTestFinished(() => server.close().then(() => access[Symbol.dispose]()));
   const port = Number(new URL(server.url).port);

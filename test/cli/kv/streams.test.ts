@@ -3,7 +3,10 @@ import { once } from 'node:events';
 import { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { describe, expect, test, vi } from 'vitest';
-import { LineWriter, Turns } from '../../../src/cli/kv/line-writer.js';
+import { UnsentBytes } from '../../../src/cli/kv/client-bytes.js';
+import { kvLimits } from '../../../src/cli/kv/kv-limits.js';
+import { LineWriter } from '../../../src/cli/kv/line-writer.js';
+import { Turns } from '../../../src/cli/kv/turns.js';
 import { MapMachine } from '../../../src/replica/map/map-machine.js';
 import { serve, until } from './served-map.js';
 
@@ -142,9 +145,9 @@ describe('changes since a version', () => {
 describe('writing lines', () => {
   test('asks for one chunk while the reader takes nothing', async () => {
     const closed = new AbortController();
-    const writer = new LineWriter(new Writable({ write: () => undefined }), new Turns(), closed.signal);
+    const writer = new LineWriter(new Writable({ write: () => undefined }), new UnsentBytes(kvLimits()), closed.signal);
     const next = vi.fn(() => ({ value: 'x'.repeat(1_024) }));
-    const writing = writer.write({ next });
+    const writing = writer.write({ next }, new Turns());
     for (let turn = 0; turn < 10; turn++) await nextTurn();
     expect(next).toHaveBeenCalledTimes(64);
     closed.abort();

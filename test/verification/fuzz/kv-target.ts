@@ -1,5 +1,6 @@
 import { deepStrictEqual, match } from 'node:assert/strict';
-import { KV_LIMITS, KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
+import { kvLimits } from '../../../src/cli/kv/kv-limits.js';
+import { KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
 import { MapMachine } from '../../../src/replica/map/map-machine.js';
 import { loneStore } from '../../support/lone-store.js';
 import { mutateBytes } from './mutate-bytes.js';
@@ -47,7 +48,7 @@ async function open(): Promise<OpenTarget> {
   const { store, machine, state } = loneStore({ historyBytes: 4_096 });
   state.index = 1;
   const access = await KvAccess.open({ host: HOST, tokenFile: undefined, warn: () => undefined });
-  const server = await KvServer.start({ host: HOST, port: 0 }, access, { ...KV_LIMITS, bodyTimeoutMs: 60_000 });
+  const server = await KvServer.start({ host: HOST, port: 0 }, access, { ...kvLimits(), bodyTimeoutMs: 60_000 });
   server.serve(store);
   const port = Number(new URL(server.url).port);
   const ask = (line: string, body = '') =>
