@@ -21,6 +21,8 @@ export interface Flag {
   readonly env?: string;
   /** The default value, for `--help`. */
   readonly default?: string;
+  /** Whether an empty value, as from an unset variable, is an error. For a flag whose absence removes a protection. */
+  readonly rejectsEmpty?: boolean;
 }
 
 export type Flags = Readonly<Record<string, Flag>>;
@@ -165,6 +167,7 @@ export function parseFlags(flags: Flags, args: readonly string[], env: NodeJS.Pr
     if (value !== undefined) values.set(name, { value, isTyped: given.length > 0 });
     if (new Set(given).size > 1)
       warn(new GraftError('INVALID_OPTION', `--${name} is given more than once: the last value is used`));
+    if (given.at(-1) === '' && flag.rejectsEmpty) throw new UsageError(`--${name} is empty: give ${flag.value}`);
     // An unset variable, as in `--token-file "$TOKENS"`, would otherwise turn authentication off silently.
     if (given.at(-1) === '')
       warnIgnored(new GraftError('INVALID_OPTION', `--${name} is empty: give ${flag.value}, or leave the flag out`));

@@ -1,4 +1,11 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
+import {
+  createServer,
+  type IncomingMessage,
+  type Server,
+  type ServerOptions,
+  type ServerResponse,
+  STATUS_CODES,
+} from 'node:http';
 import { Server as NetServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Server as TlsServer } from 'node:tls';
@@ -60,6 +67,8 @@ interface ListenerLimits {
 
 type RequestListener = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;
 
+export type ServerFactory = (options: ServerOptions, listener: RequestListener) => Server;
+
 /**
  * The HTTP listener under the status, dashboard and kv servers. It bounds what a client can hold, and answers 500 when
  * the handler throws: a failed scrape must not end a process that leads.
@@ -81,10 +90,11 @@ export class HttpListener {
   constructor(
     { maxConnections, spareConnections = 0, requestTimeoutMs = 10_000, idleTimeoutMs, onFull }: ListenerLimits,
     handle: RequestListener,
+    create: ServerFactory = createServer,
   ) {
     this.#maxConnections = maxConnections;
     const full = `${maxConnections} connections are open, which is the maximum`;
-    this.#server = createServer({ ...SERVER_OPTIONS, requestTimeout: requestTimeoutMs }, async (request, response) => {
+    this.#server = create({ ...SERVER_OPTIONS, requestTimeout: requestTimeoutMs }, async (request, response) => {
       // The client has been told that this request is not carried out.
       if (request.socket.writableEnded) return void request.resume();
       this.#requestedAtMs = performance.now();
@@ -135,11 +145,12 @@ export class HttpListener {
     return this.#recentAccepts > 0;
   }
 
-  /** `http://HOST:PORT`; empty unless it is listening. */
+  /** `http://HOST:PORT`, or the same with `https`; empty unless it is listening. */
   get origin(): string {
     const bound = this.#server.address();
     if (bound === null || typeof bound === 'string') return '';
-    return `http://${bound.family === 'IPv6' ? `[${bound.address}]` : bound.address}:${bound.port}`;
+    const scheme = this.#server instanceof TlsServer ? 'https' : 'http';
+    return `${scheme}://${bound.family === 'IPv6' ? `[${bound.address}]` : bound.address}:${bound.port}`;
   }
 
   /**
@@ -236,7 +247,7 @@ async function pollUntil(isDone: () => boolean, timeoutMs: number): Promise<void
   }
 }
 
-function endWithError(socket: Duplex, [status, error, message]: RawError): void {
+export function endWithError(socket: Duplex, [status, error, message]: RawError): void {
   const body = `${JSON.stringify({ error, message })}\n`;
   const headers = `content-type: application/json\r\ncontent-length: ${body.length}\r\nconnection: close`;
   socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n${body}`);

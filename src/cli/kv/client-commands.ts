@@ -1,18 +1,36 @@
 // `graft kv get`, `put`, `del`, `list` and `watch`.
 import { causeText, GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { KV_TIMEOUT_MS, KvClient } from '../../client/kv/kv-client.js';
+import { KV_TIMEOUT_MS, KvClient, type KvClientOptions } from '../../client/kv/kv-client.js';
 import { Credentials } from '../../transport/peers/credentials.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
-import type { Flags, FlagValues } from '../flags/flags.js';
+import { type Flags, type FlagValues, readableFile } from '../flags/flags.js';
 import { parseTtl } from './kv-transaction.js';
 import { readPutValue } from './put-value.js';
 import { suggestDoubleDash } from './stray-arguments.js';
 
 const CONNECTION_FLAGS = {
-  endpoints: { value: 'URLS', env: 'GRAFT_KV_ENDPOINTS', help: "comma-separated URLs of the nodes' --serve addresses" },
+  endpoints: {
+    value: 'URLS',
+    env: 'GRAFT_KV_ENDPOINTS',
+    help: "the nodes' --serve addresses, comma-separated: URLs, or HOST:PORT",
+  },
   'token-file': { value: 'FILE', help: 'file whose first token is sent; otherwise the token is [$GRAFT_KV_TOKEN]' },
+  tlsca: {
+    value: 'FILE',
+    env: 'GRAFT_KV_CA',
+    rejectsEmpty: true,
+    help: "CA of the nodes' --serve-cert, PEM",
+    default: 'those of Node.js',
+  },
+  tlscert: {
+    value: 'FILE',
+    env: 'GRAFT_KV_CERT',
+    rejectsEmpty: true,
+    help: 'client certificate for nodes with --client-ca, PEM',
+  },
+  tlskey: { value: 'FILE', env: 'GRAFT_KV_KEY', rejectsEmpty: true, help: 'its private key, PEM' },
   timeout: { value: 'TIME', help: 'limit for each request, with its retries', default: `${KV_TIMEOUT_MS / 1_000}s` },
 } as const satisfies Flags;
 
@@ -62,6 +80,7 @@ export const kvPutCommand: Command = clientCommand({
     ttl: { value: 'TIME', help: 'the key expires after this time', default: 'never' },
     'if-version': {
       value: 'VERSION',
+      rejectsEmpty: true,
       help: `exit with ${EXIT.refused} unless the key has this version; 0 means that it must not exist`,
     },
   },
@@ -69,7 +88,7 @@ export const kvPutCommand: Command = clientCommand({
     const { flags, terminal, signal } = call;
     const [key = ''] = flags.words;
     const ttlMs = flags.isGiven('ttl') ? await asUsage(() => parseTtl(flags.text('ttl') ?? '', '--ttl')) : undefined;
-    const version = readIfVersion(flags, 0);
+    const version = flags.count('if-version', { min: 0, max: Number.MAX_SAFE_INTEGER });
     const value = await readPutValue(call);
     const result =
       version === undefined
@@ -86,12 +105,18 @@ export const kvDeleteCommand: Command = clientCommand({
   words: ['KEY'],
   details: ['The exit code says whether the key existed.'],
   examples: ['graft kv del colour', 'graft kv del lock --if-version 538100704'],
-  flags: { 'if-version': { value: 'VERSION', help: `exit with ${EXIT.refused} if the key has another version` } },
+  flags: {
+    'if-version': {
+      value: 'VERSION',
+      rejectsEmpty: true,
+      help: `exit with ${EXIT.refused} if the key has another version`,
+    },
+  },
   exits: ['missing'],
   async run(client, call) {
     const { flags, terminal, signal } = call;
     const [key = ''] = flags.words;
-    const version = readIfVersion(flags, 1);
+    const version = flags.count('if-version', { min: 1, max: Number.MAX_SAFE_INTEGER });
     if (version !== undefined) {
       const result = await client.transaction(
         { conditions: [{ key, version }], writes: [{ key, delete: true }] },
@@ -195,8 +220,18 @@ async function openKvClient({ flags, env }: CommandCall): Promise<KvClient> {
   return new KvClient({
     endpoints: flags.list('endpoints') ?? [],
     token: credentials.current.secrets[0] ?? (env['GRAFT_KV_TOKEN'] || undefined),
+    tls: await readTlsFlags(flags),
     timeoutMs: flags.durationMs('timeout'),
   });
+}
+
+async function readTlsFlags(flags: FlagValues): Promise<KvClientOptions['tls']> {
+  const caFile = await readableFile('tlsca', flags.text('tlsca'));
+  const certFile = await readableFile('tlscert', flags.text('tlscert'));
+  const keyFile = await readableFile('tlskey', flags.text('tlskey'));
+  if ((certFile === undefined) !== (keyFile === undefined))
+    throw new UsageError('--tlscert and --tlskey belong together: give both, or neither');
+  return (caFile ?? certFile) === undefined ? undefined : { caFile, certFile, keyFile };
 }
 
 async function asUsage<Result>(read: () => Result | Promise<Result>): Promise<Result> {
@@ -205,12 +240,6 @@ async function asUsage<Result>(read: () => Result | Promise<Result>): Promise<Re
   } catch (error) {
     throw new UsageError(causeText(error));
   }
-}
-
-/** An empty value, as from a failed lookup in a script, must not make the write unconditional. */
-function readIfVersion(flags: FlagValues, min: number): number | undefined {
-  if (flags.isGiven('if-version')) flags.required('if-version');
-  return flags.count('if-version', { min, max: Number.MAX_SAFE_INTEGER });
 }
 
 function reportMissing(key: string, call: CommandCall): number {

@@ -13,8 +13,10 @@ import { createDriver, NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../flag
 import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
 import { limitHeapGrowth, limitYoungGeneration } from './heap-growth.js';
-import { KvAccess, KvServer } from './kv-server.js';
+import { KvAccess } from './kv-access.js';
+import { KvServer } from './kv-server.js';
 import { openPeersWarning } from './open-peers.js';
+import { SERVED_TLS_FLAGS, ServedCertificate } from './served-certificate.js';
 import { suggestClientCommand } from './stray-arguments.js';
 
 const REPLICA_FLAGS = {
@@ -62,8 +64,9 @@ const SIZE_FLAGS = {
 
 const CLIENT_FLAGS = {
   serve: { value: 'HOST:PORT', help: 'address to serve the map on; a PORT alone means 127.0.0.1' },
-  'token-file': { value: 'FILE', help: 'file of client tokens, one per line; required unless serving on localhost' },
-  http: { value: 'HOST:PORT', help: 'serve /ready, /alive and, with a Prometheus client, /metrics' },
+  'token-file': { value: 'FILE', help: 'file of client tokens; each line is TOKEN, or read-only TOKEN' },
+  ...SERVED_TLS_FLAGS,
+  http: { value: 'HOST:PORT', help: 'serve /ready, /alive and, with a Prometheus client, /metrics; always plain HTTP' },
 } as const satisfies Flags;
 
 export const kvCommand: Command = {
@@ -81,12 +84,14 @@ export const kvCommand: Command = {
     '',
     'At the first start all --voters must be running. After that a majority is enough, and further nodes can --join.',
     'Then set --initial-cluster-state existing, so that missing volumes cannot become a new, empty cluster.',
+    'To serve other machines, give --token-file or --client-ca. --tlscert and --secret-file protect only the peers.',
     'For the client, see graft kv get --help, and likewise put, del, list and watch.',
-    'See docs/guide/kv.md and docs/operations/membership.md.',
+    'See docs/guide/kv.md, docs/operations/kv-security.md and docs/operations/membership.md.',
   ],
   examples: [
     'graft kv -c flags --voters a,b,c --id a --dir ./a --serve 7500',
     'graft kv -c flags --voters a,b,c --id b --dir /var/lib/flags --serve 0.0.0.0:7500 --token-file tokens',
+    'graft kv -c flags --voters a,b,c --id c --dir ./c --serve 7502 --serve-cert node.pem --serve-key node.key',
     'graft kv -c flags --id d --dir ./d --serve 7503 --address http://d:7400 --join http://a:7400 --secret-file secret',
   ],
   flags: [
@@ -115,10 +120,12 @@ async function serveKv(call: CommandCall): Promise<number> {
   limitYoungGeneration();
   const logger = terminalLogger(call.terminal);
   const address = parseListenAddress(flags.required('serve'), 'serve');
+  const certificate = await ServedCertificate.fromFlags(flags);
   const rpc = await createDriver(call, 'kv');
   using access = await KvAccess.open({
     ...address,
     tokenFile: flags.text('token-file'),
+    certificate,
     directory: options.directory,
     warn: (text) => logger.warn(text),
   });
@@ -145,7 +152,7 @@ async function serveKv(call: CommandCall): Promise<number> {
   });
   await using replica = store.replica;
   await access.persist();
-  const openPeers = await openPeersWarning(call, rpc);
+  const openPeers = await openPeersWarning(call, rpc, certificate?.pem.ca);
   if (openPeers !== undefined) logger.warn(`graft kv ${replica.id}: ${openPeers}`);
   started = replica;
   if (health?.prometheus) new NodeMetrics(health.prometheus).watchMap({ replica, usage: () => store.usage });

@@ -1,6 +1,6 @@
 import { causeText, GraftError } from '../../base/errors.js';
 
-/** The error codes of `graft kv` and their HTTP statuses (docs/guide/kv.md). */
+/** The error codes of `graft kv` and their HTTP statuses (docs/reference/kv.openapi.yaml). */
 export const KV_STATUS = {
   BAD_REQUEST: 400,
   WRONG_TOKEN: 401,
@@ -27,6 +27,8 @@ export const KV_STATUS = {
 type Code = keyof typeof KV_STATUS;
 
 interface ErrorParts {
+  /** Instead of the usual status of the code. */
+  readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
   /** Further fields of the body. */
   readonly fields?: object;
@@ -35,12 +37,14 @@ interface ErrorParts {
 /** An error response. */
 export class KvError extends Error {
   readonly code: Code;
+  readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly fields: object;
 
-  constructor(code: Code, message: string, { headers = {}, fields = {} }: ErrorParts = {}) {
+  constructor(code: Code, message: string, { status = KV_STATUS[code], headers = {}, fields = {} }: ErrorParts = {}) {
     super(message);
     this.code = code;
+    this.status = status;
     this.headers = headers;
     this.fields = fields;
   }

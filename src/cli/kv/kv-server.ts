@@ -2,21 +2,17 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { MapStore } from '../../replica/map/map-store.js';
 import { forManyCalls } from '../../runtime/timeouts.js';
-import { answerJson, callerOf } from '../../transport/http/server.js';
-import { isLoopback } from '../../transport/peers/addresses.js';
-import { PeerAuthentication } from '../../transport/peers/authentication.js';
-import { Credentials, CredentialWatch } from '../../transport/peers/credentials.js';
-import { UsageError } from '../exit.js';
+import { answerJson } from '../../transport/http/server.js';
 import type { ListenAddress } from '../flags/flags.js';
 import { HttpListener } from '../http/listener.js';
 import { BodyBuffer, UnsentBytes } from './client-bytes.js';
-import { KV_STATUS, KvError } from './kv-error.js';
+import type { KvAccess } from './kv-access.js';
+import { KvError } from './kv-error.js';
 import { type KvLimits, kvLimits } from './kv-limits.js';
 import { type KvRequest, readKvRequest } from './kv-request.js';
 import { setCommonHeaders } from './kv-response.js';
 import { KvRoutes } from './kv-routes.js';
 import type { KvCapacity } from './kv-streams.js';
-import { mayHaveLoneToken, writeMarker } from './token-comments.js';
 import { Turns } from './turns.js';
 
 const WARN_EVERY_MS = 60_000;
@@ -54,6 +50,7 @@ export class KvServer implements AsyncDisposable {
       { ...limits, idleTimeoutMs: limits.stalledMs, requestTimeoutMs: 15_000, onFull },
       (request, response) =>
         this.#answer(request, response).catch((error) => sendError(request, response, KvError.of(error))),
+      access.serverFactory,
     );
   }
 
@@ -85,13 +82,14 @@ export class KvServer implements AsyncDisposable {
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    this.#access.check(request);
+    const permission = this.#access.check(request);
     // A pipelined response has no socket while an earlier one on its connection is still open.
     if (response.socket === null) throw new KvError('BUSY', 'a connection takes one request at a time');
     const { limits, turns } = this.#capacity;
     const buffer = new BodyBuffer(this.#bodyBudget);
     try {
       const parsed = await readKvRequest(request, { buffer, timeoutMs: limits.bodyTimeoutMs });
+      this.#access.authorize(permission, parsed);
       // Discard an unneeded body. Left unread, it would hide that the reader of a stream has disconnected.
       request.resume();
       await turns.requests.run(() => {
@@ -137,7 +135,7 @@ function abortsOnClose(stream: Socket | ServerResponse): AbortSignal {
 function sendError(
   request: IncomingMessage,
   response: ServerResponse,
-  { code, message, headers, fields }: KvError,
+  { code, status, message, headers, fields }: KvError,
 ): void {
   if (response.headersSent) {
     response.destroy();
@@ -147,87 +145,7 @@ function sendError(
   if (response.socket === null) request.resume();
   // Close the connection if the client is unauthorized or its body is still unread.
   const hasBodyLeft = ['PUT', 'PATCH', 'POST'].includes(request.method ?? '') && !request.complete;
-  if (code === 'WRONG_TOKEN' || code === 'NOT_LOCAL' || hasBodyLeft) response.shouldKeepAlive = false;
+  if (status === 401 || code === 'NOT_LOCAL' || hasBodyLeft) response.shouldKeepAlive = false;
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
-  answerJson(setCommonHeaders(response), { error: code, message, ...fields }, KV_STATUS[code]);
-}
-
-interface KvAccessOptions {
-  /** The host at which the map is served. */
-  readonly host: string;
-  /** The token file, one token per line. It may be rotated at any time. */
-  readonly tokenFile: string | undefined;
-  /** The node's directory. Without one, `#` always begins a comment in the token file. */
-  readonly directory?: string;
-  /** Called when the token file becomes unusable. */
-  readonly warn: (text: string) => void;
-}
-
-/** Admits clients with a valid token. Without a token file it admits local programs, but not browsers. */
-export class KvAccess implements Disposable {
-  readonly #authentication: PeerAuthentication;
-  readonly #watch: CredentialWatch;
-  readonly #credentials: Credentials;
-  readonly #options: KvAccessOptions;
-
-  /** @throws UsageError if other machines would have access without a token, or the token file is unusable. */
-  static async open(options: KvAccessOptions): Promise<KvAccess> {
-    const { host, tokenFile, directory } = options;
-    if (tokenFile === undefined && !isLoopback(host)) {
-      throw new UsageError(`--serve is at ${host}, where other machines could change every key: give --token-file too`);
-    }
-    const acceptsLoneToken = tokenFile !== undefined && directory !== undefined && (await mayHaveLoneToken(directory));
-    const credentials = new Credentials({ secretFile: tokenFile }, '--token-file', { acceptsLoneToken });
-    await credentials.read().catch((error: Error) => {
-      throw new UsageError(error.message);
-    });
-    if (directory !== undefined && credentials.acceptsLoneToken) {
-      // Before the log exists, so that an interrupted first start can be repeated.
-      await writeMarker(directory, 'token-literal').catch((cause: Error) =>
-        options.warn(`--dir cannot be written (${cause.message}): the next start may need a token without #`),
-      );
-    }
-    return new KvAccess(credentials, options);
-  }
-
-  private constructor(credentials: Credentials, options: KvAccessOptions) {
-    const { tokenFile, warn } = options;
-    this.#credentials = credentials;
-    this.#options = options;
-    const settings = { peers: new Map(), tls: undefined, hasSecret: tokenFile !== undefined };
-    this.#authentication = new PeerAuthentication(settings, credentials);
-    this.#watch = new CredentialWatch({
-      credentials,
-      renewed: () => void this.persist(),
-      report: (error) => warn(error.message),
-    });
-  }
-
-  /** Records in the directory that a lone `#` line is a comment from now on. Never rejects. */
-  async persist(): Promise<void> {
-    const { tokenFile, directory, warn } = this.#options;
-    if (tokenFile === undefined || directory === undefined || this.#credentials.acceptsLoneToken) return;
-    await writeMarker(directory, 'token-comments').catch((cause: Error) =>
-      warn(`--dir cannot be written (${cause.message}): to retire the last token, put # and a blank before it`),
-    );
-  }
-
-  /** @throws KvError unless the request is authorized. */
-  check(request: IncomingMessage): void {
-    const rejection = this.#authentication.check(callerOf(request));
-    if (rejection === undefined) return;
-    if (rejection === 'wrongSecret') {
-      throw new KvError('WRONG_TOKEN', 'give the header authorization: Bearer <token>', {
-        headers: { 'www-authenticate': 'Bearer' },
-      });
-    }
-    throw new KvError(
-      'NOT_LOCAL',
-      'without --token-file only programs on this machine are served: no browser, no proxy',
-    );
-  }
-
-  [Symbol.dispose](): void {
-    this.#watch.end();
-  }
+  answerJson(setCommonHeaders(response), { error: code, message, ...fields }, status);
 }

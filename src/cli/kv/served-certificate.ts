@@ -1,4 +1,3 @@
-import type { SecureContextOptions } from 'node:tls';
 import { causeText } from '../../base/errors.js';
 import { checkTls, readCredentialFile } from '../../transport/credential-files.js';
 import { UsageError } from '../exit.js';
@@ -9,12 +8,17 @@ import type { Flags, FlagValues } from '../flags/flags.js';
  * certificate from their CA can use the peer port.
  */
 export const SERVED_TLS_FLAGS = {
-  'serve-cert': { value: 'FILE', help: 'serve clients over HTTPS with this certificate, PEM; reloaded when it changes' },
-  'serve-key': { value: 'FILE', help: 'private key of --serve-cert, PEM' },
-  'client-ca': { value: 'FILE', help: 'admit only clients with a certificate from this CA, PEM' },
+  'serve-cert': {
+    value: 'FILE',
+    rejectsEmpty: true,
+    help: 'serve clients over HTTPS with this certificate, PEM; reloaded when it changes',
+  },
+  'serve-key': { value: 'FILE', rejectsEmpty: true, help: 'private key of --serve-cert, PEM' },
+  'client-ca': { value: 'FILE', rejectsEmpty: true, help: 'admit only clients with a certificate from this CA, PEM' },
 } as const satisfies Flags;
 
-interface CertificateFiles {
+/** Either the paths of the files, or their content. */
+interface TlsParts {
   readonly cert: string;
   readonly key: string;
   readonly ca: string | undefined;
@@ -23,19 +27,19 @@ interface CertificateFiles {
 /** The certificate that a node presents to clients, and the CA of theirs. The files may be replaced at any time. */
 export class ServedCertificate {
   readonly areInFiles = true;
-  readonly #files: CertificateFiles;
-  #pem: SecureContextOptions = {};
+  readonly #files: TlsParts;
+  #pem: TlsParts = { cert: '', key: '', ca: undefined };
 
   /**
    * @returns `undefined` if clients are served without TLS.
-   * @throws UsageError, also for an empty flag: an unset variable must not turn off encryption or authentication.
+   * @throws UsageError if a flag is missing, or a file is unusable.
    */
   static async fromFlags(flags: FlagValues): Promise<ServedCertificate | undefined> {
     if (!Object.keys(SERVED_TLS_FLAGS).some((name) => flags.isGiven(name))) return undefined;
     const certificate = new ServedCertificate({
       cert: flags.required('serve-cert'),
       key: flags.required('serve-key'),
-      ca: flags.isGiven('client-ca') ? flags.required('client-ca') : undefined,
+      ca: flags.text('client-ca'),
     });
     await certificate.read().catch((error: unknown) => {
       throw new UsageError(causeText(error));
@@ -43,7 +47,7 @@ export class ServedCertificate {
     return certificate;
   }
 
-  private constructor(files: CertificateFiles) {
+  private constructor(files: TlsParts) {
     this.#files = files;
   }
 
@@ -52,7 +56,7 @@ export class ServedCertificate {
   }
 
   /** The last usable content of the files. */
-  get pem(): SecureContextOptions {
+  get pem(): TlsParts {
     return this.#pem;
   }
 

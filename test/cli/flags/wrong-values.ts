@@ -65,7 +65,7 @@ const HTTP = '--peers=a=http://$FREE,b=$URL/b,c=$URL/c';
 const HTTPS = '--peers=a=https://$FREE,b=https://$TAKEN/b,c=https://$TAKEN/c';
 const TLS = '--tlscert=$CERT --tlskey=$KEY --tlsca=$CA';
 const SCHEDULE = '--schedule=@daily --schedule-store=$STORE';
-const OF_CLUSTERS = /^(?!voters|drain)(?!.*--pool)/;
+const OF_CLUSTERS = /^(?!voters|drain|kv )(?!.*--pool)/;
 
 /** A missing file is a usage error. One with unusable content fails the connection. */
 const file = (rest: Omit<WrongValues, 'values'> = {}): WrongValues[] => [
@@ -75,7 +75,12 @@ const file = (rest: Omit<WrongValues, 'values'> = {}): WrongValues[] => [
 ];
 const natsFile = (other = ''): WrongValues[] =>
   file({ with: other }).map((wrong) => ({ ...wrong, isRetried: wrong.exit === 6 }));
-const TLS_FILE = [...natsFile(TLS), ...file({ with: `${HTTPS} ${TLS}`, only: OF_CLUSTERS })];
+const TLS_FILE = [
+  ...natsFile(TLS).map((wrong) => ({ ...wrong, only: /^(?!kv )/ })),
+  ...file({ with: `${HTTPS} ${TLS}`, only: OF_CLUSTERS }),
+  ...file({ with: `--endpoints=https://$TAKEN ${TLS}`, only: /^kv / }),
+];
+const SERVED_FILE = file({ with: '--serve-cert=$CERT --serve-key=$KEY', exit: 2 });
 const login = (other = ''): WrongValues[] => [
   { values: ['$SECRET'], with: `--server=$LOCKED ${other}`, exit: 6, isRetried: true, shown: '' },
 ];
@@ -184,6 +189,9 @@ export const WRONG_VALUES: Readonly<Record<string, readonly WrongValues[]>> = {
   tlscert: TLS_FILE,
   tlskey: TLS_FILE,
   tlsca: TLS_FILE,
+  'serve-cert': SERVED_FILE,
+  'serve-key': SERVED_FILE,
+  'client-ca': SERVED_FILE,
   'secret-file': file({ with: HTTP }),
   'token-file': file({ exit: 2 }),
 };

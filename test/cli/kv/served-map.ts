@@ -2,8 +2,9 @@ import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished, vi } from 'vitest';
+import { KvAccess } from '../../../src/cli/kv/kv-access.js';
 import { type KvLimits, kvLimits } from '../../../src/cli/kv/kv-limits.js';
-import { KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
+import { KvServer } from '../../../src/cli/kv/kv-server.js';
 import { loneStore, type StoreOptions } from '../../support/lone-store.js';
 
 export const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000, interval: 5 });

@@ -3,7 +3,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { KvAccess } from '../../../src/cli/kv/kv-server.js';
+import { KvAccess } from '../../../src/cli/kv/kv-access.js';
 import { SAMPLES, SAMPLES_413DDF5, UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { recordWarnings } from '../../support/warnings.js';
