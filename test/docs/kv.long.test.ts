@@ -113,3 +113,26 @@ test('three terminals and curl, as shown; kill -9 of the leader, its lost disk a
   for (const at of [0, 1, 2]) expect(await succeeds(at, '/kv')).toBe(all);
   for (const node of again) expect(await node.end('SIGTERM'), node.output).toBe(0);
 });
+
+test('the commands of the security page serve and read a key over HTTPS', { timeout: 240_000 }, async () => {
+  await using command = await InstalledCommand.create();
+  await using ports = await ReservedPorts.reserve(2);
+  const { path, text } = await readPage('docs/operations/kv-security.md');
+  const blocks = codeBlocks(
+    path,
+    text.replace(/\b7([45])00\b/g, (_, kind) => String(ports.all[kind - 4])),
+  );
+  const marked = (mark: string) => blocks.find((block) => block.mark === `runs: ${mark}`).code;
+  const cwd = await mkdtemp(join(tmpdir(), 'graft-docs-kv-'));
+  onTestFinished(() => rm(cwd, { recursive: true }));
+  const script = (mark: string) =>
+    new ShellCommand('bash -ec "$SCRIPT"', { cwd, env: { PATH: command.path, SCRIPT: marked(mark) } });
+
+  await using credentials = script('to make credentials');
+  expect(await credentials.end(), credentials.output).toBe(0);
+  for (const port of ports.all) await ports.take(port);
+  await using node = new ShellCommand(marked('as a node with HTTPS').trim(), { cwd, env: { PATH: command.path } });
+  await vi.waitFor(() => expect(node.output).toContain('serves https://'), LIMIT);
+  await using client = script('as a client with HTTPS');
+  expect([await client.end(), client.output]).toEqual([0, 'blue']);
+});
