@@ -20,6 +20,14 @@ const TOOLS = {
     works: succeed('actionlint --version'),
     installers: [(folder) => installWithConda(['actionlint'], folder, log), () => installWithBrew(['actionlint'], log)],
   },
+  caddy: {
+    works: succeed('caddy version'),
+    installers: [
+      (folder) => unpackWithApt(['caddy'], folder, log),
+      (folder) => installWithConda(['caddy'], folder, log),
+      () => installWithBrew(['caddy'], log),
+    ],
+  },
   faketime: {
     works: () => findFaketime() !== undefined,
     installers: [(folder) => unpackWithApt(['libfaketime'], folder, log)],
@@ -34,6 +42,14 @@ const TOOLS = {
     ),
     installers: [
       (folder) => installWithConda(['etcd', 'kubernetes-server=1.34', 'kubernetes-client=1.34'], folder, log),
+    ],
+  },
+  nginx: {
+    works: succeed('nginx -v'),
+    installers: [
+      (folder) => unpackWithApt(['nginx'], folder, log),
+      () => installWithApt('nginx', log),
+      () => installWithBrew(['nginx'], log),
     ],
   },
   node24: {
@@ -69,7 +85,7 @@ async function ensureTool(name, path) {
   const { works, installers } = TOOLS[name];
   if (await works({ PATH: path })) return path;
   const folder = toolFolder(name);
-  const extended = [join(folder, 'bin'), join(folder, 'usr/bin'), path].join(delimiter);
+  const extended = [...['bin', 'usr/bin', 'usr/sbin'].map((each) => join(folder, each)), path].join(delimiter);
   if (await works({ PATH: extended })) return extended;
 
   const tried = [];

@@ -1,17 +1,20 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 // KvClient      checks arguments, and turns each method into requests
+// KvWrites      chooses requests that a gateway does not repeat
 // KvEndpoints   chooses the node, and decides what may be retried
+// KvQueue       decides which calls are in flight
+// KvEndpoint    one node, and where its address leads
 // KvExchange    one request and its response
 // KvTransport   connections, on `fetch` or `node:http`
 // KvWatcher     follows and resumes a change stream
 import { GraftError } from '../../base/errors.js';
+import { isRecord } from '../../base/json.js';
 import { describe } from '../../base/names.js';
-import { checkOptions, checkValue, invalidOption, milliseconds, type OptionTable, ofType } from '../../base/options.js';
+import { checkOptions, invalidOption, milliseconds, type OptionTable } from '../../base/options.js';
 import { systemClock } from '../../runtime/clock.js';
 import { KeyUpdates } from '../../runtime/key-updates.js';
 import {
-  checkKey,
   LIST_OPTIONS,
   type ListOptions,
   MAP_LIMITS,
@@ -19,7 +22,6 @@ import {
   type MapPage,
   type MapTransaction,
   type MapWatcher,
-  type MapWrite,
   parseTransaction,
   RENEW_OPTIONS,
   type RenewOptions,
@@ -29,26 +31,23 @@ import {
   WATCH_OPTIONS,
   type WatchOptions,
 } from '../../runtime/map-calls.js';
-import { checkWaiting, type Waiting } from '../../runtime/timeouts.js';
+import { checkWaiting, type Waiting, type WaitingGroups } from '../../runtime/timeouts.js';
 import { HTTP, parseUrl } from '../../transport/peers/addresses.js';
 import type { HttpTlsOptions } from '../../transport/peers/credentials.js';
-import { type KvCall, KvEndpoints } from './kv-endpoints.js';
-import {
-  MAX_KEY_BYTES,
-  MAX_TRANSACTION_BYTES,
-  MAX_VALUE_BYTES,
-  readConflicts,
-  readEntryLine,
-  readKvVersion,
-  responseFailure,
-} from './kv-protocol.js';
+import { KvEndpoints } from './kv-endpoints.js';
+import { isDotSegment, keyPath, LONE_SURROGATE, percentEncode, survivesNormalization } from './kv-paths.js';
+import { checkBodySize, MAX_VALUE_BYTES, readEntryLine, readKvVersion } from './kv-protocol.js';
 import { KV_TLS_GROUP, KvTls } from './kv-tls.js';
 import { KvTransport } from './kv-transport.js';
 import { KvWatcher } from './kv-watcher.js';
+import { KvWrites } from './kv-writes.js';
 
 /** The options of {@link KvClient}. */
 export interface KvClientOptions {
-  /** The `--serve` URLs of nodes of one cluster, such as `http://a:7500`. They are first tried in this order. */
+  /**
+   * The `--serve` addresses of nodes of one cluster, such as `http://a:7500`. `a:7500` stands for `http:`, or with `tls`
+   * for `https:`. Each client tries them in a random order of its own, which spreads the clients over the nodes.
+   */
   readonly endpoints: readonly string[];
   /** A line of the nodes' `--token-file`. */
   readonly token?: string | undefined;
@@ -70,8 +69,8 @@ const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, tl
 /**
  * A client of `graft kv`, with the methods of `ReplicatedMap`. Values are strings, and reads are linearizable.
  *
- * A write is applied at most once. If it rejects with `OUTCOME_UNKNOWN` or with the reason of its signal, it may have been
- * applied, or may be later. After any other error it was not.
+ * A write is applied at most once, except for a renewal that names its version. If a write rejects with `OUTCOME_UNKNOWN` or
+ * with the reason of its signal, it may have been applied, or may be later. After any other error it was not.
  *
  * @example
  * const kv = new KvClient({ endpoints: ['http://a:7500', 'http://b:7500', 'http://c:7500'], token });
@@ -80,8 +79,7 @@ const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, tl
 export class KvClient implements AsyncDisposable {
   readonly #endpoints: KvEndpoints;
   readonly #updates: KeyUpdates;
-  /** Writes wait for this, so that a watcher sees those that were called after `watch()`. */
-  #watchersStarted: Promise<unknown> = Promise.resolve();
+  readonly #writes: KvWrites;
 
   /** @throws GraftError `INVALID_OPTION`. */
   constructor(options: KvClientOptions) {
@@ -97,7 +95,8 @@ export class KvClient implements AsyncDisposable {
       );
     const tls = options.tls === undefined ? undefined : new KvTls(options.tls);
     const urls = endpoints.map((address, at) => parseEndpoint(`endpoints[${at}]`, address, tls));
-    this.#endpoints = new KvEndpoints(urls, new KvTransport(token?.trim(), tls), timeoutMs);
+    this.#endpoints = new KvEndpoints(shuffled(urls), new KvTransport(token?.trim(), tls), timeoutMs);
+    this.#writes = new KvWrites(this.#endpoints, this);
     this.#updates = new KeyUpdates({ clock: systemClock, rng: { next: Math.random }, timeoutMs });
   }
 
@@ -108,11 +107,12 @@ export class KvClient implements AsyncDisposable {
 
   /** Reads as {@link get} does, and also returns the key's version and when it expires. */
   async getEntry(key: string, options: Waiting = {}): Promise<MapEntry<string> | undefined> {
-    const signal = checkWaiting('get', options);
-    if (isDotSegment(key))
+    const signal = checkCall('get', options);
+    const path = keyPath(key);
+    if (!survivesNormalization(key))
       return (await this.list({ prefix: key, limit: 1, signal })).entries.find((entry) => entry.key === key);
     return await this.#endpoints.call({
-      path: pathOf(key),
+      path,
       signal,
       async read(exchange) {
         if (exchange.status !== 200) return await exchange.json('NO_SUCH_KEY').then(() => undefined);
@@ -127,8 +127,8 @@ export class KvClient implements AsyncDisposable {
    * @returns the version of the value.
    */
   async set(key: string, value: string, options: SetOptions = {}): Promise<number> {
-    const signal = checkWaiting('set', options, SET_OPTIONS);
-    return readKvVersion(await this.#change({ key, value: checkText(value), ttlMs: options.ttlMs }, undefined, signal));
+    const signal = checkCall('set', options, SET_OPTIONS);
+    return readKvVersion(await this.#writes.change({ key, value: checkText(value), ttlMs: options.ttlMs, signal }));
   }
 
   /**
@@ -136,14 +136,8 @@ export class KvClient implements AsyncDisposable {
    * @returns whether it was there.
    */
   async delete(key: string, options: Waiting = {}): Promise<boolean> {
-    const signal = checkWaiting('delete', options);
-    if (!isDotSegment(key)) return (await this.#change({ key }, undefined, signal)) !== undefined;
-    // A transaction does not report whether the key was there.
-    for (;;) {
-      const now = await this.getEntry(key, { signal });
-      if (now === undefined) return false;
-      if ((await this.#change({ key }, now.version, signal)) !== undefined) return true;
-    }
+    const signal = checkCall('delete', options);
+    return await this.#writes.delete(key, signal);
   }
 
   /**
@@ -151,15 +145,16 @@ export class KvClient implements AsyncDisposable {
    * Undefined stands for a key that does not exist. Nothing is written if it returns the same value. Concurrent
    * updates of one key queue up for their writes, as those of a `ReplicatedMap` do.
    * @returns the value that the key has now.
-   * @throws GraftError `INVALID_OPTION` for a key that expires, unless `ttlMs` is given: a PUT cannot keep a deadline.
+   * @throws GraftError `INVALID_OPTION` for a key that expires, unless `ttlMs` is given: a write cannot keep a deadline.
    */
   async update(
     key: string,
     change: (now: string | undefined) => string | undefined | PromiseLike<string | undefined>,
     options: SetOptions = {},
   ): Promise<string | undefined> {
-    checkValue('the second argument of update()', change, ofType('function', 'give a function, or use set()'));
-    const signal = checkWaiting('update', options, SET_OPTIONS);
+    if (typeof change !== 'function')
+      throw misplacedValue('the second argument of update()', change, 'give a function, or use set()');
+    const signal = checkCall('update', options, SET_OPTIONS);
     const { ttlMs } = options;
     return await this.#updates.run<string>(key, {
       change,
@@ -169,51 +164,39 @@ export class KvClient implements AsyncDisposable {
         if (value !== undefined && ttlMs === undefined && now?.expiresAtMs !== undefined)
           throw invalidOption('ttlMs', ttlMs, `give one, since ${describe(key)} expires and would become permanent`);
         const write = value === undefined ? { key } : { key, value: checkText(value), ttlMs };
-        return async () => (await this.#change(write, now?.version ?? 0, signal)) !== undefined;
+        return async () => (await this.#writes.change({ ...write, version: now?.version ?? 0, signal })) !== undefined;
       },
     });
   }
 
   /**
    * Makes a key expire `ttlMs` from now. Its value and version stay.
+   *
+   * With `version` it is repeated on another node if one does not respond. The first copy may still be applied later, and
+   * then sets its lifetime anew, so renew one version always with the same `ttlMs`.
    * @returns false if the key does not exist, has expired, or does not have `version`.
    */
   async renew(key: string, options: RenewOptions): Promise<boolean> {
-    const signal = checkWaiting('renew', options, RENEW_OPTIONS);
+    const signal = checkCall('renew', options, RENEW_OPTIONS);
     if (isDotSegment(key)) throw invalidOption('the key', key, 'no URL can name it for a renewal, so use set()');
-    return (await this.#change({ key, ttlMs: options.ttlMs }, options.version, signal)) !== undefined;
+    return await this.#writes.renew({ key, ttlMs: options.ttlMs, version: options.version, signal });
   }
 
   /** Makes all writes atomically if all conditions hold, and otherwise none. */
   async transaction(transaction: MapTransaction<string>, options: Waiting = {}): Promise<TransactionResult> {
-    const signal = checkWaiting('transaction', options);
+    const signal = checkCall('transaction', options);
+    checkTransactionShape(transaction);
     const { conditions, writes } = parseTransaction(transaction, checkText);
-    const body = JSON.stringify({
-      conditions,
-      writes: writes.map(({ key, value, ttlMs }) =>
-        value === undefined ? { key, delete: true } : { key, value, ttl: ttlMs && ttlText(ttlMs) },
-      ),
-    });
-    return await this.#write({
-      method: 'POST',
-      path: '/txn',
-      body: checkSize('transaction', body, MAX_TRANSACTION_BYTES),
-      signal,
-      async read(exchange): Promise<TransactionResult> {
-        const { version, conflicts } = await exchange.json('CONDITION_FAILED');
-        if (exchange.status === 200) return { succeeded: true, version: readKvVersion(version) };
-        return { succeeded: false, conflicts: readConflicts(conflicts) };
-      },
-    });
+    return await this.#writes.transact(conditions, writes, signal);
   }
 
   /** Returns a page of keys in the order of `<`. */
   async list(options: ListOptions = {}): Promise<MapPage<string>> {
-    const signal = checkWaiting('list', options, LIST_OPTIONS);
+    const signal = checkCall('list', options, LIST_OPTIONS);
     const { prefix = '', after, limit = MAP_LIMITS.defaultPageKeys } = options;
-    const start = after === undefined ? '' : `&after=${encode('after', after)}`;
+    const start = after === undefined ? '' : `&after=${percentEncode('after', after)}`;
     return await this.#endpoints.call({
-      path: `/kv?prefix=${encode('prefix', prefix)}&limit=${limit}${start}`,
+      path: `/kv?prefix=${percentEncode('prefix', prefix)}&limit=${limit}${start}`,
       signal,
       async read(exchange) {
         const entries: MapEntry<string>[] = [];
@@ -240,15 +223,16 @@ export class KvClient implements AsyncDisposable {
    * they include every write that this client makes from now on.
    *
    * At its start the iteration fails as a read does. After that it reconnects for as long as it takes. It fails with
-   * `VERSION_TOO_OLD` if no reachable node has the changes, and ends when the client closes.
+   * `VERSION_TOO_OLD` if no reachable node has the changes, and with `BUSY` if no node has room for it within `timeoutMs`.
+   * It ends when the client closes.
    */
   watch(options: WatchOptions = {}): MapWatcher<string> {
-    const signal = checkWaiting('watch', options, WATCH_OPTIONS);
+    const signal = checkCall('watch', options, WATCH_OPTIONS);
     const { prefix = '' } = options;
     const after =
       options.after ?? (async (stop: AbortSignal) => (await this.list({ prefix, limit: 1, signal: stop })).version);
-    const watcher = new KvWatcher(this.#endpoints, { prefix: encode('prefix', prefix), after, signal });
-    this.#watchersStarted = this.#watchersStarted.then(() => watcher.started);
+    const watcher = new KvWatcher(this.#endpoints, { prefix: percentEncode('prefix', prefix), after, signal });
+    this.#writes.holdUntil(watcher.started);
     return watcher;
   }
 
@@ -262,40 +246,6 @@ export class KvClient implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
-
-  /** Returns a version if the key was changed, and undefined if it is missing or does not have `version`. */
-  async #change(
-    { key, value, ttlMs }: MapWrite<string>,
-    version: number | undefined,
-    signal: AbortSignal | undefined,
-  ): Promise<number | undefined> {
-    if (isDotSegment(key)) {
-      const conditions = version === undefined ? [] : [{ key, version }];
-      const write = value === undefined ? { key, delete: true as const } : { key, value, ttlMs };
-      const result = await this.transaction({ conditions, writes: [write] }, { signal });
-      return result.succeeded ? result.version : undefined;
-    }
-    const withoutValue = ttlMs === undefined ? 'DELETE' : 'PATCH';
-    const method = value === undefined ? withoutValue : 'PUT';
-    const condition = version === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${version}"` };
-    return await this.#write({
-      method,
-      path: pathOf(key) + (ttlMs === undefined ? '' : `?ttl=${ttlText(ttlMs)}`),
-      headers: version === undefined ? {} : condition,
-      body: value,
-      signal,
-      async read(exchange) {
-        const body = await exchange.json('NO_SUCH_KEY', 'CONDITION_FAILED');
-        if (exchange.status !== 200) return undefined;
-        if (body['key'] !== key) throw responseFailure(exchange.status);
-        return method === 'DELETE' ? 0 : readKvVersion(body['version']);
-      },
-    });
-  }
-
-  #write<Result>(call: KvCall<Result>): Promise<Result> {
-    return this.#endpoints.call({ ...call, notBefore: this.#watchersStarted });
-  }
 }
 
 function parseEndpoint(name: string, address: unknown, tls: KvTls | undefined): string {
@@ -306,42 +256,42 @@ function parseEndpoint(name: string, address: unknown, tls: KvTls | undefined): 
   return url.href.replace(/[/?#]+$/, '');
 }
 
-/** `fetch` removes these from a path, even if they are percent-encoded. They travel in a query or a body instead. */
-function isDotSegment(key: string): boolean {
-  return key === '.' || key === '..';
-}
-
-function pathOf(key: string): string {
-  if (checkKey(key) === '' || Buffer.byteLength(key) > MAX_KEY_BYTES)
-    throw invalidOption('the key', key, `give 1 to ${MAX_KEY_BYTES} bytes`);
-  return `/kv/${encode('the key', key)}`;
-}
-
-const LONE_SURROGATE = /\p{Surrogate}/u;
-
-function encode(name: string, text: string): string {
-  if (LONE_SURROGATE.test(text)) throw invalidOption(name, text, 'give valid Unicode');
-  return encodeURIComponent(text);
-}
-
-/** In seconds, since release 0.3 accepts only nine digits before the point. */
-function ttlText(ttlMs: number): string {
-  return `${ttlMs / 1_000}s`;
+/** Not just a random start, which would send all clients of a failed node to the same next one. */
+function shuffled(urls: readonly string[]): readonly string[] {
+  const remaining = [...urls];
+  return urls.flatMap(() => remaining.splice(Math.floor(Math.random() * remaining.length), 1));
 }
 
 /** `fetch` would store an object as `[object Object]`, and half of a surrogate pair as U+FFFD. */
 function checkText(value: unknown): string {
-  if (typeof value === 'string' && !LONE_SURROGATE.test(value)) return checkSize('value', value, MAX_VALUE_BYTES);
-  const problem = typeof value === 'string' ? 'has half of a surrogate pair' : `is ${describe(value)}`;
+  if (typeof value === 'string' && !LONE_SURROGATE.test(value)) return checkBodySize('value', value, MAX_VALUE_BYTES);
+  const problem = typeof value === 'string' ? 'has half of a surrogate pair' : `is ${typeOfValue(value)}`;
   throw new GraftError(
     'INVALID_VALUE',
     `the value ${problem}: give text, such as JSON for an object or base64 for bytes`,
   );
 }
 
-/** A node closes the connection under a body that is too large, which would look like an unknown outcome. */
-function checkSize(name: string, text: string, maxBytes: number): string {
-  const bytes = Buffer.byteLength(text);
-  if (bytes <= maxBytes) return text;
-  throw new GraftError('COMMAND_TOO_LARGE', `the ${name} has ${bytes} bytes: give at most ${maxBytes}`);
+/** A value may be a secret, so an error names only its type. */
+function typeOfValue(value: unknown): string {
+  return value === undefined || typeof value === 'object' ? describe(value) : `a ${typeof value}`;
+}
+
+function misplacedValue(name: string, value: unknown, advice: string): GraftError {
+  return new GraftError('INVALID_OPTION', `${name} is ${typeOfValue(value)}: ${advice}`);
+}
+
+/** The shared checks would quote JSON text that was given in place of the transaction, or of a part of it. */
+function checkTransactionShape(transaction: unknown): void {
+  const parts = isRecord(transaction) ? [transaction['conditions'], transaction['writes']].flat() : [transaction];
+  const text = parts.find((part) => typeof part === 'string');
+  if (text !== undefined)
+    throw misplacedValue('the transaction or a part of it', text, 'give objects, as in { writes: [{ key, value }] }');
+}
+
+/** As `checkWaiting`, which would quote the value in `set(key, field, value)` or `delete(key, value)`. */
+function checkCall(call: string, options: Waiting, groups?: WaitingGroups): AbortSignal | undefined {
+  if (typeof options === 'string')
+    throw misplacedValue(`the last argument of ${call}()`, options, 'give an object of options');
+  return checkWaiting(call, options, groups);
 }

@@ -1,95 +1,126 @@
 import { BackOff } from '../../base/backoff.js';
 import { GraftError } from '../../base/errors.js';
-import { systemClock } from '../../runtime/clock.js';
-import { Permits } from '../../runtime/concurrency.js';
-import {
-  forManyCalls,
-  nextTurn,
-  onAbort,
-  pause,
-  TimeLimit,
-  untilAborted,
-  type Waiting,
-} from '../../runtime/timeouts.js';
-import { KvExchange } from './kv-exchange.js';
-import { KvFailure, readKvVersion } from './kv-protocol.js';
-import type { KvHttpRequest, KvTransport } from './kv-transport.js';
+import { deferred } from '../../runtime/deferred.js';
+import { forManyCalls, onAbort, pause, TimeLimit, untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import { warn } from '../../runtime/warnings.js';
+import { KvEndpoint, type KvOperation } from './kv-endpoint.js';
+import { KvFailure, silenceFailure } from './kv-protocol.js';
+import { KvQueue, type QueuedKvCall } from './kv-queue.js';
+import type { KvTransport } from './kv-transport.js';
 
-/** Each request takes a connection, and a node drops those beyond its limit, which would leave writes in doubt. */
-const MAX_IN_FLIGHT = 64;
 const MAX_PENDING = 10_000;
-/** How long a read waits for a silent node. It doubles with each round, so that a slow cluster is still served. */
+/** How long a call waits for a silent node. It doubles with each round, so that a slow cluster is still served. */
 const FIRST_SILENCE_MS = 2_000;
 /** How long a response vouches for its node. Far less than the keep-alive timeout of a node or a gateway. */
 const HEALTHY_MS = 1_000;
 const BACKOFF = { firstMs: 50, maxMs: 1_000, resetAfterMs: Infinity };
+const WARN_EVERY_MS = 60_000;
 
-export interface KvCall<Result> extends KvHttpRequest, Waiting {
-  /** Reads the response to its end, or returns the exchange to a caller that will abort it. */
-  readonly read: (exchange: KvExchange) => Promise<Result>;
+export interface KvCall<Result> extends KvOperation<Result>, Waiting {
   /** The request is not sent before this resolves. */
   readonly notBefore?: Promise<unknown> | undefined;
+  /** Sent instead to an endpoint that does not forward `/txn`. */
+  readonly withoutTxn?: KvOperation<Result>;
+  /** Marks a renewal, which is of no use once its key has expired. */
+  readonly renewal?: { readonly silenceMs: number; readonly isRepeatable: boolean };
 }
 
-/** A linearizable read of an arbitrary key. It succeeds only on a node that reaches a leader. */
-const PROBE: KvCall<unknown> = {
-  path: '/kv/graft-probe',
-  async read(exchange) {
-    if (exchange.status !== 200) return await exchange.json('NO_SUCH_KEY');
-    readKvVersion(exchange.numberHeader('etag'));
-    return await exchange.text();
-  },
-};
+/** The state of one call across its attempts. */
+interface PendingCall<Result> extends QueuedKvCall {
+  readonly call: KvCall<Result>;
+  readonly queue: KvQueue;
+  /** The last one of each endpoint. */
+  readonly failures: Map<string, KvFailure>;
+  /** Completes the call with the response of a node that it has already left. */
+  readonly resolve: (result: Result) => void;
+  silenceMs: number;
+  /** The copies of a write that were sent, and are not known to be rejected. */
+  copiesInDoubt: number;
+}
 
 /** Sends each call to the node that has last worked, and fails over to the others. */
 export class KvEndpoints {
   readonly #closing = new AbortController();
   readonly closed: AbortSignal = forManyCalls(this.#closing.signal);
-  /** In the order in which they are tried, each with the time of its last success. */
-  readonly #endpoints: Map<string, number>;
+  /** By URL, in the order in which they are tried. */
+  readonly #endpoints: Map<string, KvEndpoint>;
   readonly #transport: KvTransport;
   readonly #timeoutMs: number;
-  readonly #permits = new Permits(MAX_IN_FLIGHT);
+  readonly #queue: KvQueue;
+  /** Separate, so that a client does not lose its lock behind the writes that it makes under it. */
+  readonly #renewals: KvQueue;
   #pending = 0;
+  #warnedAtMs = -Infinity;
 
-  constructor(endpoints: readonly string[], transport: KvTransport, timeoutMs: number) {
-    this.#endpoints = new Map(endpoints.map((endpoint) => [endpoint, -Infinity]));
+  constructor(urls: readonly string[], transport: KvTransport, timeoutMs: number) {
+    this.#endpoints = new Map(urls.map((url) => [url, new KvEndpoint(url, transport)]));
     this.#transport = transport;
     this.#timeoutMs = timeoutMs;
+    this.#queue = new KvQueue({ timeoutMs, endpoints: this.#endpoints.size });
+    this.#renewals = new KvQueue({ timeoutMs, endpoints: this.#endpoints.size });
+  }
+
+  get hasGateway(): boolean {
+    return [...this.#endpoints.values()].some(({ isGateway }) => isGateway);
   }
 
   /** @throws GraftError, whose `cause` is the deciding {@link KvFailure} if there is one; the reason of the signal. */
   async call<Result>(call: KvCall<Result>): Promise<Result> {
-    call.signal?.throwIfAborted();
+    const { signal, renewal } = call;
+    signal?.throwIfAborted();
     this.closed.throwIfAborted();
     if (this.#pending >= MAX_PENDING)
       throw new GraftError('BUSY', `${MAX_PENDING} calls are pending, which is the maximum: await some of them first`);
     this.#pending += 1;
-    const failures = new Map<string, KvFailure>();
     const stop = new AbortController();
     const limit = new TimeLimit(this.#timeoutMs, () => stop.abort());
-    const listeners = [call.signal, this.closed].map((signal) => onAbort(signal, () => stop.abort()));
-    const permit = Promise.resolve(call.notBefore).then(() => this.#permits.acquire());
+    const listeners = [signal, this.closed].map((each) => onAbort(each, () => stop.abort()));
+    const late = deferred<Result>();
+    const pending: PendingCall<Result> = {
+      call,
+      signal,
+      startMs: performance.now(),
+      stop: stop.signal,
+      queue: renewal === undefined ? this.#queue : this.#renewals,
+      failures: new Map(),
+      resolve: late.resolve,
+      silenceMs: Math.min(
+        FIRST_SILENCE_MS,
+        this.#timeoutMs / (this.#endpoints.size + 1),
+        renewal?.silenceMs ?? Infinity,
+      ),
+      copiesInDoubt: 0,
+    };
     try {
-      await untilAborted(permit, stop.signal);
-      return await this.#failOver(call, stop.signal, failures);
+      if (call.notBefore !== undefined) await untilAborted(call.notBefore, stop.signal);
+      await pending.queue.enter(pending);
+      return await Promise.race([this.#failOver(pending), late.promise]);
     } catch (error) {
-      call.signal?.throwIfAborted();
-      if (error !== stop.signal.reason) throw error;
-      this.closed.throwIfAborted();
-      throw notServed(failures, `no endpoint served the request within ${this.#timeoutMs} ms`);
+      signal?.throwIfAborted();
+      throw this.#errorOf(pending, error);
     } finally {
       this.#pending -= 1;
       limit.end();
       for (const remove of listeners) remove();
-      void permit.then((release) => release());
+      if (renewal?.isRepeatable) stop.abort();
+      pending.queue.leave(pending);
     }
   }
 
-  /** Makes `endpoint` the last one to be tried. */
-  demote(endpoint: string): void {
-    this.#endpoints.delete(endpoint);
-    this.#endpoints.set(endpoint, -Infinity);
+  /** Makes this endpoint the last one to be tried. */
+  demote(url: string): void {
+    const endpoint = this.#endpoints.get(url);
+    if (endpoint === undefined) return;
+    endpoint.respondedAtMs = -Infinity;
+    this.#endpoints.delete(url);
+    this.#endpoints.set(url, endpoint);
+  }
+
+  /** Warns at most once a minute, however many watchers wait. */
+  warnOfOutage({ code, message }: GraftError): void {
+    if (performance.now() - this.#warnedAtMs < WARN_EVERY_MS) return;
+    this.#warnedAtMs = performance.now();
+    warn({ code, message: `a watcher receives no changes, and keeps reconnecting: ${message}` });
   }
 
   close(): void {
@@ -97,74 +128,113 @@ export class KvEndpoints {
     this.#transport.close();
   }
 
-  async #failOver<Result>(call: KvCall<Result>, stop: AbortSignal, failures: Map<string, KvFailure>): Promise<Result> {
+  #errorOf<Result>({ copiesInDoubt, failures, stop }: PendingCall<Result>, error: unknown): unknown {
+    if (copiesInDoubt > 0)
+      return writeInDoubt(this.closed.aborted ? 'the client was closed' : reasonsOf(failures), error);
+    if (error instanceof KvFailure) return new GraftError(error.code, error.message, { cause: error });
+    if (error !== stop.reason) return error;
+    return this.closed.reason ?? notServed(failures, `no endpoint served the request within ${this.#timeoutMs} ms`);
+  }
+
+  async #failOver<Result>(pending: PendingCall<Result>): Promise<Result> {
+    const { call, stop, failures } = pending;
     const backoff = new BackOff(BACKOFF);
-    let silenceMs = Math.min(FIRST_SILENCE_MS, this.#timeoutMs / (this.#endpoints.size + 1));
     for (;;) {
-      for (const endpoint of [...this.#endpoints.keys()]) {
+      for (const endpoint of [...this.#endpoints.values()]) {
+        stop.throwIfAborted();
         try {
-          if (call.method !== undefined) return await this.#write(call, endpoint, silenceMs, stop);
-          return await this.#attempt(call, new KvExchange(endpoint, silenceMs), stop);
+          return await (call.renewal?.isRepeatable ? this.#hedge(pending, endpoint) : this.#attempt(pending, endpoint));
         } catch (cause) {
-          if (!(cause instanceof KvFailure)) throw cause;
-          if (cause.kind === 'final') throw new GraftError(cause.code, cause.message, { cause });
-          // An attempt that the deadline has cut short says less than the one before it.
-          if (!stop.aborted || !failures.has(endpoint)) failures.set(endpoint, cause);
+          this.#onFailure(pending, endpoint, cause);
         }
       }
       const all = [...failures.values()];
       if (all.some(({ kind }) => kind === 'refused') && all.every(({ kind }) => kind !== 'transient'))
         throw notServed(failures, 'the request was refused');
-      if (all.some(({ code }) => code === 'NO_ANSWER')) silenceMs = Math.min(2 * silenceMs, this.#timeoutMs);
+      if (all.some(({ code }) => code === 'NO_ANSWER'))
+        pending.silenceMs = Math.min(2 * pending.silenceMs, this.#timeoutMs);
       await pause(backoff.next(0) * (0.5 + Math.random() / 2), stop);
     }
+  }
+
+  /** Throws `cause` unless the call may go on to the next node. */
+  #onFailure<Result>(
+    { call, stop, failures, copiesInDoubt }: PendingCall<Result>,
+    { url }: KvEndpoint,
+    cause: unknown,
+  ): void {
+    if (!(cause instanceof KvFailure) || cause.kind === 'final') throw cause;
+    // Also after the caller's abort. A caller with a short deadline would otherwise never leave a frozen node.
+    this.demote(url);
+    // An attempt that the deadline has cut short says less than the one before it.
+    if (!stop.aborted || !failures.has(url) || copiesInDoubt > 0) failures.set(url, cause);
+    if (copiesInDoubt > 0 && !call.renewal?.isRepeatable) throw cause;
+  }
+
+  /** Leaves a silent node without cancelling the attempt. If the whole cluster is slow, the first copy returns first. */
+  #hedge<Result>(pending: PendingCall<Result>, endpoint: KvEndpoint): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const limit = new TimeLimit(pending.silenceMs, () => reject(silenceFailure()));
+      const succeed = (result: Result): void => {
+        resolve(result);
+        pending.resolve(result);
+      };
+      this.#attempt(pending, endpoint, this.#timeoutMs)
+        .then(succeed, reject)
+        .finally(() => limit.end());
+    });
   }
 
   /**
    * A write without a response cannot be repeated, not even a plain set: the first copy may be applied before or after
    * another client's write. So a read goes first unless the node has just responded. It finds a frozen or partitioned
-   * node, a gateway without an upstream and a dead keep-alive connection while failing over is still safe.
+   * node, a gateway without an upstream and a dead keep-alive connection while failing over is still safe. A renewal that
+   * cannot be repeated always reads first, since waiting for such a node would cost its key.
    */
-  async #write<Result>(call: KvCall<Result>, endpoint: string, silenceMs: number, stop: AbortSignal): Promise<Result> {
-    if (performance.now() - (this.#endpoints.get(endpoint) ?? -Infinity) > HEALTHY_MS)
-      await this.#attempt(PROBE, new KvExchange(endpoint, silenceMs), stop);
-    try {
-      return await this.#attempt(call, new KvExchange(endpoint, this.#timeoutMs), stop);
-    } catch (cause) {
-      if (!(cause instanceof KvFailure) || cause.isDefinite) throw cause;
-      const reason = this.closed.aborted ? 'the client was closed' : `${endpoint}: ${cause.message}`;
-      const text = `the write may have been applied, or may be later (${reason}). Read the key before you repeat it`;
-      throw new GraftError('OUTCOME_UNKNOWN', text, { cause });
-    }
-  }
-
-  async #attempt<Result>(call: KvCall<Result>, exchange: KvExchange, stop: AbortSignal): Promise<Result> {
+  async #attempt<Result>(
+    pending: PendingCall<Result>,
+    endpoint: KvEndpoint,
+    silenceMs = pending.silenceMs,
+  ): Promise<Result> {
+    const { call, stop } = pending;
+    const attempt = { silenceMs, stop };
+    await endpoint.checkPath(attempt);
+    if (call.method === undefined) return await endpoint.send(call, attempt);
+    if (performance.now() - endpoint.respondedAtMs > HEALTHY_MS || call.renewal?.isRepeatable === false)
+      await endpoint.probe(attempt);
+    const operation = call.withoutTxn && !(await endpoint.takesTransactions(attempt)) ? call.withoutTxn : call;
     stop.throwIfAborted();
-    const stopListening = onAbort(stop, () => exchange.abort());
+    const overdue = new TimeLimit(silenceMs, () => {
+      if (performance.now() - endpoint.respondedAtMs < silenceMs / 2) return;
+      this.demote(endpoint.url);
+      pending.queue.markStalled(pending);
+    });
+    pending.copiesInDoubt += 1;
     try {
-      await exchange.send(call, this.#transport);
-      const result = await call.read(exchange);
-      this.#endpoints.set(exchange.endpoint, performance.now());
-      // `fetch` frees a connection one turn after its response. Before that, the next request would take another one from
-      // the pool, which may be dead.
-      await nextTurn(systemClock);
-      return result;
-    } catch (error) {
-      exchange.abort();
-      // Also after the caller's abort. A caller with a short deadline would otherwise never leave a frozen node.
-      if (!(error instanceof KvFailure && error.kind === 'final')) this.demote(exchange.endpoint);
-      throw error;
+      return await endpoint.send(operation, { silenceMs: this.#timeoutMs, stop });
+    } catch (cause) {
+      if (cause instanceof KvFailure && cause.isDefinite) pending.copiesInDoubt -= 1;
+      throw cause;
     } finally {
-      stopListening();
+      overdue.end();
     }
   }
 }
 
-/** Takes its code from the failure that says most: a refusal, or else that of a node which was reached. */
+export function writeInDoubt(reason: string, cause?: unknown): GraftError {
+  const text = `the write may have been applied, or may be later (${reason}). Read the key before you repeat it`;
+  return new GraftError('OUTCOME_UNKNOWN', text, { cause });
+}
+
+function reasonsOf(failures: ReadonlyMap<string, KvFailure>): string {
+  return [...failures].map(([url, { message }]) => `${url}: ${message}`).join('; ');
+}
+
+/** Takes its code from the failure that says most: a refusal, then `BUSY`, then that of a node which was reached. */
 function notServed(failures: ReadonlyMap<string, KvFailure>, text: string): GraftError {
-  const rank = ({ kind, code }: KvFailure): number => (kind === 'refused' ? 0 : 2) + (code === 'DRIVER_FAILED' ? 1 : 0);
+  const rank = ({ kind, code }: KvFailure): number =>
+    (kind === 'refused' ? 0 : 3) + (code === 'BUSY' ? 0 : 1) + (code === 'DRIVER_FAILED' ? 1 : 0);
   const [cause] = [...failures.values()].sort((one, other) => rank(one) - rank(other));
   if (cause === undefined) return new GraftError('BUSY', `${text}: it was still waiting behind other calls`);
-  const reasons = [...failures].map(([endpoint, { message }]) => `${endpoint}: ${message}`);
-  return new GraftError(cause.code, `${text}. ${reasons.join('; ')}`, { cause });
+  return new GraftError(cause.code, `${text}. ${reasonsOf(failures)}`, { cause });
 }

@@ -1,6 +1,6 @@
 import { type JsonObject, parseJsonObject } from '../../base/json.js';
 import { TimeLimit, untilAborted } from '../../runtime/timeouts.js';
-import { KvFailure, responseFailure } from './kv-protocol.js';
+import { KvFailure, responseFailure, silenceFailure } from './kv-protocol.js';
 import { connectionFailure, type KvHttpRequest, type KvHttpResponse, type KvTransport } from './kv-transport.js';
 
 /** The limit of a body that is read as a whole, and of one line of a stream. */
@@ -25,9 +25,9 @@ export class KvExchange {
     return this.#response?.status ?? 0;
   }
 
-  /** Also reads an ETag, which a compressing gateway makes weak. */
+  /** Also reads an ETag, which a compressing gateway changes from `"7"` to `W/"7"` or `"7-gzip"`. */
   numberHeader(name: string): number | undefined {
-    const digits = /^(?:W\/)?"?(\d+)"?$/.exec(this.header(name))?.[1];
+    const digits = /^(?:W\/)?"?(\d+)(?:[-;]+(?:gzip|br|zstd|deflate))*"?$/.exec(this.header(name))?.[1];
     return digits === undefined ? undefined : Number(digits);
   }
 
@@ -89,7 +89,7 @@ export class KvExchange {
       return await untilAborted(pending, signal);
     } catch (error) {
       if (!signal.aborted) throw connectionFailure(error);
-      throw new KvFailure('transient', 'NO_ANSWER', 'no response in time: it may be stalled, or have no leader');
+      throw silenceFailure();
     } finally {
       limit.end();
     }

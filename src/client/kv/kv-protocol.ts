@@ -1,5 +1,5 @@
 // What the client knows of the HTTP API of `graft kv` (docs/reference/kv.openapi.yaml): its limits, lines and errors.
-import type { GraftErrorCode } from '../../base/errors.js';
+import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import {
   arrayOf,
   INVALID,
@@ -17,6 +17,13 @@ export const MAX_KEY_BYTES = 1_024;
 /** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */
 export const MAX_VALUE_BYTES = 128 * 1_024;
 export const MAX_TRANSACTION_BYTES = 256 * 1_024;
+
+/** A node closes the connection under a body that is too large, which would look like an unknown outcome. */
+export function checkBodySize(name: string, text: string, maxBytes: number): string {
+  const bytes = Buffer.byteLength(text);
+  if (bytes <= maxBytes) return text;
+  throw new GraftError('COMMAND_TOO_LARGE', `the ${name} has ${bytes} bytes: give at most ${maxBytes}`);
+}
 
 /**
  * - `final`: no other node would respond differently.
@@ -41,6 +48,20 @@ export class KvFailure extends Error {
   }
 }
 
+export function silenceFailure(): KvFailure {
+  return new KvFailure('transient', 'NO_ANSWER', 'no response in time: it may be stalled, or have no leader');
+}
+
+/** How the HTTP driver, which serves the port in `--peers`, rejects a client. */
+const PEER_REJECTIONS: readonly unknown[] = [
+  'unknownRoute',
+  'wrongSecret',
+  'noCertificate',
+  'notLoopback',
+  'webPage',
+  'notServing',
+];
+
 /** The errors after which a node has not applied a write. Any other, such as one of a later release, leaves that open. */
 const REJECTIONS: ReadonlyMap<unknown, readonly [FailureKind, GraftErrorCode]> = new Map([
   ['BAD_REQUEST', ['final', 'INVALID_OPTION']],
@@ -62,6 +83,10 @@ const REJECTIONS: ReadonlyMap<unknown, readonly [FailureKind, GraftErrorCode]> =
 
 /** Classifies an error response or line. A gateway's page is never quoted, since it may repeat the request's token. */
 export function responseFailure(status: number, { error, message }: JsonObject = {}): KvFailure {
+  if (PEER_REJECTIONS.includes(error)) {
+    const problem = "this is a peer port, on which the nodes talk to each other: give the node's --serve address";
+    return new KvFailure('refused', 'DRIVER_FAILED', problem, { isDefinite: true });
+  }
   if (typeof message === 'string') {
     if (error === 'WRONG_TOKEN' && status === 403) {
       const problem = 'the token is read-only, so nothing was written: give a token that may write';

@@ -1,5 +1,6 @@
 import { type ClientRequest, Agent as HttpAgent, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
+import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { causeText, directCause, isError } from '../../base/errors.js';
 import { isRecord } from '../../base/json.js';
@@ -33,9 +34,9 @@ export class KvTransport {
   readonly #authorization: { readonly authorization?: string };
   readonly #tls: KvTls | undefined;
   readonly #blockedEndpoints = new Set<string>();
-  readonly #http = new HttpAgent(KEEP_ALIVE);
+  readonly #http = guardIdleSockets(new HttpAgent(KEEP_ALIVE));
   /** A resumed session would keep the certificate from before a renewal. */
-  readonly #https = new HttpsAgent({ ...KEEP_ALIVE, maxCachedSessions: 0 });
+  readonly #https = guardIdleSockets(new HttpsAgent({ ...KEEP_ALIVE, maxCachedSessions: 0 }));
 
   constructor(token?: string, tls?: KvTls) {
     this.#authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
@@ -87,6 +88,21 @@ export class KvTransport {
     const stopListening = onAbort(signal, () => outgoing.destroy());
     return await responseTo(outgoing.once('close', stopListening).end(request.body));
   }
+}
+
+/**
+ * A node that shuts down sends a last response on each idle connection, and ends it. An agent would discard those bytes,
+ * and reuse the socket until it has closed, which would leave a write in doubt.
+ */
+function guardIdleSockets(agent: HttpAgent): HttpAgent {
+  const { keepSocketAlive, reuseSocket } = agent;
+  function discard(this: Duplex): void {
+    this.destroy();
+  }
+  agent.keepSocketAlive = (socket) => keepSocketAlive.call(agent, socket.on('data', discard).on('end', discard));
+  agent.reuseSocket = (socket, request) =>
+    reuseSocket.call(agent, socket.off('data', discard).off('end', discard), request);
+  return agent;
 }
 
 function responseTo(outgoing: ClientRequest): Promise<KvHttpResponse> {

@@ -112,7 +112,7 @@ export class KvWatcher implements MapWatcher<string> {
     }
   }
 
-  /** Outlasts any outage, and gives up only if the nodes refuse. */
+  /** Outlasts any outage, and gives up only if the nodes refuse, or have no room for a whole timeout. */
   async #reconnect(): Promise<MapChanges<string>> {
     for (;;) {
       await pause(RECONNECT_MS, this.#stop.signal);
@@ -120,6 +120,7 @@ export class KvWatcher implements MapWatcher<string> {
         return await this.#connect();
       } catch (error) {
         if (!isOutage(error)) throw error;
+        this.#endpoints.warnOfOutage(error);
       }
     }
   }
@@ -131,14 +132,16 @@ export class KvWatcher implements MapWatcher<string> {
   }
 }
 
-async function nextCommit(stream: KvExchange): Promise<MapChanges<string>> {
+export async function nextCommit(stream: KvExchange): Promise<MapChanges<string>> {
   const line = await stream.line();
   if (line === undefined) throw new KvFailure('transient', 'DRIVER_FAILED', 'the stream has ended');
   return readCommitLine(line);
 }
 
-function isOutage(error: unknown): boolean {
+function isOutage(error: unknown): error is GraftError {
   if (!(error instanceof GraftError)) return false;
   const { code, cause } = error;
-  return cause instanceof KvFailure ? cause.kind === 'transient' || cause.kind === 'unreachable' : code === 'BUSY';
+  // Without a cause, it is this client's own queue that is busy.
+  if (!(cause instanceof KvFailure)) return code === 'BUSY';
+  return code !== 'BUSY' && (cause.kind === 'transient' || cause.kind === 'unreachable');
 }

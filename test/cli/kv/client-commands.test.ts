@@ -33,7 +33,7 @@ test('only a write that may be applied exits with 10, also when it is interrupte
   const exit = new AbortController();
   expect((await kvAt(await gateway(port, frozen), 'put k v --timeout 50ms')).code).toBe(6);
   for (const fault of [rejects(504, 'OUTCOME_UNKNOWN'), () => exit.abort()])
-    expect((await kvAt(await gateway(port, fault, /^PUT/), 'put k v', { signal: exit.signal })).code).toBe(10);
+    expect((await kvAt(await gateway(port, fault, /^POST/), 'put k v', { signal: exit.signal })).code).toBe(10);
 });
 
 test('watch prints changes until it is interrupted', async () => {

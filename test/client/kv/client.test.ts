@@ -1,13 +1,13 @@
 // KvClient against the real HTTP server of graft kv, with faults from a proxy in front of it.
 import { once } from 'node:events';
 import { inspect } from 'node:util';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { KvClient } from '../../../src/client/index.js';
 import { KvEndpoints } from '../../../src/client/kv/kv-endpoints.js';
 import { KvTransport } from '../../../src/client/kv/kv-transport.js';
 import { KvWatcher } from '../../../src/client/kv/kv-watcher.js';
 import { serve, until } from '../../cli/kv/served-map.js';
-import { clientOf, type Fault, frozen, gateway, rejects, relay } from './gateway.js';
+import { clientOf, type Fault, frozen, gateway, movableClock, rejects, relay } from './gateway.js';
 
 const TOKEN = 'Zq8sVb2LmXw4Tn6RkYp0HdJc';
 const NDJSON = { 'content-type': 'application/x-ndjson', 'graft-version': '1' };
@@ -112,18 +112,22 @@ describe('a write', () => {
     [401, 'WRONG_TOKEN'],
   ])('goes to the next node after %i %s, and so does the next one', async (status, code) => {
     const { server, port } = await serve();
-    const first = await gateway(port, rejects(status, code), /^PUT/);
+    const first = await gateway(port, rejects(status, code), /^POST/);
     const kv = clientOf([first, server]);
     expect([await kv.set('k', 'v'), await kv.set('k', 'w')]).toEqual([1, 2]);
-    expect(first.requests).toEqual(['GET /kv/graft-probe', 'PUT /kv/k']);
+    expect(first.requests).toEqual(['GET /kv/graft-probe', 'GET /txn', 'POST /txn']);
   });
 
   test('goes to the next node if its connection is refused', async () => {
     const { server, port } = await serve();
-    const first = await gateway(port, (response) => {
-      first.server.close();
-      rejects(404, 'NO_SUCH_KEY')(response.setHeader('connection', 'close'));
-    });
+    const first = await gateway(
+      port,
+      (response) => {
+        first.server.close();
+        rejects(405, 'WRONG_METHOD')(response.setHeader('connection', 'close'));
+      },
+      /^GET \/txn/,
+    );
     expect(await clientOf([first, server]).set('k', 'v')).toBe(1);
   });
 
@@ -145,9 +149,7 @@ describe('a write', () => {
     await Promise.all([kv.get('a'), kv.get('b'), kv.get('c')]);
     const stale = new Set(sockets);
     node.fault = (response, forward) => (stale.has(response.socket) ? reset : relay)(response, forward);
-    const now = performance.now.bind(performance);
-    const later = vi.spyOn(performance, 'now').mockImplementation(() => now() + 2_000);
-    onTestFinished(() => later.mockRestore());
+    movableClock()(2_000);
     expect([await kv.set('k', 'v'), await kv.set('k', 'w')]).toEqual([1, 2]);
   });
 
@@ -159,7 +161,7 @@ describe('a write', () => {
       apply({ key: 'k', value: 'newer' });
       fault(response, forward);
     };
-    const code = await codeOf(clientOf([await gateway(port, late, /^PUT/), server]).set('k', 'older'));
+    const code = await codeOf(clientOf([await gateway(port, late, /^POST/), server]).set('k', 'older'));
     return [code, machine.get('k').value];
   }
 
@@ -177,10 +179,10 @@ describe('a write', () => {
   });
 
   test('is unknown at close() only if it was in flight, and the queue is bounded', async () => {
-    const node = await gateway((await serve()).port, frozen, /^PUT/);
+    const node = await gateway((await serve()).port, frozen, /^POST/);
     const kv = clientOf([node], { timeoutMs: 600_000 });
     const codes = Array.from({ length: 10_001 }, () => codeOf(kv.set('k', 'v')));
-    await until(() => node.requests.filter((line) => line.startsWith('PUT')).length === 64);
+    await until(() => node.requests.filter((line) => line.startsWith('POST')).length === 64);
     await kv.close();
     expect(await Promise.all(codes)).toEqual([
       ...Array(64).fill('OUTCOME_UNKNOWN'),

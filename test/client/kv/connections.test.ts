@@ -1,4 +1,5 @@
 // How KvClient connects: the forms of an endpoint, TLS, and tokens.
+import { once } from 'node:events';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { serve } from '../../cli/kv/served-map.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
@@ -81,6 +82,17 @@ describe('over TLS', () => {
     };
     const kv = clientOf([node], { tls: { ca: own.ca } });
     expect(await failureOf(kv.set('k', 'v'))).toMatch(/^DRIVER_FAILED .*not trusted/);
+  });
+
+  test('a write does not take an idle connection on which the server has announced its shutdown', async () => {
+    const node = await secured();
+    const kv = clientOf([node], { tls: own });
+    node.server.keepAliveTimeout = 0;
+    const [[socket]] = await Promise.all([once(node.server, 'secureConnection'), kv.set('k', 'v')]);
+    socket.write('HTTP/1.1 408 Request Timeout\r\nconnection: close\r\ncontent-length: 0\r\n\r\n');
+    // Sooner than the client would close it for being idle.
+    await vi.waitUntil(() => socket.destroyed, { timeout: 15_000, interval: 5 });
+    expect(await kv.set('k', 'w')).toBe(2);
   });
 
   test('replaced files are used, and half-replaced ones are not', async () => {

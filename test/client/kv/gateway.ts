@@ -27,7 +27,9 @@ export async function gateway(port: number, fault: Fault, only = /./, { tls, lis
   const state = { fault, requests: [] as string[], url: '' };
   const server = (tls ? createTlsServer(tls) : createServer())
     .on('request', (incoming, response) => {
-      const { method, url: path, headers } = incoming;
+      const { method, url: path } = incoming;
+      // Otherwise the node's `connection: close` would be relayed to a gateway that wants to keep its connection.
+      const headers = { connection: 'keep-alive', ...incoming.headers };
       const line = `${method} ${path}`;
       state.requests.push(line);
       const forward = () =>
@@ -64,7 +66,9 @@ export function movableClock(): (ms: number) => void {
   };
 }
 
+/** Returns a client that tries the nodes in the given order. */
 export function clientOf(nodes: readonly { url: string }[], options: Partial<KvClientOptions> = {}): KvClient {
+  using _inOrder = vi.spyOn(Math, 'random').mockReturnValue(0);
   const client = new KvClient({ endpoints: nodes.map(({ url }) => url), ...options });
   onTestFinished(() => client.close());
   return client;

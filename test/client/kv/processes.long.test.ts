@@ -17,6 +17,7 @@ import { ShellCommand } from '../../docs/shell-command.js';
 import { UserProject } from '../../docs/user-project.js';
 import { compiledSourceDir } from '../../support/compiled.js';
 import { seededRandom } from '../../support/seeded-random.js';
+import { Authority } from '../../transport/http/certificates.js';
 import { checkMapHistory, type MapCall, type MapOperation } from '../../verification/histories/map-history.js';
 import { carryOut, operateOn } from '../../verification/histories/map-workload.js';
 import { checkWatchers, type WatchHistory } from '../../verification/histories/watch-history.js';
@@ -33,7 +34,7 @@ async function startCluster(program: string, ids: readonly string[]) {
   const nodes = ids.map((id, at) => {
     const line = `kv -c flags --voters ${ids} --peers ${peers} --id ${id} --dir ${id} --serve ${ports.all[at]}`;
     const start = () => GraftProcess.startProgram(program, [...line.split(' '), ...PATIENT_FLAGS], { cwd });
-    return { url: `http://127.0.0.1:${ports.all[at]}`, start, process: start() };
+    return { url: `http://127.0.0.1:${ports.all[at]}`, peerUrl: peers[at].split('=')[1], start, process: start() };
   });
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.process.end('SIGKILL')));
@@ -135,22 +136,80 @@ test('the history is linearizable and watchers have no gaps, while a node is fro
   expect(checkWatchers(watchers, history)).toMatch(/^a watcher/);
 });
 
-test('the client works with a node of release 0.3', async () => {
-  const nodes = await startCluster(join(await builtRelease('413ddf5'), 'dist/cli/main.js'), ['a']);
-  const kv = clientOf(nodes);
-  for (const key of ['..', 'a/%+ b']) {
-    const version = await kv.set(key, 'v', { ttlMs: 315_359_999_999 });
-    expect(await kv.getEntry(key)).toEqual({ key, value: 'v', version, expiresAtMs: expect.any(Number) });
-    expect(await kv.delete(key)).toBe(true);
+test('a rolling restart under load gives no error', async () => {
+  const nodes = await startCluster(`${await compiledSourceDir()}/cli/main.js`, ['a', 'b', 'c']);
+  const errors: unknown[] = [];
+  let [rounds, isRunning] = [0, true];
+  onTestFinished(() => {
+    isRunning = false;
+  });
+  // Clients that pause meet the shutdown with idle connections.
+  const workers = Array.from({ length: 12 }, async (_, at) => {
+    const kv = clientOf([...nodes.slice(at % 3), ...nodes.slice(0, at % 3)], { timeoutMs: WAIT.timeout });
+    for (; isRunning; rounds++) {
+      await Promise.all([kv.set('a', 'v'), kv.set('b', 'v'), kv.get('a')]).catch((error) => errors.push(error));
+      await sleep(3 * at ** 2);
+    }
+  });
+  for (const node of nodes) {
+    rounds = 0;
+    await vi.waitUntil(() => rounds > 50, WAIT);
+    await node.process.end('SIGTERM');
+    node.process = node.start();
+    await untilServing(node);
   }
-  const { progress, check } = await startWorkload(nodes);
-  await progress();
-  await check();
+  isRunning = false;
+  await Promise.all(workers);
+  expect(errors).toEqual([]);
 });
+
+test('a client of release 0.4 shares a counter and a lock with this one', async () => {
+  const { KvClient } = await import(join(await builtRelease('d0b6a89'), 'dist/client/index.js'));
+  const { server } = await serve();
+  await using old = new KvClient({ endpoints: [server.url] });
+  const clients = [old, clientOf([server])];
+  const watcher = old.watch({ after: 0 });
+  for (const key of ['a/b', '/a//b']) {
+    await Promise.all([...clients, ...clients].map((kv) => kv.update(key, (now = '') => `${now}x`)));
+    const { value, version } = await old.getEntry(key);
+    for (const kv of clients) expect(await kv.renew(key, { ttlMs: 60_000, version })).toBe(true);
+    expect([value, await old.delete(key), await clients[1].get(key)]).toEqual(['xxxx', true, undefined]);
+  }
+  expect((await watcher.next()).value.changes).toMatchObject([{ key: 'a/b', value: 'x' }]);
+});
+
+test('a program with an idle TLS connection exits without close()', async () => {
+  await using authority = await Authority.create();
+  await using project = await UserProject.create();
+  const tls = await authority.issue(['localhost']);
+  const node = await gateway((await serve()).port, relay, /./, { tls });
+  const program = `import { KvClient } from 'graft-election/client';
+    await new KvClient(${JSON.stringify({ endpoints: [node.url], tls: { ca: `${tls.ca}` } })}).set('k', 'v');
+    console.log(process.getActiveResourcesInfo().filter((name) => /TCP|Timeout/.test(name)));`;
+  await using service = new RunningService(await project.program('idle', program), [], project.folder);
+  expect([await service.end(), service.output]).toEqual([0, '[]\n']);
+});
+
+test.each(Object.entries({ '0.3': '413ddf5', '0.4': 'd0b6a89' }))(
+  'the client works with a node of release %s',
+  async (_, commit) => {
+    const nodes = await startCluster(join(await builtRelease(commit), 'dist/cli/main.js'), ['a']);
+    await expect(clientOf([{ url: nodes[0].peerUrl }]).get('k')).rejects.toThrow(/refused.*peer port/);
+    const kv = clientOf(nodes);
+    for (const key of ['..', 'a/%+ b']) {
+      const version = await kv.set(key, 'v', { ttlMs: 315_359_999_999 });
+      expect(await kv.getEntry(key)).toEqual({ key, value: 'v', version, expiresAtMs: expect.any(Number) });
+      expect(await kv.delete(key)).toBe(true);
+    }
+    const { progress, check } = await startWorkload(nodes);
+    await progress();
+    await check();
+  },
+);
 
 test('a write that gets no response is unknown, and a watcher outlasts an outage beyond the timeout', async () => {
   const { port, apply } = await serve();
-  const node = await gateway(port, relay, /^PUT|changes/);
+  const node = await gateway(port, relay, /^POST|changes/);
   const kv = clientOf([node], { timeoutMs: 2_000 });
   apply({ key: 'k', value: 'v' });
   // On a slow machine any call can miss this timeout, so each is repeated until it has reached the node.
@@ -161,7 +220,7 @@ test('a write that gets no response is unknown, and a watcher outlasts an outage
   }, WAIT);
   node.fault = frozen;
   let failure: unknown;
-  while (!node.requests.includes('PUT /kv/k')) failure = await kv.set('k', 'lost').catch((error) => error);
+  while (!node.requests.includes('POST /txn')) failure = await kv.set('k', 'lost').catch((error) => error);
   expect(failure).toMatchObject({ code: 'OUTCOME_UNKNOWN' });
   node.server.closeAllConnections();
   const next = watcher.next();

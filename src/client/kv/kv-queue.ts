@@ -1,0 +1,82 @@
+import { onAbort } from '../../runtime/timeouts.js';
+
+/**
+ * Each request takes a connection. Without a limit, one `Promise.all` would exhaust the file descriptors, and a node drops
+ * connections beyond its own limit, which leaves their writes in doubt.
+ */
+const MAX_IN_FLIGHT = 64;
+
+export interface QueuedKvCall {
+  readonly startMs: number;
+  /** The caller's signal, which may stand for a deadline that is shorter than the client's. */
+  readonly signal: AbortSignal | undefined;
+  /** Aborts when the call is given up for any reason. */
+  readonly stop: AbortSignal;
+}
+
+/** Decides which calls of a client are in flight. Its owner limits the number of those that wait. */
+export class KvQueue {
+  readonly #timeoutMs: number;
+  readonly #maxStalled: number;
+  readonly #waiting: { readonly call: QueuedKvCall; readonly admit: () => void }[] = [];
+  /** Each with the time at which it was admitted. */
+  readonly #inFlight = new Map<QueuedKvCall, number>();
+  /** Writes that wait for a silent node. They may still succeed, but must not keep other calls from the other nodes. */
+  readonly #stalled = new Set<QueuedKvCall>();
+  /** The age of the last call that its caller has aborted in flight. Callers tend to share one timeout. */
+  #abortedAtAgeMs = 0;
+
+  constructor({ timeoutMs, endpoints }: { readonly timeoutMs: number; readonly endpoints: number }) {
+    this.#timeoutMs = timeoutMs;
+    this.#maxStalled = MAX_IN_FLIGHT * (endpoints - 1);
+  }
+
+  /** Resolves when the call may be sent, or rejects with the reason of `stop`. */
+  async enter(call: QueuedKvCall): Promise<void> {
+    call.stop.throwIfAborted();
+    if (this.#inFlight.size < MAX_IN_FLIGHT) return void this.#inFlight.set(call, performance.now());
+    await new Promise<void>((resolve, reject) => {
+      const admit = (): void => {
+        stopListening();
+        this.#inFlight.set(call, performance.now());
+        resolve();
+      };
+      const waiter = { call, admit };
+      const stopListening = onAbort(call.stop, () => {
+        this.#waiting.splice(this.#waiting.indexOf(waiter), 1);
+        reject(call.stop.reason);
+      });
+      this.#waiting.push(waiter);
+    });
+  }
+
+  /** Gives the slot of a call to the next one, although the call goes on. */
+  markStalled(call: QueuedKvCall): void {
+    if (this.#stalled.size >= this.#maxStalled || !this.#inFlight.delete(call)) return;
+    this.#stalled.add(call);
+    this.#admitNext(0);
+  }
+
+  leave(call: QueuedKvCall): void {
+    this.#stalled.delete(call);
+    const admittedAtMs = this.#inFlight.get(call);
+    if (admittedAtMs === undefined) return;
+    this.#inFlight.delete(call);
+    if (call.signal?.aborted) this.#abortedAtAgeMs = performance.now() - call.startMs;
+    this.#admitNext(performance.now() - admittedAtMs);
+  }
+
+  /**
+   * Admits the oldest call, or the newest if the oldest is close to its deadline. In strict order, an overloaded client
+   * would send every call just before its deadline, and complete none.
+   */
+  #admitNext(latencyMs: number): void {
+    const oldest = this.#waiting[0]?.call;
+    if (oldest === undefined) return;
+    const ageMs = performance.now() - oldest.startMs;
+    const isLate =
+      this.#timeoutMs - ageMs < Math.max(2 * latencyMs, this.#timeoutMs / 5) ||
+      (oldest.signal !== undefined && Math.abs(ageMs - this.#abortedAtAgeMs) < this.#abortedAtAgeMs / 2);
+    (isLate ? this.#waiting.pop() : this.#waiting.shift())?.admit();
+  }
+}

@@ -1,0 +1,185 @@
+// A gateway may repeat a PUT or a DELETE whose response it has lost (RFC 9110, 9.2.2), and nginx does. The second copy would
+// overwrite a later write, or fail its condition and so make `update()` run again. Gateways repeat neither POST nor PATCH,
+// so a single key is written as a transaction too, unless the map or the gateway cannot take that transaction.
+import { causeText, GraftError } from '../../base/errors.js';
+import type { KeyVersion, MapWrite, TransactionResult } from '../../runtime/map-calls.js';
+import type { Waiting } from '../../runtime/timeouts.js';
+import type { KvOperation } from './kv-endpoint.js';
+import { type KvCall, type KvEndpoints, writeInDoubt } from './kv-endpoints.js';
+import { isDotSegment, keyPath, percentEncode } from './kv-paths.js';
+import { checkBodySize, MAX_TRANSACTION_BYTES, readConflicts, readKvVersion, responseFailure } from './kv-protocol.js';
+import { nextCommit } from './kv-watcher.js';
+
+/** A node takes seconds to report `UPGRADE_NEEDED`, so the client does not ask again for this long. */
+const UPGRADE_RECHECK_MS = 60_000;
+/** How often a delete tries a condition, while other writes keep changing its key. */
+const CONDITIONAL_DELETES = 4;
+/** A renewal leaves a silent node after this share of its lifetime, so that there is time for two more nodes. */
+const RENEWAL_SILENCE = { share: 1 / 5, minMs: 250 };
+
+/** A write of one key. With `version`, only if the key has that version, where 0 means that it does not exist. */
+interface KeyWrite extends MapWrite<string>, Waiting {
+  readonly version?: number | undefined;
+}
+
+/** A version if the key was changed, and undefined if it is missing or has another version. */
+type KeyResult = number | undefined;
+
+interface VersionReader {
+  getEntry(key: string, options: Waiting): Promise<KeyVersion | undefined>;
+}
+
+/** Turns the writes of a client into requests that are applied at most once. */
+export class KvWrites {
+  readonly #endpoints: KvEndpoints;
+  readonly #reader: VersionReader;
+  #notBefore: Promise<unknown> = Promise.resolve();
+  #upgradeNeededAtMs = -Infinity;
+
+  constructor(endpoints: KvEndpoints, reader: VersionReader) {
+    this.#endpoints = endpoints;
+    this.#reader = reader;
+  }
+
+  /** Makes all later writes wait for `ready`, which must not reject. */
+  holdUntil(ready: Promise<unknown>): void {
+    this.#notBefore = this.#notBefore.then(() => ready);
+  }
+
+  transact(
+    conditions: readonly KeyVersion[],
+    writes: readonly MapWrite<string>[],
+    signal: AbortSignal | undefined,
+  ): Promise<TransactionResult> {
+    return this.#call({ ...transactionRequest(conditions, writes), signal });
+  }
+
+  async change(write: KeyWrite): Promise<KeyResult> {
+    const result = await this.#writeKey(write, write.version);
+    if (typeof result !== 'object') return result;
+    return result.succeeded ? result.version : undefined;
+  }
+
+  /** Returns whether the key was there. A transaction reports that only through its conditions. */
+  async delete(key: string, signal: AbortSignal | undefined): Promise<boolean> {
+    let version: number | undefined = 0;
+    for (let attempt = 1; ; attempt++) {
+      const result: KeyResult | TransactionResult = await this.#writeKey({ key, signal }, version);
+      if (typeof result !== 'object') return result !== undefined;
+      if (result.succeeded)
+        return version === undefined ? await this.#wasDeletedAt({ key, version: result.version }, signal) : version > 0;
+      const present = readKvVersion(result.conflicts[0]?.version);
+      if (present === 0) return false;
+      version = attempt < CONDITIONAL_DELETES ? present : undefined;
+    }
+  }
+
+  /** Without a version it is not repeated: a late copy could put a deadline on a value that another client has written. */
+  async renew(write: KeyWrite & { readonly ttlMs: number }): Promise<boolean> {
+    const silenceMs = Math.max(RENEWAL_SILENCE.minMs, RENEWAL_SILENCE.share * write.ttlMs);
+    const renewal = { silenceMs, isRepeatable: write.version !== undefined };
+    return (await this.#call({ ...keyRequest(write), renewal, signal: write.signal })) !== undefined;
+  }
+
+  /** Sends a transaction that requires `version`, or else `write` as it is. */
+  async #writeKey(write: KeyWrite, version: number | undefined): Promise<KeyResult | TransactionResult> {
+    const { key, signal } = write;
+    const conditions = version === undefined ? [] : [{ key, version }];
+    if (isDotSegment(key)) return await this.transact(conditions, [write], signal);
+    const withoutTxn = keyRequest(write);
+    if (performance.now() - this.#upgradeNeededAtMs < UPGRADE_RECHECK_MS) return await this.#writeByPath(write);
+    try {
+      const request = transactionRequest(conditions, [write]);
+      return await this.#call<KeyResult | TransactionResult>({ ...request, withoutTxn, signal });
+    } catch (error) {
+      signal?.throwIfAborted();
+      // JSON escapes can make a valid value too large for a transaction.
+      if (!(error instanceof GraftError && ['UPGRADE_NEEDED', 'COMMAND_TOO_LARGE'].includes(error.code))) throw error;
+      if (error.code === 'UPGRADE_NEEDED') this.#upgradeNeededAtMs = performance.now();
+      return await this.#writeByPath(write);
+    }
+  }
+
+  /** Behind a gateway it always has a condition, which a second copy fails. That looks like any other conflict. */
+  async #writeByPath(write: KeyWrite): Promise<KeyResult> {
+    const { key, value, signal } = write;
+    // The read also reveals a gateway, if this is the client's first call.
+    const version = write.version ?? (await this.#reader.getEntry(key, { signal }))?.version ?? 0;
+    if (!this.#endpoints.hasGateway) return await this.#call({ ...keyRequest(write), signal });
+    if (value === undefined && version === 0) return undefined;
+    const result = await this.#call({ ...keyRequest({ ...write, version }), signal });
+    if (result !== undefined) return result;
+    throw writeInDoubt('the key has changed, either by another write or because a gateway has repeated this one');
+  }
+
+  /** Looks up in the change history whether the transaction with this version has removed the key. */
+  async #wasDeletedAt({ key, version }: KeyVersion, signal: AbortSignal | undefined): Promise<boolean> {
+    try {
+      return await this.#endpoints.call({
+        path: `/changes?prefix=${percentEncode('the key', key)}&since=${version - 1}`,
+        signal,
+        async read(stream) {
+          const { changes } = await nextCommit(stream);
+          stream.abort();
+          return changes.some((change) => change.key === key && change.version === version && !change.expired);
+        },
+      });
+    } catch (cause) {
+      signal?.throwIfAborted();
+      const text = `the delete was applied, but whether the key existed is unknown: ${causeText(cause)}`;
+      throw new GraftError('OUTCOME_UNKNOWN', text, { cause });
+    }
+  }
+
+  #call<Result>(call: KvCall<Result>): Promise<Result> {
+    return this.#endpoints.call({ ...call, notBefore: this.#notBefore });
+  }
+}
+
+/** @throws GraftError `COMMAND_TOO_LARGE`. */
+function transactionRequest(
+  conditions: readonly KeyVersion[],
+  writes: readonly MapWrite<string>[],
+): KvOperation<TransactionResult> {
+  const body = JSON.stringify({
+    conditions,
+    writes: writes.map(({ key, value, ttlMs }) =>
+      value === undefined ? { key, delete: true } : { key, value, ttl: ttlMs && ttlText(ttlMs) },
+    ),
+  });
+  return {
+    method: 'POST',
+    path: '/txn',
+    body: checkBodySize('transaction', body, MAX_TRANSACTION_BYTES),
+    async read(exchange) {
+      const { version, conflicts } = await exchange.json('CONDITION_FAILED');
+      if (exchange.status !== 200) return { succeeded: false, conflicts: readConflicts(conflicts) };
+      if (!exchange.header('content-type').startsWith('application/json')) throw responseFailure(exchange.status);
+      return { succeeded: true, version: readKvVersion(version) };
+    },
+  };
+}
+
+function keyRequest({ key, value, ttlMs, version }: KeyWrite): KvOperation<KeyResult> {
+  const withoutValue = ttlMs === undefined ? 'DELETE' : 'PATCH';
+  const method = value === undefined ? withoutValue : 'PUT';
+  const condition = version === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${version}"` };
+  return {
+    method,
+    path: keyPath(key) + (ttlMs === undefined ? '' : `?ttl=${ttlText(ttlMs)}`),
+    headers: version === undefined ? {} : condition,
+    body: value,
+    async read(exchange) {
+      const body = await exchange.json('NO_SUCH_KEY', 'CONDITION_FAILED');
+      if (exchange.status !== 200) return undefined;
+      // The second form comes from an endpoint that ends in /kv, about which the client has warned.
+      if (body['key'] !== key && body['key'] !== `kv/${key}`) throw responseFailure(exchange.status);
+      return method === 'DELETE' ? 0 : readKvVersion(body['version']);
+    },
+  };
+}
+
+/** In seconds, since release 0.3 accepts only nine digits before the point. */
+function ttlText(ttlMs: number): string {
+  return `${ttlMs / 1_000}s`;
+}
