@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { Agent, type RequestOptions, request } from 'node:https';
 import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
+import { connect as connectTls } from 'node:tls';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
 import { parseFlags } from '../../../src/cli/flags/flags.js';
@@ -168,6 +169,30 @@ test.each([
     sockets[2].write('x');
     return sockets.every(({ closed }) => closed);
   });
+});
+
+test('simultaneous handshakes are spread over several turns of the event loop', async () => {
+  const certificate = await (await credentialFiles()).certificateFor(HTTPS);
+  const signed = new Set();
+  let [accepted, inTwoTurns] = [0, 0];
+  const server = httpsServers(certificate, expect.fail, 600_000)({}, expect.fail).listen(ADDRESS);
+  server.on('connection', () => accepted++).on('keylog', (_line, socket) => signed.add(socket));
+  server.once('keylog', () =>
+    setImmediate(() => {
+      inTwoTurns = signed.size;
+    }),
+  );
+  await once(server, 'listening');
+  const sockets = Array.from({ length: 16 }, () => connect({ ...ADDRESS, port: server.address().port }));
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  });
+  await until(() => accepted === sockets.length);
+  await Promise.all(
+    sockets.map((socket) => once(connectTls({ socket, ca: ours.ca, servername: 'a' }), 'secureConnect')),
+  );
+  expect([1 <= inTwoTurns && inTwoTurns <= 8, signed.size]).toEqual([true, 16]);
 });
 
 test.each([
