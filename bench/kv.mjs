@@ -1,9 +1,11 @@
 import { join } from 'node:path';
 import { builtEtcd } from './go/build.mjs';
 import { startClient } from './kv/clients.mjs';
+import { measureCrowd, measureWatchers } from './kv/crowds.mjs';
 import { BareServers, Etcd, FloorServers, KvOverHttp, KvOverNats } from './kv/systems.mjs';
 import { inTurns, median } from './statistics.mjs';
 
+export const KV_CASES = ['rates', 'watchers', 'crowd'];
 const OURS = ['over NATS', 'over HTTP'];
 /** For each number of outstanding requests, the least ratio of our rate to etcd's, on the better transport and the other. */
 const AIMS = {
@@ -19,12 +21,12 @@ const inOtherBuild = (name) => `${name}, the other build`;
 export const kv = {
   name: 'kv',
   about:
-    '3 nodes of graft kv beside etcd, a Go client on all three, values of 256 bytes: writes and linearizable reads',
-  async run({ library, beside, tiny, progress }) {
+    '3 nodes of graft kv beside etcd, a Go client on all three, values of 256 bytes: writes, reads, crowds and watchers',
+  async run({ library, beside, tiny, progress, cases = KV_CASES }) {
     const main = join(library.folder, 'cli/main.js');
     const { client, why: whyNoGo, note } = startClient(tiny);
     const whyNoEtcd = whyNoGo ?? builtEtcd().why;
-    const systems = {
+    const stores = {
       'over NATS': new KvOverNats(main),
       'over HTTP': new KvOverHttp(main),
       ...(beside && {
@@ -32,13 +34,23 @@ export const kv = {
         [inOtherBuild('over HTTP')]: new KvOverHttp(join(beside, 'cli/main.js')),
       }),
       ...(!whyNoEtcd && { etcd: new Etcd() }),
+    };
+    const floors = cases.includes('rates') && {
       'the floor': new FloorServers({ tiny }),
       'bare node:http': new BareServers(),
     };
+    const systems = { ...stores, ...floors };
     try {
       for (const system of Object.values(systems)) await system.start();
-      const rows = await measure(systems, client, { ...(tiny ? TINY : FULL), progress });
+      const rows = cases.includes('rates') ? await measure(systems, client, { ...(tiny ? TINY : FULL), progress }) : [];
       const notes = [note, whyNoEtcd && `etcd is left out: ${whyNoEtcd}`];
+      // The crowd comes last, since the memory that it leaves behind would hide that of the watchers.
+      for (const [name, run] of Object.entries({ watchers: measureWatchers, crowd: measureCrowd })) {
+        if (!cases.includes(name)) continue;
+        const result = await run(tiny ? { 'over HTTP': stores['over HTTP'] } : stores, client, { tiny, progress });
+        rows.push(...result.rows);
+        notes.push(...result.notes);
+      }
       return { rows, notes: notes.filter(Boolean) };
     } finally {
       await client.close();

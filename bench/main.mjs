@@ -22,6 +22,9 @@ Runs the benchmarks NAME, or all, prints a table for each and writes all figures
   --beside FOLDER   the dist/ of another build, for the benchmarks "pairs", "kv" and "layers"
   --help
 
+For the benchmark "kv":
+  --case NAME       only this case; may be repeated: rates, watchers, crowd
+
 For the benchmark "groups":
   --case NAME       only this case; may be repeated: create, idle, restart, busy, read, cold, new, kill, down, spread
   --groups N        how many groups (default 3000); also for "placement" (default 900)
@@ -66,16 +69,18 @@ async function main() {
     seed,
     tiny: values.tiny,
     beside: values.beside && resolve(values.beside),
-    ...(await groupOptions(values)),
+    ...(await caseOptions(values, chosen)),
     file: resolve(values.json),
     kept: values.compare === undefined ? {} : readKept(values.compare),
   });
 }
 
-async function groupOptions({ case: cases, groups, 'without-peers': withoutPeers, profile }) {
+async function caseOptions({ case: cases, groups, 'without-peers': withoutPeers, profile }, chosen) {
   const { GROUP_CASES } = await import('./groups.mjs');
-  const unknown = cases?.find((name) => !GROUP_CASES.includes(name));
-  if (unknown !== undefined) throw new TypeError(`--case is ${unknown}: give one of ${GROUP_CASES.join(', ')}`);
+  const { KV_CASES } = await import('./kv.mjs');
+  const known = chosen.flatMap(({ name }) => ({ groups: GROUP_CASES, kv: KV_CASES })[name] ?? []);
+  const unknown = cases?.find((name) => known.length > 0 && !known.includes(name));
+  if (unknown !== undefined) throw new TypeError(`--case is ${unknown}: give one of ${known.join(', ')}`);
   const count = groups === undefined ? undefined : Number(groups);
   if (count !== undefined && !(Number.isInteger(count) && count >= 12 && count <= 18_000)) {
     throw new TypeError(`--groups is ${groups}: give a whole number from 12 to 18000`);

@@ -1,5 +1,8 @@
 // The clients of the benchmark `kv`. `load(order)` takes and returns what ../go/etcd/client/main.go describes.
 
+import { once } from 'node:events';
+import { get } from 'node:http';
+import { createInterface } from 'node:readline';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 import { buildGoProgram } from '../go/build.mjs';
 import { KvStore } from '../membership/load.mjs';
@@ -37,8 +40,41 @@ class GoClient {
 /** Stands in where the Go client is not built. It speaks only HTTP, and takes as much processor time as the servers. */
 class NodeClient {
   #store = new KvStore();
+  #watchers = [];
 
-  async load({ ports, operation, outstanding, ms, keys, valueBytes }) {
+  async load(order) {
+    if (order.operation === 'watch') return await this.#watch(order);
+    if (order.operation === 'deliver') return await this.#deliver(order);
+    if (order.operation === 'disconnect') return await this.close();
+    return await this.#request(order);
+  }
+
+  async #watch({ ports: [port], outstanding }) {
+    const begunMs = performance.now();
+    while (this.#watchers.length < outstanding) {
+      const [input] = await once(
+        get({ host: '127.0.0.1', port, path: '/changes?prefix=watched', agent: false }),
+        'response',
+      );
+      const lines = createInterface({ input })
+        .on('error', () => undefined)
+        [Symbol.asyncIterator]();
+      this.#watchers.push({ input, lines });
+      await skipTo(lines, 'current');
+    }
+    return { seconds: (performance.now() - begunMs) / 1_000 };
+  }
+
+  async #deliver({ ports: [port], valueBytes }) {
+    const begunMs = performance.now();
+    const [, ...latencies] = await Promise.all([
+      this.#store.put(port, 'watched', 'v'.repeat(valueBytes)),
+      ...this.#watchers.map(({ lines }) => skipTo(lines, 'set').then(() => performance.now() - begunMs)),
+    ]);
+    return summaryOf(latencies, begunMs);
+  }
+
+  async #request({ ports, operation, outstanding, ms, keys, valueBytes }) {
     const value = 'v'.repeat(valueBytes);
     const latencies = [];
     const begunMs = performance.now();
@@ -53,11 +89,32 @@ class NodeClient {
       }
     };
     await Promise.all(Array.from({ length: outstanding }, work));
-    const seconds = (performance.now() - begunMs) / 1_000;
-    return { count: latencies.length, seconds, p50Ms: percentile(latencies, 0.5), p99Ms: percentile(latencies, 0.99) };
+    return summaryOf(latencies, begunMs);
   }
 
   async close() {
+    for (const { input } of this.#watchers.splice(0)) input.destroy();
     this.#store.close();
+    this.#store = new KvStore();
+  }
+}
+
+/** With the client in Node.js, any failure ends the run. */
+function summaryOf(latencies, begunMs) {
+  const seconds = (performance.now() - begunMs) / 1_000;
+  return {
+    count: latencies.length,
+    failed: 0,
+    seconds,
+    p50Ms: percentile(latencies, 0.5),
+    p99Ms: percentile(latencies, 0.99),
+  };
+}
+
+async function skipTo(lines, kind) {
+  for (;;) {
+    const { done, value } = await lines.next();
+    if (done) throw new Error('/changes has ended');
+    if (JSON.parse(value).kind === kind) return;
   }
 }

@@ -1,6 +1,8 @@
 // The systems of the benchmark `kv`: three servers each, with their defaults.
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { builtEtcd } from '../go/build.mjs';
 import { Cluster, EtcdStore, eventually, urlOf } from '../membership/clusters.mjs';
@@ -46,6 +48,21 @@ class Servers extends Cluster {
     return [...this.members.values()].map(({ child }) => child.pid);
   }
 
+  /** The highest term of any member. Like `leadingMember`, it needs the `statuses()` of a system that has elections. */
+  async term() {
+    return Math.max(...(await eventually(() => this.statuses())).map(({ term }) => term));
+  }
+
+  leadingMember() {
+    return eventually(async () => this.members.get((await this.statuses()).find(({ isLeader }) => isLeader)?.id));
+  }
+
+  /** NaN outside Linux. */
+  residentBytes({ child }) {
+    if (process.platform !== 'linux') return Number.NaN;
+    return 1_024 * Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))[1]);
+  }
+
   /** The processor time of all its processes so far; NaN outside Linux. */
   cpuTime() {
     if (process.platform !== 'linux') return { userMs: Number.NaN, kernelMs: Number.NaN };
@@ -77,6 +94,15 @@ export class KvOverHttp extends Servers {
 
   get transportFlags() {
     return ['--peers', this.peers];
+  }
+
+  async statuses() {
+    const args = [this.#main, 'status', '--cluster', 'bench', '--json', ...this.transportFlags];
+    // The exit code of a degraded cluster is not 0.
+    const { stdout } = await promisify(execFile)(process.execPath, args).catch((error) => error);
+    const { nodes } = JSON.parse(stdout);
+    if (nodes.length < IDS.length) throw new Error('a node has not answered');
+    return nodes.map(({ id, term, state }) => ({ id, term, isLeader: state === 'LEADER' }));
   }
 }
 
@@ -113,6 +139,14 @@ export class Etcd extends Servers {
       ...['--listen-client-urls', urlOf(port), '--advertise-client-urls', urlOf(port)],
     ];
     return [builtEtcd().binaries.etcd, args];
+  }
+
+  statuses() {
+    const statusOf = async ({ id, port }) => {
+      const { header, leader, raftTerm } = await this.store.call(port, 'maintenance/status');
+      return { id, term: Number(raftTerm), isLeader: leader === header.member_id };
+    };
+    return Promise.all([...this.members.values()].map(statusOf));
   }
 }
 

@@ -26,11 +26,14 @@ type order struct {
 	Protocol string
 	Ports    []int
 	// Operation is "writes" or "reads". The keys must have been written before they are read.
+	// "watch" opens watchers, "deliver" sends them one change, and "disconnect" closes them and all HTTP connections.
 	Operation   string
 	Outstanding int
 	Ms          int64
 	Keys        int64
 	ValueBytes  int
+	// CountsFailures makes the load continue after a failed request.
+	CountsFailures bool
 }
 
 type result struct {
@@ -38,6 +41,8 @@ type result struct {
 	Seconds float64 `json:"seconds"`
 	P50Ms   float64 `json:"p50Ms"`
 	P99Ms   float64 `json:"p99Ms"`
+	Failed  int     `json:"failed"`
+	Failure string  `json:"failure,omitempty"`
 	Error   string  `json:"error,omitempty"`
 }
 
@@ -49,6 +54,7 @@ type node interface {
 
 func main() {
 	connected := map[int]node{}
+	var watching *watchers
 	in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
 		var o order
@@ -62,7 +68,25 @@ func main() {
 			}
 			nodes = append(nodes, connected[port])
 		}
-		if err := out.Encode(load(nodes, o)); err != nil {
+		var r result
+		switch o.Operation {
+		case "watch":
+			watching, r = watch(o)
+		case "deliver":
+			r = watching.deliver(nodes[0], o)
+		case "disconnect":
+			if watching != nil {
+				watching.stop()
+			}
+			for _, n := range nodes {
+				if overHTTP, ok := n.(httpNode); ok {
+					overHTTP.client.CloseIdleConnections()
+				}
+			}
+		default:
+			r = load(nodes, o)
+		}
+		if err := out.Encode(r); err != nil {
 			log.Fatal(err)
 		}
 	}
@@ -72,6 +96,7 @@ func main() {
 func load(nodes []node, o order) result {
 	var (
 		next      atomic.Int64
+		failed    atomic.Int64
 		workers   sync.WaitGroup
 		failure   atomic.Value
 		latencies = make([][]time.Duration, o.Outstanding)
@@ -87,6 +112,10 @@ func load(nodes []node, o order) result {
 				}
 				if err := call(nodes[int(serial)%len(nodes)], o.Operation, fmt.Sprint("key", serial%o.Keys), value); err != nil {
 					failure.Store(err.Error())
+					failed.Add(1)
+					if o.CountsFailures {
+						continue
+					}
 					return
 				}
 				latencies[worker] = append(latencies[worker], time.Since(sent))
@@ -94,13 +123,21 @@ func load(nodes []node, o order) result {
 		})
 	}
 	workers.Wait()
-	seconds := time.Since(begun).Seconds()
-	if text, failed := failure.Load().(string); failed {
-		return result{Error: text}
+	text, _ := failure.Load().(string)
+	r := summarize(slices.Concat(latencies...), begun)
+	r.Failed, r.Failure = int(failed.Load()), text
+	if r.Count+r.Failed == 0 {
+		r.Error = "no request was sent"
+	} else if !o.CountsFailures {
+		r.Error = text
 	}
-	all := slices.Concat(latencies...)
+	return r
+}
+
+func summarize(all []time.Duration, begun time.Time) result {
+	seconds := time.Since(begun).Seconds()
 	if len(all) == 0 {
-		return result{Error: "no request was sent"}
+		return result{Seconds: seconds}
 	}
 	slices.Sort(all)
 	percentileMs := func(percent int) float64 { return all[(len(all)*percent+99)/100-1].Seconds() * 1000 }
@@ -123,7 +160,7 @@ func call(n node, operation, key, value string) error {
 func connect(protocol, address string) node {
 	if protocol == "http" {
 		// The servers close a connection after 30 s of rest, which would race with the first request of a turn.
-		transport := &http.Transport{MaxIdleConnsPerHost: 256, IdleConnTimeout: 25 * time.Second}
+		transport := &http.Transport{MaxIdleConnsPerHost: 8192, IdleConnTimeout: 25 * time.Second}
 		return httpNode{"http://" + address + "/kv/", &http.Client{Transport: transport}}
 	}
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{address}, Logger: zap.NewNop()})
