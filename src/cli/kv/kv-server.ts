@@ -10,7 +10,7 @@ import { UsageError } from '../exit.js';
 import type { ListenAddress } from '../flags/flags.js';
 import { HttpListener } from '../http/listener.js';
 import { BodyBuffer, UnsentBytes } from './client-bytes.js';
-import { KV_STATUS, KvError } from './kv-error.js';
+import { badRequest, KV_STATUS, KvError } from './kv-error.js';
 import { type KvLimits, kvLimits } from './kv-limits.js';
 import { type KvRequest, readKvRequest } from './kv-request.js';
 import { setCommonHeaders } from './kv-response.js';
@@ -28,6 +28,8 @@ export class KvServer implements AsyncDisposable {
   readonly #capacity: KvCapacity;
   readonly #bodyBudget: { freeBytes: number };
   readonly #disconnects = new WeakMap<Socket, AbortSignal>();
+  /** The reason of all those signals. No client sees it, and a new error for each would capture a stack trace. */
+  readonly #disconnected = badRequest('the client has disconnected');
   #routes: KvRoutes | undefined;
   #warn: ((text: string) => void) | undefined;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
@@ -108,7 +110,7 @@ export class KvServer implements AsyncDisposable {
     if (this.#routes === undefined)
       throw new KvError('NODE_CLOSED', 'this node is starting or shutting down: use another one');
     const isStream = parsed.kind === 'list' || parsed.kind === 'changes';
-    return this.#routes.answer(parsed, response, isStream ? abortsOnClose(response) : this.#disconnectOf(socket));
+    return this.#routes.answer(parsed, response, isStream ? this.#abortsOnClose(response) : this.#disconnectOf(socket));
   }
 
   #warnOfRefusal(reason: string): void {
@@ -121,17 +123,18 @@ export class KvServer implements AsyncDisposable {
   #disconnectOf(socket: Socket): AbortSignal {
     const known = this.#disconnects.get(socket);
     if (known !== undefined) return known;
-    const signal = forManyCalls(abortsOnClose(socket));
+    const signal = this.#abortsOnClose(socket);
     this.#disconnects.set(socket, signal);
     return signal;
   }
-}
 
-function abortsOnClose(stream: Socket | ServerResponse): AbortSignal {
-  if (stream.destroyed) return AbortSignal.abort();
-  const closed = new AbortController();
-  stream.once('close', () => closed.abort());
-  return closed.signal;
+  /** Thousands of clients can disconnect at once, as when their gateway restarts. */
+  #abortsOnClose(stream: Socket | ServerResponse): AbortSignal {
+    if (stream.destroyed) return AbortSignal.abort(this.#disconnected);
+    const closed = new AbortController();
+    stream.once('close', () => this.#capacity.turns.responses.run(() => closed.abort(this.#disconnected)));
+    return forManyCalls(closed.signal);
+  }
 }
 
 function sendError(
@@ -139,7 +142,7 @@ function sendError(
   response: ServerResponse,
   { code, message, headers, fields }: KvError,
 ): void {
-  if (response.headersSent) {
+  if (response.headersSent || response.destroyed) {
     response.destroy();
     return;
   }

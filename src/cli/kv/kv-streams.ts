@@ -147,6 +147,7 @@ class KvStream implements IdleWatcher {
       if (after !== undefined) await this.#follow(after);
       response.end();
     } catch (cause) {
+      if (response.destroyed) return;
       if (!response.headersSent) throw cause;
       const { code, message } = KvError.of(cause);
       const isMissed = code === 'VERSION_TOO_OLD' && request.kind === 'changes' && request.since === undefined;

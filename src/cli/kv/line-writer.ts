@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
+import { onAbort } from '../../runtime/timeouts.js';
 import type { UnsentBytes } from './client-bytes.js';
 import type { Turns } from './turns.js';
 
@@ -22,7 +23,7 @@ export class LineWriter {
     this.#response = response;
     this.#unsent = unsent;
     if (closed.aborted) this.abort(closed.reason);
-    else closed.addEventListener('abort', () => this.abort(closed.reason), { once: true });
+    else onAbort(closed, () => this.abort(closed.reason));
   }
 
   /** Aborts when the response has closed, or with {@link abort}. The methods then reject with its reason. */
