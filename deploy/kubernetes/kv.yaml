@@ -67,7 +67,7 @@ spec:
         prometheus.io/port: '8080'
     spec:
       automountServiceAccountToken: false
-      # Covers preStop (5 s), the requests in flight (2 s) and closing the replica.
+      # Covers preStop (5 s), draining the clients (4 s) and closing the replica.
       terminationGracePeriodSeconds: 25
       # One host that is lost must not take the majority along.
       # So each voter needs a host of its own, and stays Pending without one.

@@ -1,0 +1,78 @@
+// Real processes of graft kv under load: clean restarts, and few descriptors.
+import { once } from 'node:events';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { builtRelease } from '../../../scripts/built-release.mjs';
+import { compiledLibrary } from '../../../scripts/compiled-library.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
+import { KvClient } from '../../../src/client/index.js';
+
+const LIMIT = { timeout: 60_000, interval: 20 };
+const MAIN = join(compiledLibrary().folder, 'cli/main.js');
+
+async function startCluster(ids: string[], { descriptors = 1_024, flags = [] as string[] }) {
+  const folder = await mkdtemp(join(tmpdir(), 'graft-kv-restarts-'));
+  const [peers, ports, nodes] = [[] as string[], [] as number[], [] as Subprocess[]];
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((node) => node.stop()));
+    await rm(folder, { recursive: true });
+  });
+  for (const id of ids) {
+    peers.push(`${id}=http://127.0.0.1:${await freePort()}`);
+    ports.push(await freePort());
+  }
+  const endpoints = ports.map((port) => `http://127.0.0.1:${port}`);
+  const start = async (at: number) => {
+    const args = `kv -c flags --voters ${ids} --peers ${peers} --id ${ids[at]} --serve ${ports[at]}`.split(' ');
+    const command = [process.execPath, MAIN, ...args, ...flags, '--dir', join(folder, ids[at])];
+    nodes[at] = new Subprocess('sh', ['-c', `ulimit -n ${descriptors} && exec "$@"`, 'sh', ...command]);
+    await vi.waitFor(async () => expect((await fetch(`${endpoints[at]}/kv/none`)).status).toBe(404), LIMIT);
+  };
+  await Promise.all(ids.map((_, at) => start(at)));
+  return { nodes, ports, endpoints, start };
+}
+
+test('a rolling restart under load gives no error to clients of this release or of 0.4', async () => {
+  const old = await import(pathToFileURL(join(builtRelease('d0b6a89'), 'dist/client/index.js')).href);
+  const { nodes, endpoints, start } = await startCluster(['a', 'b', 'c'], { flags: ['--timings', 'relaxed'] });
+  for (const at of nodes.keys()) {
+    const ordered = [...endpoints.slice(at), ...endpoints.slice(0, at)];
+    const clients = [KvClient, old.KvClient].map((Client) => new Client({ endpoints: ordered, timeoutMs: 60_000 }));
+    const errors: string[] = [];
+    let [writes, isWriting] = [0, true];
+    const writers = Array.from({ length: 32 }, async (_, key) => {
+      for (; isWriting; writes++)
+        await clients[key % 2].set(`${key}`, 'v').catch(({ message }) => errors.push(message));
+    });
+    try {
+      await vi.waitUntil(() => writes > 200, LIMIT);
+      await nodes[at].end('SIGTERM');
+      await start(at);
+    } finally {
+      isWriting = false;
+      await Promise.all(writers);
+    }
+    expect(errors).toEqual([]);
+  }
+}, 240_000);
+
+test('more clients than descriptors leave some for the log, and the node says what to raise', async () => {
+  const {
+    nodes: [node],
+    ports: [port],
+  } = await startCluster(['a'], { descriptors: 256 });
+  const sockets = Array.from({ length: 300 }, () =>
+    connect(port, '127.0.0.1')
+      .on('error', () => undefined)
+      .resume(),
+  );
+  onTestFinished(() => sockets.forEach((socket) => void socket.destroy()));
+  await once(sockets[299], 'close');
+  if (process.platform === 'linux') expect((await readdir(`/proc/${node.pid}/fd`)).length).toBeLessThan(192);
+  await node.prints(/refuses clients, because 96 connections are open.*ulimit -n/);
+}, 120_000);
