@@ -1,7 +1,7 @@
 // A gateway may repeat a PUT or a DELETE whose response it has lost (RFC 9110, 9.2.2), and nginx does. The second copy would
 // overwrite a later write, or fail its condition and so make `update()` run again. Gateways repeat neither POST nor PATCH,
 // so a single key is written as a transaction too, unless the map or the gateway cannot take that transaction.
-import { causeText, GraftError } from '../../base/errors.js';
+import { causeText, directCause, GraftError } from '../../base/errors.js';
 import type { KeyVersion, MapWrite, TransactionResult } from '../../runtime/map-calls.js';
 import type { Waiting } from '../../runtime/timeouts.js';
 import type { KvOperation } from './kv-endpoint.js';
@@ -10,7 +10,9 @@ import { isDotSegment, keyPath, percentEncode } from './kv-paths.js';
 import { checkBodySize, MAX_TRANSACTION_BYTES, readConflicts, readKvVersion, responseFailure } from './kv-protocol.js';
 import { nextCommit } from './kv-watcher.js';
 
-/** A node takes seconds to report `UPGRADE_NEEDED`, so the client does not ask again for this long. */
+/** A node reports `UPGRADE_NEEDED` after waiting 3 s for the missing members. */
+const UPGRADE_RESPONSE_MS = 5_000;
+/** After that error, the client does not ask again for this long. */
 const UPGRADE_RECHECK_MS = 60_000;
 /** How often a delete tries a condition, while other writes keep changing its key. */
 const CONDITIONAL_DELETES = 4;
@@ -35,6 +37,7 @@ export class KvWrites {
   readonly #reader: VersionReader;
   #notBefore: Promise<unknown> = Promise.resolve();
   #upgradeNeededAtMs = -Infinity;
+  #hasWritten = false;
 
   constructor(endpoints: KvEndpoints, reader: VersionReader) {
     this.#endpoints = endpoints;
@@ -88,16 +91,28 @@ export class KvWrites {
     if (isDotSegment(key)) return await this.transact(conditions, [write], signal);
     const withoutTxn = keyRequest(write);
     if (performance.now() - this.#upgradeNeededAtMs < UPGRADE_RECHECK_MS) return await this.#writeByPath(write);
+    const startMs = performance.now();
     try {
       const request = transactionRequest(conditions, [write]);
-      return await this.#call<KeyResult | TransactionResult>({ ...request, withoutTxn, signal });
+      const result = await this.#call<KeyResult | TransactionResult>({ ...request, withoutTxn, signal });
+      this.#hasWritten = true;
+      return result;
     } catch (error) {
+      const code = error instanceof GraftError ? error.code : undefined;
+      const isCutShort =
+        signal?.aborted || (code === 'OUTCOME_UNKNOWN' && Object(directCause(error)).code === 'NO_ANSWER');
+      if (code === 'UPGRADE_NEEDED' || (isCutShort && this.#mayHaveMissedUpgradeNeeded(startMs)))
+        this.#upgradeNeededAtMs = performance.now();
       signal?.throwIfAborted();
-      // JSON escapes can make a valid value too large for a transaction.
-      if (!(error instanceof GraftError && ['UPGRADE_NEEDED', 'COMMAND_TOO_LARGE'].includes(error.code))) throw error;
-      if (error.code === 'UPGRADE_NEEDED') this.#upgradeNeededAtMs = performance.now();
+      // JSON escapes can make a valid value too large for a transaction. A lifetime needs the upgrade in any request.
+      if (code !== 'COMMAND_TOO_LARGE' && (code !== 'UPGRADE_NEEDED' || write.ttlMs !== undefined)) throw error;
       return await this.#writeByPath(write);
     }
+  }
+
+  /** A caller with a short timeout never sees that error, and could otherwise write nothing while a member is down. */
+  #mayHaveMissedUpgradeNeeded(startMs: number): boolean {
+    return !this.#hasWritten && !this.#endpoints.hasGateway && performance.now() - startMs < UPGRADE_RESPONSE_MS;
   }
 
   /** Behind a gateway it always has a condition, which a second copy fails. That looks like any other conflict. */

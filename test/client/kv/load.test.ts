@@ -101,6 +101,18 @@ test.each([
   expect(completed).toBe(completes ? 320 : 0);
 });
 
+test.each([
+  [1_000, 'PUT'],
+  [15_000, 'POST'],
+])('after its first transaction has timed out in %i ms, a client sets with %s', async (timeoutMs, method) => {
+  const kv = clientOf(nodes, { timeoutMs });
+  const respond = fetch.getMockImplementation();
+  fetch.mockImplementation((url, init) => (init.method === 'POST' ? new Promise(() => undefined) : respond(url, init)));
+  expect(await outcomeAfter(timeoutMs, kv.set('k', 'v'))).toBe('OUTCOME_UNKNOWN');
+  await outcomeAfter(20, kv.set('k', 'v'));
+  expect(fetch.mock.lastCall[1].method).toBe(method);
+});
+
 describe('a renewal', () => {
   const LOCK = { ttlMs: 5_000, version: 1 };
 
