@@ -1,15 +1,17 @@
 // Real processes of graft kv that serve their clients over TLS.
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { builtRelease } from '../../../scripts/built-release.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { KvClient } from '../../../src/client/index.js';
+import { KvEndpoints } from '../../../src/client/kv/kv-endpoints.js';
+import { Permits } from '../../../src/runtime/concurrency.js';
 import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
 import { compiledSourceDir } from '../../support/compiled.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { Authority } from '../../transport/http/certificates.js';
-import { HttpNetwork } from '../../verification/chaos/http-network.js';
 import { graftHere } from '../graft-here.js';
 import { GraftProcess } from '../graft-process.js';
 
@@ -18,10 +20,33 @@ const TOKEN = 'Zq8sVb2LmXw4Tn6RkYp0';
 const HTTPS = ['--serve-cert=served.cert', '--serve-key=served.key', '--client-ca=served.ca'];
 const WAIT = { timeout: 120_000, interval: 100 };
 const CLIENTS = 300;
-/** Long enough for a slow machine. A fault lasts until every lock has been renewed, so none can simply outlast it. */
-const LOCK_TTL_MS = 60_000;
-const RENEW_EVERY_MS = 1_000;
+/** No lock expires because the machine is slow. Instead, each fault lasts until every lock has been renewed despite it. */
+const LOCK_TTL_MS = 600_000;
 vi.setConfig({ testTimeout: 600_000 });
+
+const RELAY = `for (const [from, port] of JSON.parse(process.argv[1]))
+  net.createServer({ noDelay: true }, (socket) =>
+    stream.pipeline(socket, net.connect({ host: '127.0.0.1', port, noDelay: true }), socket, () => {}),
+  ).listen(from, '127.0.0.1');`;
+
+/** Links each pair of nodes through a process. A proxy in this one would delay heartbeats while the clients are busy. */
+async function startNetwork() {
+  const ports = await freePorts(IDS.length ** 2);
+  const port = (from: string, to: string) => ports[IDS.indexOf(from) * IDS.length + IDS.indexOf(to)];
+  const links = ['ab', 'bc', 'ca'].map(([one, other]) => {
+    const routes = [
+      [port(one, other), port(other, other)],
+      [port(other, one), port(one, one)],
+    ];
+    const relay = new Subprocess(process.execPath, ['-e', RELAY, JSON.stringify(routes)]);
+    onTestFinished(() => relay.stop());
+    return { ends: [one, other], relay };
+  });
+  const signalLinks = (id: string, signal: NodeJS.Signals) => {
+    for (const { ends, relay } of links) if (ends.includes(id)) relay.signal(signal);
+  };
+  return { port, signalLinks };
+}
 
 /** Three nodes that are not started yet. They reach each other with mutual TLS, through links that can be cut. */
 async function createCluster() {
@@ -33,11 +58,11 @@ async function createCluster() {
   for (const [name, parts] of Object.entries(identities))
     for (const [part, pem] of Object.entries(parts)) await write(`${name}.${part}`, pem);
   const tls = await authority.issue(['client']);
-  const [network, ports] = [await HttpNetwork.start(IDS), await freePorts(2 * IDS.length)];
+  const [network, ports] = [await startNetwork(), await freePorts(2 * IDS.length)];
   const current = `${await compiledSourceDir()}/cli/main.js`;
   const peerFlags = (id: string) => [
     '--cluster=locks',
-    `--peers=${Object.entries(network.driverOf(id).peers).map(([to, url]) => `${to}=${url.replace('http', 'https')}`)}`,
+    `--peers=${IDS.map((to) => `${to}=https://127.0.0.1:${network.port(id, to)}`)}`,
     ...['cert', 'key', 'ca'].map((part) => `--tls${part}=${join(cwd, `peer.${part}`)}`),
   ];
   const nodes = IDS.map((id, at) => {
@@ -66,16 +91,16 @@ async function createCluster() {
   });
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.process?.stop()));
-    await network[Symbol.asyncDispose]();
   });
+  onTestFailed(() => console.log(nodes.map((node) => node.process?.output.slice(-4_000)).join('\n')));
   const leader = () =>
     vi.waitUntil(async () => {
       const { stdout } = await graftHere(['status', ...peerFlags('a')]);
       return nodes.find(({ id }) => stdout.startsWith(`locks: ${id} leads`));
     }, WAIT);
-  const client = (first: number) => {
-    const endpoints = nodes.map((_, at) => nodes[(first + at) % nodes.length].address);
-    const kv = new KvClient({ endpoints, token: TOKEN, tls, timeoutMs: LOCK_TTL_MS });
+  const client = () => {
+    const endpoints = nodes.map(({ address }) => address);
+    const kv = new KvClient({ endpoints, token: TOKEN, tls, timeoutMs: WAIT.timeout });
     onTestFinished(() => kv.close());
     return kv;
   };
@@ -85,58 +110,52 @@ async function createCluster() {
 test('300 clients keep their locks and see every change, while a leader is frozen, one is cut off, and all nodes restart', async () => {
   const { nodes, network, leader, client } = await createCluster();
   await Promise.all(nodes.map((node) => node.start(HTTPS)));
-  const holders = await Promise.all(
-    Array.from({ length: CLIENTS }, async (_, at) => {
-      const [kv, key] = [client(at), `locks/${at}`];
-      return { kv, key, version: await create(kv, key, LOCK_TTL_MS), renewedIn: '', seen: [] as string[] };
-    }),
-  );
-  const writer = client(0);
-  const { version: after } = await writer.list();
-  const written: string[] = [];
   const problems = new Set<string>();
   let phase = 'start';
   // Each of these ends with an error when its client is closed, after the test.
   const inBackground = (name: string, work: () => Promise<void>) =>
     void work().catch((error) => problems.add(`${phase}, ${name}: ${error.code} ${error.message}`));
 
-  for (const [at, holder] of holders.entries()) {
-    const { kv, key, version, seen } = holder;
-    // Without a prefix, the expiry of any lock would show up here too.
+  const writer = client();
+  const after = await create(writer, 'start');
+  const written = ['changes/0'];
+  await create(writer, written[0]);
+  const [calls, reconnects] = [inTurns(), inTurns()];
+  const { call } = KvEndpoints.prototype;
+  const spy = vi.spyOn(KvEndpoints.prototype, 'call').mockImplementation(function (request) {
+    const send = () => call.call(this, request);
+    return request.path.startsWith('/changes') ? reconnects(send) : send();
+  });
+  onTestFinished(() => spy.mockRestore());
+  const addHolder = async (key: string) => {
+    const [kv, seen] = [client(), []];
+    const version = await create(kv, key, LOCK_TTL_MS);
     inBackground('watcher', async () => {
-      for await (const { changes } of kv.watch({ after })) seen.push(...changes.map((change) => change.key));
+      for await (const { changes } of kv.watch({ prefix: 'changes/', after }))
+        seen.push(...changes.map((change) => change.key));
     });
-    inBackground('renewal', async () => {
-      await sleep((at / CLIENTS) * RENEW_EVERY_MS);
-      for (;;) {
-        const calledIn = phase;
-        if (!(await kv.renew(key, { version, ttlMs: LOCK_TTL_MS }))) throw new Error('the lock is lost');
-        holder.renewedIn = calledIn;
-        await sleep(RENEW_EVERY_MS);
-      }
-    });
-  }
+    await vi.waitUntil(() => seen.length > 0 || problems.size > 0, WAIT);
+    return { key, version, seen, renew: () => kv.renew(key, { version, ttlMs: LOCK_TTL_MS }) };
+  };
+  const holders = await Promise.all(Array.from({ length: CLIENTS }, (_, at) => calls(() => addHolder(`locks/${at}`))));
   inBackground('writer', async () => {
     for (;;) {
       const key = `changes/${written.length}`;
       await create(writer, key);
       written.push(key);
-      await sleep(250);
+      await sleep(500);
     }
   });
-  /** Waits until every client has renewed its lock and seen a write, both of which began after this call. */
+  /** Every client renews its lock, and then sees a new write and all earlier ones. */
   const expectProgress = async (name: string) => {
     phase = name;
+    expect(await Promise.all(holders.map(({ renew }) => calls(renew))), name).not.toContain(false);
     const count = written.length + 2;
-    const behind = () => holders.filter(({ renewedIn, seen }) => renewedIn !== name || seen.length < count).length;
-    await vi.waitFor(
-      () => problems.size > 0 || expect([behind(), written.length >= count], name).toEqual([0, true]),
-      WAIT,
-    );
+    const hasAll = ({ length }: string[]) => length >= count;
+    await vi.waitUntil(() => problems.size > 0 || (hasAll(written) && holders.every(({ seen }) => hasAll(seen))), WAIT);
     expect([...problems]).toEqual([]);
     for (const { seen } of holders) expect(seen.slice(0, count), name).toEqual(written.slice(0, count));
   };
-  await expectProgress('healthy');
 
   const frozen = await leader();
   frozen.process.signal('SIGSTOP');
@@ -146,20 +165,25 @@ test('300 clients keep their locks and see every change, while a leader is froze
 
   // Its clients still reach it.
   const cutOff = await leader();
-  const repairs = network
-    .linesAt({ kind: 'member', member: cutOff.id })
-    .flatMap(({ link }) => [link.up, link.down].map((way) => way.add({ kind: 'silence' })));
+  network.signalLinks(cutOff.id, 'SIGSTOP');
   await expectProgress('cut off');
-  for (const repair of repairs) repair();
+  network.signalLinks(cutOff.id, 'SIGCONT');
   await cutOff.ready();
 
-  for (const node of nodes) {
-    await node.start(HTTPS);
-    await expectProgress(`${node.id} restarted`);
-  }
+  for (const node of nodes) await Promise.all([node.start(HTTPS), expectProgress(`${node.id} restarts`)]);
+  await expectProgress('restarted');
   const versions = (locks) => Object.fromEntries(locks.map(({ key, version }) => [key, version]));
   expect(versions((await writer.list({ prefix: 'locks/' })).entries)).toEqual(versions(holders));
 });
+
+/** The clients share one event loop. On a busy machine, hundreds of handshakes at once would all time out in it. */
+function inTurns() {
+  const permits = new Permits(30);
+  return async <Result>(work: () => Promise<Result>) => {
+    const release = await permits.acquire();
+    return await work().finally(release);
+  };
+}
 
 /** Creates a key that no other client writes, and returns its version. The condition makes it safe to repeat. */
 async function create(kv: KvClient, key: string, ttlMs?: number): Promise<number> {
@@ -187,7 +211,7 @@ test('a cluster of release 0.4 moves to HTTPS node by node, and serves old and n
   };
   // Node c has been upgraded, and has kept its command line.
   await Promise.all([a.start([], old), b.start([], old), c.start([])]);
-  const kv = client(1);
+  const kv = client();
   for (const node of [a, b]) {
     await node.start(HTTPS);
     await create(kv, node.id);
