@@ -258,8 +258,8 @@ function parseEndpoint(name: string, address: unknown, tls: KvTls | undefined): 
 
 /** Not just a random start, which would send all clients of a failed node to the same next one. */
 function shuffled(urls: readonly string[]): readonly string[] {
-  const remaining = [...urls];
-  return urls.flatMap(() => remaining.splice(Math.floor(Math.random() * remaining.length), 1));
+  const ranked = urls.map((url) => ({ url, rank: Math.random() }));
+  return ranked.sort((one, other) => one.rank - other.rank).map(({ url }) => url);
 }
 
 /** `fetch` would store an object as `[object Object]`, and half of a surrogate pair as U+FFFD. */
