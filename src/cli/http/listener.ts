@@ -18,6 +18,7 @@ const QUIET_MS = 100;
 const DRAIN_POLL_MS = 10;
 /** Node's default length of the accept queue. */
 const MIN_BACKLOG = 511;
+const HANG_UPS_PER_TURN = 64;
 
 type RawError = readonly [status: number, error: string, message: string];
 
@@ -77,6 +78,9 @@ export class HttpListener {
   #acceptedAtMs = Number.NEGATIVE_INFINITY;
   #requestedAtMs = Number.NEGATIVE_INFINITY;
   #recentAccepts = 0;
+  /** The hang-ups that wait for a later turn, at most one for each connection. */
+  readonly #hangUps: (() => void)[] = [];
+  #hangUpsInTurn = 0;
 
   constructor(
     { maxConnections, spareConnections = 0, requestTimeoutMs = 10_000, idleTimeoutMs, onFull }: ListenerLimits,
@@ -106,6 +110,7 @@ export class HttpListener {
     this.#server.on(this.#server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Duplex) => {
       keepWhileOpen(this.#connections, socket);
       this.#admit(socket);
+      this.#paceHangUp(socket);
     });
     this.#server.on('drop', () => onFull?.(full));
     this.#server.on('clientError', (error, socket) => this.#rejectUnparsed(error, socket));
@@ -194,6 +199,33 @@ export class HttpListener {
     this.#acceptedAtMs = performance.now();
     this.#recentAccepts += 1;
     setImmediate(() => setImmediate(() => this.#recentAccepts--));
+  }
+
+  /**
+   * Defers Node's own handling of a client that has closed its side. Tearing down thousands of connections in one turn, as when
+   * a gateway restarts, would block the event loop for most of an election timeout.
+   */
+  #paceHangUp(socket: Duplex): void {
+    const listeners = socket.listeners('end');
+    const hangUp = (): void => {
+      // The parser of a destroyed socket may already serve another one.
+      if (!socket.destroyed) for (const listener of listeners) listener.call(socket);
+    };
+    socket.removeAllListeners('end').on('end', () => {
+      this.#hangUps.push(hangUp);
+      this.#handleHangUps();
+    });
+  }
+
+  #handleHangUps(): void {
+    while (this.#hangUps.length > 0 && this.#hangUpsInTurn < HANG_UPS_PER_TURN) {
+      this.#hangUps.shift()?.();
+      if (++this.#hangUpsInTurn > 1) continue;
+      setImmediate(() => {
+        this.#hangUpsInTurn = 0;
+        this.#handleHangUps();
+      });
+    }
   }
 
   /** Counts `socket` if there is room, and returns whether it is counted. */

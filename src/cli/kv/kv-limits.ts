@@ -3,9 +3,9 @@ import { isRecord } from '../../base/json.js';
 import { type MemoryLimits, processLimits } from '../../runtime/memory-limits.js';
 
 const MIB = 1_048_576;
-/** The allowance for a connection with its request or stream. Bodies and unsent responses are counted separately. */
+/** The heap for a connection with its request or stream. Bodies and unsent responses are counted separately. */
 const CONNECTION_BYTES = 16 * 1_024;
-/** The share of the heap, or of a smaller container, that connections may take. */
+/** The share of the heap that connections may take. A container counts half, since it also holds their garbage and buffers. */
 const CONNECTIONS_SHARE = 1 / 8;
 /** Even the smallest heap gets so many. */
 const MIN_CONNECTIONS = 512;
@@ -21,7 +21,7 @@ export function kvLimits(
 ) {
   const sockets = Math.max(descriptors - RESERVED_DESCRIPTORS, descriptors / 2);
   const spareConnections = Math.floor(Math.min(1_024, sockets / 4));
-  const byMemory = (CONNECTIONS_SHARE * Math.min(heapBytes, containerBytes)) / CONNECTION_BYTES;
+  const byMemory = (CONNECTIONS_SHARE * Math.min(heapBytes, containerBytes / 2)) / CONNECTION_BYTES;
   const maxConnections = Math.floor(Math.min(sockets - spareConnections, Math.max(MIN_CONNECTIONS, byMemory)));
   const quarter = Math.floor(maxConnections / 4);
   const maxListings = Math.min(128, quarter);

@@ -74,7 +74,7 @@ export class KvStreams {
   async answer(request: KvStreamRequest, response: ServerResponse, closed: AbortSignal): Promise<void> {
     this.#checkRoom(request);
     const writer = new LineWriter(response, this.#capacity.unsent, closed);
-    const stream = new KvStream({ ...this.#shared, request, response, writer });
+    const stream = new KvStream({ request, response, writer, ...this.#shared });
     const { listeners } = this.#shared.store.machine.history;
     this.#open[request.kind].add(stream);
     listeners.add(this.#onChange);

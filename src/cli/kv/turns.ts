@@ -9,7 +9,7 @@ const SHORT_SLICE_MS = 0.1;
 /**
  * Runs one kind of client work in the order of its arrival, for a slice of each turn of the event loop. Messages of peers,
  * disk writes and timers are handled between the slices, so they never wait for all clients. A connection has at most one
- * step in the queue.
+ * step in the queue, and those that handle its close.
  */
 export class Turns {
   readonly #isAccepting: () => boolean;

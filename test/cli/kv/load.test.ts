@@ -5,6 +5,7 @@ import { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { HttpListener } from '../../../src/cli/http/listener.js';
 import { UnsentBytes } from '../../../src/cli/kv/client-bytes.js';
 import { Confirmations } from '../../../src/cli/kv/confirmations.js';
 import { kvLimits } from '../../../src/cli/kv/kv-limits.js';
@@ -37,7 +38,7 @@ describe('the limits', () => {
     [1_024, 4_096, undefined, 576, 304],
     [8_192, 4_096, undefined, 6_912, 5_056],
     [Infinity, 64, undefined, 512, 256],
-    [Infinity, 4_096, 1_024 * MIB, 8_192, 6_016],
+    [Infinity, 4_096, 2_048 * MIB, 8_192, 6_016],
   ])(
     'fit %d descriptors, a heap of %d MiB and a container of %s',
     (files, heap, containerBytes, maxConnections, maxWatchers) => {
@@ -67,6 +68,25 @@ test.each([
   const counts = [];
   while (done.length < 5) counts.push(await nextTurn().then(() => done.length));
   expect([counts, done]).toEqual([expected, [0, 1, 2, 3, 4]]);
+});
+
+test('clients that hang up together are torn down over several turns', async () => {
+  let open = 0;
+  const listener = new HttpListener({ maxConnections: 200 }, (_request, response) => {
+    open += 1;
+    response.on('close', () => open--);
+  });
+  await listener.listen({ host: '127.0.0.1', port: 0 }, 'serve');
+  onTestFinished(() => listener.close());
+  const sockets = Array.from({ length: 200 }, () => connect(Number(new URL(listener.origin).port), '127.0.0.1'));
+  for (const socket of sockets) socket.write('GET / HTTP/1.1\r\nhost: localhost\r\n\r\n');
+  await until(() => open === 200);
+  for (const socket of sockets) socket.destroy();
+  while (open > 0) {
+    const before = open;
+    await nextTurn();
+    expect(before - open).toBeLessThanOrEqual(128);
+  }
 });
 
 test('a body is refused unapplied while others fill the limit, and accepted once their client has gone', async () => {
