@@ -1,5 +1,5 @@
-# A replicated map: three nodes of graft kv, which talk over HTTP. docs/guide/kv.md says how to make the secret graft-kv. The image
-# is made from deploy/docker/kv.Dockerfile.
+# A replicated map: three nodes of graft kv, which talk over HTTP. docs/operations/deploying.md says how to make the secret
+# graft-kv. The image is made from deploy/docker/kv.Dockerfile.
 apiVersion: v1
 kind: Service
 metadata:
@@ -104,6 +104,9 @@ spec:
             - --dir=/var/lib/graft/log
             - --serve=0.0.0.0:7500
             - --token-file=/etc/graft/tokens
+            # For HTTPS, create the secret graft-kv-tls and enable these two: docs/operations/kv-security.md.
+            # - --serve-cert=/etc/graft-tls/tls.crt
+            # - --serve-key=/etc/graft-tls/tls.key
             - --http=0.0.0.0:8080
             # Before you raise this, raise the heap and the memory, and enlarge each pod's claim with `kubectl patch pvc`.
             # Editing volumeClaimTemplates does not do that: docs/operations/recovery.md, "The map is full" and "The disk is full".
@@ -172,10 +175,18 @@ spec:
             - name: secrets
               mountPath: /etc/graft
               readOnly: true
+            # Without subPath, so that a renewed certificate reaches the running pod.
+            - name: tls
+              mountPath: /etc/graft-tls
+              readOnly: true
       volumes:
         - name: secrets
           secret:
             secretName: graft-kv
+        - name: tls
+          secret:
+            secretName: graft-kv-tls
+            optional: true
   volumeClaimTemplates:
     - metadata:
         name: log

@@ -2,13 +2,17 @@ openapi: 3.1.0
 info:
   title: graft kv
   version: "1"
-  description: A replicated map of strings. Any node serves every request. docs/guide/kv.md explains its guarantees and limits.
+  description: A replicated map of strings. Any node serves every request. docs/reference/kv.md explains its guarantees and limits.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers:
   - url: http://127.0.0.1:7500
     description: The address in --serve.
+  - url: https://127.0.0.1:7500
+    description: The same with --serve-cert.
 security:
   - token: []
+  - certificate: []
+  - { token: [], certificate: [] }
   - {}
 paths:
   /kv/{key}:
@@ -207,7 +211,12 @@ components:
     token:
       type: http
       scheme: bearer
-      description: A line of --token-file. Without that flag, only local programs are served, and they need no token.
+      description: >-
+        A token from --token-file. One that is marked read-only there gets 403 WRONG_TOKEN for PUT, PATCH, DELETE and POST.
+        Without that flag or --client-ca, only local programs are served, and they need no token.
+    certificate:
+      type: mutualTLS
+      description: Required with --client-ca. If there is a token file too, a client needs both.
   parameters:
     IfMatch:
       name: If-Match
@@ -367,6 +376,32 @@ components:
           items: { $ref: "#/components/schemas/KeyVersion" }
         error:
           type: string
+          description: |
+            A request waits up to 10 s for a leader, and the first write after a start up to
+            twice that. Only `OUTCOME_UNKNOWN` and a broken connection leave the result of a write open.
+
+            | code | status | meaning |
+            |---|---|---|
+            | `BAD_REQUEST` | 400 | invalid key, value, condition, transaction or query, or a body that is compressed or has `Content-Range` |
+            | `WRONG_TOKEN` | 401 | missing or unknown bearer token. With status 403, the token is read-only |
+            | `NOT_LOCAL` | 403 | the request is not from a local program, and no token is configured; or it is plain HTTP, and the port serves HTTPS |
+            | `NO_SUCH_KEY` | 404 | for `GET`, `PATCH` and `DELETE` |
+            | `NO_SUCH_ROUTE` | 404 | unknown path |
+            | `WRONG_METHOD` | 405 | unsupported method |
+            | `SLOW_BODY` | 408 | the body did not arrive within 5 s, or the node shut down before the request arrived. Retry |
+            | `VERSION_TOO_OLD` | 410 | list again, and resume from that version |
+            | `CONDITION_FAILED` | 412 | `ETag` has the current version |
+            | `COMMAND_TOO_LARGE` | 413 | the body exceeds the limit, or your NATS server's |
+            | `BUSY` | 429 | retry with backoff |
+            | `HEADERS_TOO_LARGE` | 431 | the URL and headers exceed 8 KiB |
+            | `INTERNAL` | 500 | a bug in graft |
+            | `UPGRADE_NEEDED` | 501 | a member runs an older release, or has not answered since the upgrade |
+            | `NO_LEADER` | 503 | retry |
+            | `NOT_LEADER` | 503 | with `--no-forward`: write to the leader, which the message names |
+            | `NO_ANSWER` | 503 | the leader did not respond, or this node is far behind. Retry |
+            | `NODE_CLOSED` | 503 | use another node |
+            | `OUTCOME_UNKNOWN` | 504 | the write may be applied, now or later. Retrying is safe with a version in `If-Match` |
+            | `MAP_FULL` | 507 | delete keys, or raise the limit |
           enum:
             - BAD_REQUEST # 400
             - WRONG_TOKEN # 401

@@ -1,6 +1,5 @@
 // Real processes of graft kv that serve their clients over TLS.
 import { dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { builtRelease } from '../../../scripts/built-release.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
@@ -111,11 +110,6 @@ test('300 clients keep their locks and see every change, while a leader is froze
   const { nodes, network, leader, client } = await createCluster();
   await Promise.all(nodes.map((node) => node.start(HTTPS)));
   const problems = new Set<string>();
-  let phase = 'start';
-  // Each of these ends with an error when its client is closed, after the test.
-  const inBackground = (name: string, work: () => Promise<void>) =>
-    void work().catch((error) => problems.add(`${phase}, ${name}: ${error.code} ${error.message}`));
-
   const writer = client();
   const after = await create(writer, 'start');
   const written = ['changes/0'];
@@ -130,31 +124,29 @@ test('300 clients keep their locks and see every change, while a leader is froze
   const addHolder = async (key: string) => {
     const [kv, seen] = [client(), []];
     const version = await create(kv, key, LOCK_TTL_MS);
-    inBackground('watcher', async () => {
+    const watch = async () => {
       for await (const { changes } of kv.watch({ prefix: 'changes/', after }))
         seen.push(...changes.map((change) => change.key));
-    });
+    };
+    watch().catch((error) => problems.add(String(error)));
     await vi.waitUntil(() => seen.length > 0 || problems.size > 0, WAIT);
     return { key, version, seen, renew: () => kv.renew(key, { version, ttlMs: LOCK_TTL_MS }) };
   };
   const holders = await Promise.all(Array.from({ length: CLIENTS }, (_, at) => calls(() => addHolder(`locks/${at}`))));
-  inBackground('writer', async () => {
-    for (;;) {
-      const key = `changes/${written.length}`;
-      await create(writer, key);
-      written.push(key);
-      await sleep(500);
+  const write = async (count: number) => {
+    for (let left = count; left > 0; left--) {
+      written.push(`changes/${written.length}`);
+      await create(writer, written.at(-1));
     }
-  });
+  };
   /** Every client renews its lock, and then sees a new write and all earlier ones. */
   const expectProgress = async (name: string) => {
-    phase = name;
-    expect(await Promise.all(holders.map(({ renew }) => calls(renew))), name).not.toContain(false);
-    const count = written.length + 2;
-    const hasAll = ({ length }: string[]) => length >= count;
-    await vi.waitUntil(() => problems.size > 0 || (hasAll(written) && holders.every(({ seen }) => hasAll(seen))), WAIT);
-    expect([...problems]).toEqual([]);
-    for (const { seen } of holders) expect(seen.slice(0, count), name).toEqual(written.slice(0, count));
+    const [renewed] = await Promise.all([Promise.all(holders.map(({ renew }) => calls(renew))), write(5)]);
+    expect(renewed, name).not.toContain(false);
+    await write(1);
+    await vi.waitUntil(() => problems.size > 0 || holders.every(({ seen }) => seen.length >= written.length), WAIT);
+    expect([...problems], name).toEqual([]);
+    for (const { seen } of holders) expect(seen, name).toEqual(written);
   };
 
   const frozen = await leader();

@@ -136,9 +136,9 @@ describe('refusals', () => {
     expect(await graftHere(line.split(' '))).toMatchObject({ code: 2, stderr: expect.stringMatching(message) });
   });
 
-  test('are all in docs/guide/kv.md, with their statuses', async () => {
-    const page = await readFile(new URL('../../../docs/guide/kv.md', import.meta.url), 'utf8');
-    const listed = [...page.matchAll(/^\| `([A-Z_]+)` \| (\d+) \|/gm)].map(([, code, status]) => [
+  test('are all explained in the OpenAPI description, with their statuses', async () => {
+    const page = await readFile(new URL('../../../docs/reference/kv.openapi.yaml', import.meta.url), 'utf8');
+    const listed = [...page.matchAll(/^ +\| `([A-Z_]+)` \| (\d+) \|/gm)].map(([, code, status]) => [
       code,
       Number(status),
     ]);
