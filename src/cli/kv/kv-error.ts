@@ -1,6 +1,6 @@
 import { causeText, GraftError } from '../../base/errors.js';
 
-/** The error codes of `graft kv` and their HTTP statuses (docs/reference/kv.openapi.yaml). */
+/** The error codes of `graft kv` and their HTTP statuses, as in the OpenAPI description. */
 export const KV_STATUS = {
   BAD_REQUEST: 400,
   WRONG_TOKEN: 401,
