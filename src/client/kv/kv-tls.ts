@@ -40,8 +40,8 @@ export class KvTls {
   }
 
   /** @throws GraftError `DRIVER_FAILED` if the files have never been usable. */
-  context(): Promise<SecureContext> {
-    if (this.#loading === undefined || performance.now() - this.#loadedAtMs > RELOAD_MS) {
+  context({ mayReload }: { readonly mayReload: boolean }): Promise<SecureContext> {
+    if (this.#loading === undefined || (mayReload && performance.now() - this.#loadedAtMs > RELOAD_MS)) {
       this.#loadedAtMs = performance.now();
       this.#loading = this.#load();
     }

@@ -1,10 +1,11 @@
 import { type ClientRequest, Agent as HttpAgent, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 import type { Duplex } from 'node:stream';
-import { TLSSocket } from 'node:tls';
+import { type SecureContext, TLSSocket } from 'node:tls';
 import { causeText, directCause, isError } from '../../base/errors.js';
 import { isRecord } from '../../base/json.js';
 import { onAbort } from '../../runtime/timeouts.js';
+import { endpointOf } from '../../transport/peers/addresses.js';
 import { KvFailure } from './kv-protocol.js';
 import type { KvTls } from './kv-tls.js';
 
@@ -25,6 +26,7 @@ export interface KvHttpResponse {
 
 /** An idle connection does not keep the process alive. It is closed before a node would close it, after 30 s. */
 const KEEP_ALIVE = { keepAlive: true, timeout: 20_000 };
+const MAX_ABANDONED_READS = 8;
 
 /**
  * Sends the requests of one client. It prefers `fetch`, so that a program's proxy, global dispatcher, instrumentation and
@@ -37,6 +39,7 @@ export class KvTransport {
   readonly #http = guardIdleSockets(new HttpAgent(KEEP_ALIVE));
   /** A resumed session would keep the certificate from before a renewal. */
   readonly #https = guardIdleSockets(new HttpsAgent({ ...KEEP_ALIVE, maxCachedSessions: 0 }));
+  #abandonedReads = 0;
 
   constructor(token?: string, tls?: KvTls) {
     this.#authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
@@ -75,9 +78,7 @@ export class KvTransport {
   }
 
   async #request(endpoint: string, request: KvHttpRequest, signal: AbortSignal): Promise<KvHttpResponse> {
-    const secureContext = await this.#tls?.context().catch((error) => {
-      throw new KvFailure('final', 'DRIVER_FAILED', causeText(error), { isDefinite: true });
-    });
+    const secureContext = await this.#contextFor(endpoint);
     signal.throwIfAborted();
     const outgoing = httpRequest(endpoint + request.path, {
       method: request.method,
@@ -85,8 +86,39 @@ export class KvTransport {
       agent: endpoint.startsWith('https:') ? this.#https : this.#http,
       ...(secureContext && { secureContext, rejectUnauthorized: true }),
     });
-    const stopListening = onAbort(signal, () => outgoing.destroy());
+    const stopListening = onAbort(signal, () => this.#cancel(outgoing));
     return await responseTo(outgoing.once('close', stopListening).end(request.body));
+  }
+
+  /** Only a new connection needs the files reloaded. */
+  async #contextFor(endpoint: string): Promise<SecureContext | undefined> {
+    if (this.#tls === undefined) return undefined;
+    const { host, port } = endpointOf(new URL(endpoint));
+    const hasIdleSocket = Object.keys(this.#https.freeSockets).some((name) => name.startsWith(`${host}:${port}:`));
+    try {
+      return await this.#tls.context({ mayReload: !hasIdleSocket });
+    } catch (error) {
+      throw new KvFailure('final', 'DRIVER_FAILED', causeText(error), { isDefinite: true });
+    }
+  }
+
+  /**
+   * Lets a read finish unobserved, so that its connection can be reused. Otherwise each timeout on a slow cluster would
+   * cost another TLS handshake, and slow it down further.
+   */
+  #cancel(outgoing: ClientRequest): void {
+    const { socket, method, path } = outgoing;
+    const isWaiting = socket?.connecting === false && outgoing.listenerCount('response') > 0;
+    // Only listings and change streams are read with a query.
+    if (!isWaiting || method !== 'GET' || path.includes('?') || this.#abandonedReads >= MAX_ABANDONED_READS) {
+      outgoing.destroy();
+      return;
+    }
+    this.#abandonedReads += 1;
+    socket.unref();
+    outgoing.once('close', () => this.#abandonedReads--);
+    outgoing.once('timeout', () => outgoing.destroy());
+    outgoing.once('response', (incoming) => incoming.resume());
   }
 }
 

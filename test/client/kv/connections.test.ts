@@ -95,6 +95,21 @@ describe('over TLS', () => {
     expect(await kv.set('k', 'w')).toBe(2);
   });
 
+  test('a read that was given up keeps its connection', async () => {
+    const [node, abort] = [await secured(), new AbortController()];
+    const kv = clientOf([node], { tls: own });
+    const sockets = [];
+    node.fault = (response, forward) => {
+      sockets.push(response.socket);
+      abort.abort('too slow');
+      return relay(response, forward);
+    };
+    await expect(kv.get('k', { signal: abort.signal })).rejects.toBe('too slow');
+    const isReused = () =>
+      Promise.all([...new Set(sockets)].map(() => kv.get('k'))).then(() => sockets.lastIndexOf(sockets[0]) > 0);
+    await vi.waitUntil(isReused, { timeout: 15_000, interval: 5 });
+  });
+
   test('replaced files are used, and half-replaced ones are not', async () => {
     const [node, write, skip] = [await secured({ requestCert: true }), await temporaryFiles(), movableClock()];
     node.fault = withoutKeepAlive;

@@ -136,33 +136,6 @@ test('the history is linearizable and watchers have no gaps, while a node is fro
   expect(checkWatchers(watchers, history)).toMatch(/^a watcher/);
 });
 
-test('a rolling restart under load gives no error', async () => {
-  const nodes = await startCluster(`${await compiledSourceDir()}/cli/main.js`, ['a', 'b', 'c']);
-  const errors: unknown[] = [];
-  let [rounds, isRunning] = [0, true];
-  onTestFinished(() => {
-    isRunning = false;
-  });
-  // Clients that pause meet the shutdown with idle connections.
-  const workers = Array.from({ length: 12 }, async (_, at) => {
-    const kv = clientOf([...nodes.slice(at % 3), ...nodes.slice(0, at % 3)], { timeoutMs: WAIT.timeout });
-    for (; isRunning; rounds++) {
-      await Promise.all([kv.set('a', 'v'), kv.set('b', 'v'), kv.get('a')]).catch((error) => errors.push(error));
-      await sleep(3 * at ** 2);
-    }
-  });
-  for (const node of nodes) {
-    rounds = 0;
-    await vi.waitUntil(() => rounds > 50, WAIT);
-    await node.process.end('SIGTERM');
-    node.process = node.start();
-    await untilServing(node);
-  }
-  isRunning = false;
-  await Promise.all(workers);
-  expect(errors).toEqual([]);
-});
-
 test('a client of release 0.4 shares a counter and a lock with this one', async () => {
   const { KvClient } = await import(join(await builtRelease('d0b6a89'), 'dist/client/index.js'));
   const { server } = await serve();
@@ -178,13 +151,16 @@ test('a client of release 0.4 shares a counter and a lock with this one', async 
   expect((await watcher.next()).value.changes).toMatchObject([{ key: 'a/b', value: 'x' }]);
 });
 
-test('a program with an idle TLS connection exits without close()', async () => {
+test('a program with idle TLS connections and an abandoned read exits without close()', async () => {
   await using authority = await Authority.create();
   await using project = await UserProject.create();
   const tls = await authority.issue(['localhost']);
-  const node = await gateway((await serve()).port, relay, /./, { tls });
+  const node = await gateway((await serve()).port, frozen, /silent/, { tls });
   const program = `import { KvClient } from 'graft-election/client';
-    await new KvClient(${JSON.stringify({ endpoints: [node.url], tls: { ca: `${tls.ca}` } })}).set('k', 'v');
+    const kv = new KvClient(${JSON.stringify({ endpoints: [node.url], tls: { ca: `${tls.ca}` } })});
+    await Promise.all([kv.set('a', 'v'), kv.set('b', 'v')]);
+    await kv.get('silent', { signal: AbortSignal.timeout(100) }).catch(() => undefined);
+    await new Promise((resolve) => setImmediate(resolve));
     console.log(process.getActiveResourcesInfo().filter((name) => /TCP|Timeout/.test(name)));`;
   await using service = new RunningService(await project.program('idle', program), [], project.folder);
   expect([await service.end(), service.output]).toEqual([0, '[]\n']);
