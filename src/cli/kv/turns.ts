@@ -1,10 +1,10 @@
 /** How long the steps of one {@link Turns} together may run in one turn of the event loop. */
 const SLICE_MS = 2;
 /**
- * The same while clients are connecting. Node.js accepts one connection per turn, so with full slices the last of
- * thousands of new clients would time out in the accept queue.
+ * The time between two slices while clients are connecting. Node.js accepts one connection per turn, so with a slice in each
+ * turn the last of thousands of new clients would time out in the accept queue. Shorter slices would shrink the batches.
  */
-const SHORT_SLICE_MS = 0.1;
+const ACCEPTING_MS = 10;
 
 /**
  * Runs one kind of client work in the order of its arrival, for a slice of each turn of the event loop. Messages of peers,
@@ -15,6 +15,7 @@ export class Turns {
   readonly #isAccepting: () => boolean;
   readonly #steps: (() => void)[] = [];
   #spentMs = 0;
+  #lastSliceAtMs = Number.NEGATIVE_INFINITY;
   #isScheduled = false;
 
   constructor(isAccepting = (): boolean => false) {
@@ -41,7 +42,8 @@ export class Turns {
   }
 
   get #hasTime(): boolean {
-    return this.#spentMs < (this.#isAccepting() ? SHORT_SLICE_MS : SLICE_MS);
+    if (this.#isAccepting() && performance.now() - this.#lastSliceAtMs < ACCEPTING_MS) return false;
+    return this.#spentMs < SLICE_MS;
   }
 
   #measure<Result>(step: () => Result): Result {
@@ -64,6 +66,7 @@ export class Turns {
     let done = 0;
     while (done < this.#steps.length && this.#hasTime) this.#steps[done++]?.();
     this.#steps.splice(0, done);
+    if (this.#spentMs > 0) this.#lastSliceAtMs = performance.now();
     this.#spentMs = 0;
     this.#isScheduled = false;
     if (this.#steps.length > 0) this.#schedule();

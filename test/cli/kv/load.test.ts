@@ -60,13 +60,13 @@ describe('the limits', () => {
 });
 
 test.each([
-  ['2 ms', false, [2, 4, 5]],
-  ['one step while clients are connecting', true, [1, 2, 3, 4, 5]],
-])('client work runs in order, and each turn has %s', async (_, isAccepting, expected) => {
+  ['in each turn', false, [2, 4, 5]],
+  ['every 10 ms while clients are connecting', true, [2, 2, 4, 4, 5]],
+])('client work runs in order, for 2 ms %s', async (_, isAccepting, expected) => {
   const [clock, turns, done] = [manualClock(), new Turns(() => isAccepting), [] as number[]];
-  for (let step = 0; step < 5; step++) void turns.run(() => (clock.ms = done.push(step)));
+  for (let step = 0; step < 5; step++) void turns.run(() => [done.push(step), clock.ms++]);
   const counts = [];
-  while (done.length < 5) counts.push(await nextTurn().then(() => done.length));
+  for (; done.length < 5; clock.ms += 5) counts.push(await nextTurn().then(() => done.length));
   expect([counts, done]).toEqual([expected, [0, 1, 2, 3, 4]]);
 });
 
