@@ -290,16 +290,21 @@ describe('a watcher', () => {
   });
 
   test('ends its stream and a pending next() at return(), an abort and close()', async () => {
-    const { server, machine } = await serve();
-    const [kv, abort] = [clientOf([server]), new AbortController()];
+    const streams = new Set();
+    const count: Fault = async (response, forward) => {
+      await relay(response, forward);
+      streams.add(response.on('close', () => streams.delete(response)));
+    };
+    const node = await gateway((await serve()).port, count, /changes/);
+    const [kv, abort] = [clientOf([node]), new AbortController()];
     const watchers = [kv.watch(), kv.watch({ signal: abort.signal }), kv.watch()];
     const steps = watchers.map((watcher) => watcher.next().catch((reason) => reason));
-    await until(() => machine.history.listeners.size === 3 && watchers.every(({ version }) => version === 0));
+    await until(() => streams.size === 3 && watchers.every(({ version }) => version === 0));
     await watchers[0].return();
     abort.abort('enough');
-    await until(() => machine.history.listeners.size === 1);
+    await until(() => streams.size === 1);
     await kv.close();
     expect(await Promise.all(steps)).toEqual([{ done: true }, 'enough', { done: true }]);
-    await until(() => machine.history.listeners.size === 0);
+    await until(() => streams.size === 0);
   });
 });

@@ -2,12 +2,12 @@
 const BY_ORIGIN = {
   JavaScript:
     '#private AsyncIterable Omit Pick await false implements import instanceof keyof null stack switch toJSON() true using yield',
-  'Node.js': `AbortError Buffer ERR_MODULE_NOT_FOUND ExperimentalWarning NODE_OPTIONS UV_THREADPOOL_SIZE dns.lookup execFileSync
+  'Node.js': `AbortError Buffer ERR_MODULE_NOT_FOUND ExperimentalWarning NODE_OPTIONS UV_THREADPOOL_SIZE dns.lookup execFileSync fetch
     perf_hooks.monitorEventLoopDelay() process.env process.on process.on() requestCert signal.throwIfAborted() vm.measureMemory()`,
   'npm, TypeScript and bundlers': '--external --format -g allowScripts commonjs esnext node16 nodenext prepare',
   'operating systems and supervisors': `--init CAP_DAC_OVERRIDE CAP_FOWNER EACCES ENOTEMPTY F_FULLFSYNC NO_COLOR ReadWritePaths
     TMPDIR chown http_proxy kill_timeout localhost maxslewrate mv nohup`,
-  HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT connection',
+  HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT Via connection non_idempotent',
   gRPC: 'Check NOT_SERVING SERVING ServerCredentials.createSsl() Watch forceShutdown grpc.health.v1.Health tryShutdown',
   NATS: `STREAM.MSG.GET ackAck() allow_responses credsAuthenticator() domain handshake_first max_bytes max_deliver max_subscriptions nsc
     response_type sync_interval tls_first urls`,
