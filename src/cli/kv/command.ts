@@ -13,8 +13,11 @@ import { createDriver, NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../flag
 import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
 import { limitHeapGrowth, limitYoungGeneration } from './heap-growth.js';
-import { KvAccess, KvServer } from './kv-server.js';
+import { KvAccess } from './kv-access.js';
+import { KvServer } from './kv-server.js';
 import { openPeersWarning } from './open-peers.js';
+import { SERVED_TLS_FLAGS, ServedCertificate } from './served-certificate.js';
+import { suggestClientCommand } from './stray-arguments.js';
 
 const REPLICA_FLAGS = {
   cluster: NODE_FLAGS.cluster,
@@ -61,8 +64,9 @@ const SIZE_FLAGS = {
 
 const CLIENT_FLAGS = {
   serve: { value: 'HOST:PORT', help: 'address to serve the map on; a PORT alone means 127.0.0.1' },
-  'token-file': { value: 'FILE', help: 'file of client tokens, one per line; required unless serving on localhost' },
-  http: { value: 'HOST:PORT', help: 'serve /ready, /alive and, with a Prometheus client, /metrics' },
+  'token-file': { value: 'FILE', help: 'file of client tokens; each line is TOKEN, or read-only TOKEN' },
+  ...SERVED_TLS_FLAGS,
+  http: { value: 'HOST:PORT', help: 'serve /ready, /alive and, with a Prometheus client, /metrics; always plain HTTP' },
 } as const satisfies Flags;
 
 export const kvCommand: Command = {
@@ -80,12 +84,14 @@ export const kvCommand: Command = {
     '',
     'At the first start all --voters must be running. After that a majority is enough, and further nodes can --join.',
     'Then set --initial-cluster-state existing, so that missing volumes cannot become a new, empty cluster.',
+    'To serve other machines, give --token-file or --client-ca. --tlscert and --secret-file protect only the peers.',
     'For the client, see graft kv get --help, and likewise put, del, list and watch.',
-    'See docs/guide/kv.md and docs/operations/membership.md.',
+    'See docs/guide/kv.md, docs/operations/kv-security.md and docs/operations/membership.md.',
   ],
   examples: [
     'graft kv -c flags --voters a,b,c --id a --dir ./a --serve 7500',
     'graft kv -c flags --voters a,b,c --id b --dir /var/lib/flags --serve 0.0.0.0:7500 --token-file tokens',
+    'graft kv -c flags --voters a,b,c --id c --dir ./c --serve 7502 --serve-cert node.pem --serve-key node.key',
     'graft kv -c flags --id d --dir ./d --serve 7503 --address http://d:7400 --join http://a:7400 --secret-file secret',
   ],
   flags: [
@@ -96,6 +102,7 @@ export const kvCommand: Command = {
     ...transportFlags(ADDRESS_FLAGS),
   ],
   exits: ['unreachable', 'log'],
+  explainStray: suggestClientCommand,
   run: serveKv,
 };
 
@@ -104,6 +111,7 @@ export const kvCommand: Command = {
 //   KvServer    accepts connections. KvAccess authenticates a request, and readKvRequest parses it
 //   KvRoutes    answers from the MapStore, as ReplicatedMap does
 //   KvStreams   answers listings and watchers, each through a LineWriter
+//   Turns       gives each kind of client work a slice of each turn of the event loop; kvLimits bounds the rest
 
 /** Runs until the process is asked to exit or the replica fails. */
 async function serveKv(call: CommandCall): Promise<number> {
@@ -112,10 +120,12 @@ async function serveKv(call: CommandCall): Promise<number> {
   limitYoungGeneration();
   const logger = terminalLogger(call.terminal);
   const address = parseListenAddress(flags.required('serve'), 'serve');
+  const certificate = await ServedCertificate.fromFlags(flags);
   const rpc = await createDriver(call, 'kv');
   using access = await KvAccess.open({
     ...address,
     tokenFile: flags.text('token-file'),
+    certificate,
     directory: options.directory,
     warn: (text) => logger.warn(text),
   });
@@ -142,13 +152,13 @@ async function serveKv(call: CommandCall): Promise<number> {
   });
   await using replica = store.replica;
   await access.persist();
-  const openPeers = await openPeersWarning(call, rpc);
+  const openPeers = await openPeersWarning(call, rpc, certificate?.pem.ca);
   if (openPeers !== undefined) logger.warn(`graft kv ${replica.id}: ${openPeers}`);
   started = replica;
   if (health?.prometheus) new NodeMetrics(health.prometheus).watchMap({ replica, usage: () => store.usage });
   limitHeapGrowth(store.machine);
-  server.serve(store);
-  logger.info(`graft kv ${replica.id}: serves ${server.url}/kv`);
+  server.serve(store, (text) => logger.warn(`graft kv ${replica.id}: ${text}`));
+  logger.info(`graft kv ${replica.id}: serves ${server.url}`);
   logSizeLimit(store, logger);
   const { counts, awaitsCluster } = replica.election.status().replica ?? {};
   if (awaitsCluster) {
@@ -160,9 +170,13 @@ async function serveKv(call: CommandCall): Promise<number> {
   }
   const ended = AbortSignal.any([signal, closed.signal]);
   while (!ended.aborted) await pause(Number.POSITIVE_INFINITY, ended);
-  // Close the server before the replica, so that writes in flight get their responses.
+  // Writes in flight need the replica. Closing it rejects those that are still waiting for a leader, and their connections
+  // stay open until then, so that the clients learn that nothing was applied.
+  await server.drain();
+  const exitCode = signal.aborted ? EXIT.done : exitCodeOf(lastError);
+  await replica.close();
   await server.close();
-  if (!isRemoved) return signal.aborted ? EXIT.done : exitCodeOf(lastError);
+  if (!isRemoved) return exitCode;
   if (options.rejoin) {
     logger.info(`graft kv ${replica.id}: was removed. It idles until it is stopped, since a restart would rejoin`);
     while (!signal.aborted) await pause(Number.POSITIVE_INFINITY, signal);

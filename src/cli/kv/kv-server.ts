@@ -2,61 +2,57 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { MapStore } from '../../replica/map/map-store.js';
 import { forManyCalls } from '../../runtime/timeouts.js';
-import { answerJson, callerOf } from '../../transport/http/server.js';
-import { isLoopback } from '../../transport/peers/addresses.js';
-import { PeerAuthentication } from '../../transport/peers/authentication.js';
-import { Credentials, CredentialWatch } from '../../transport/peers/credentials.js';
-import { UsageError } from '../exit.js';
+import { answerJson } from '../../transport/http/server.js';
 import type { ListenAddress } from '../flags/flags.js';
 import { HttpListener } from '../http/listener.js';
-import { KV_STATUS, KvError } from './kv-error.js';
-import { readKvRequest } from './kv-request.js';
+import { BodyBuffer, UnsentBytes } from './client-bytes.js';
+import type { KvAccess } from './kv-access.js';
+import { badRequest, KvError } from './kv-error.js';
+import { type KvLimits, kvLimits } from './kv-limits.js';
+import { type KvRequest, readKvRequest } from './kv-request.js';
 import { setCommonHeaders } from './kv-response.js';
 import { KvRoutes } from './kv-routes.js';
-import { mayHaveLoneToken, writeMarker } from './token-comments.js';
+import type { KvCapacity } from './kv-streams.js';
+import { Turns } from './turns.js';
 
-/** Limits on the resources that clients can hold. */
-export const KV_LIMITS = {
-  /** Each connection has one request at a time, so this bounds the bodies in memory too. */
-  maxConnections: 512,
-  /** Further connections, which get `BUSY` and are closed. */
-  spareConnections: 128,
-  /** Together they leave half of the connections to other requests. */
-  maxListings: 128,
-  maxWatchers: 128,
-  bodyTimeoutMs: 5_000,
-  confirmEveryMs: 5_000,
-  /** An idle connection is closed after this time, which is longer than a request waits for a leader. */
-  stalledMs: 30_000,
-  /** How long requests in flight have to finish when the server closes. */
-  closingMs: 2_000,
-};
+const WARN_EVERY_MS = 60_000;
 
 /** The HTTP server for the clients of `graft kv`. */
 export class KvServer implements AsyncDisposable {
   readonly #listener: HttpListener;
   readonly #access: KvAccess;
-  readonly #limits: typeof KV_LIMITS;
+  readonly #capacity: KvCapacity;
+  readonly #bodyBudget: { freeBytes: number };
   readonly #disconnects = new WeakMap<Socket, AbortSignal>();
+  /** The reason of all those signals. No client sees it, and a new error for each would capture a stack trace. */
+  readonly #disconnected = badRequest('the client has disconnected');
   #routes: KvRoutes | undefined;
+  #warn: ((text: string) => void) | undefined;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
+  #drained: Promise<void> | undefined;
 
   /**
    * Starts listening. Requests are rejected until {@link serve} is called.
    * @throws UsageError if the address cannot be used.
    */
-  static async start(address: ListenAddress, access: KvAccess, limits = KV_LIMITS): Promise<KvServer> {
+  static async start(address: ListenAddress, access: KvAccess, limits = kvLimits()): Promise<KvServer> {
     const server = new KvServer(access, limits);
     await server.#listener.listen(address, 'serve');
     return server;
   }
 
-  private constructor(access: KvAccess, limits: typeof KV_LIMITS) {
+  private constructor(access: KvAccess, limits: KvLimits) {
     this.#access = access;
-    this.#limits = limits;
+    const slice = (): Turns => new Turns(() => this.#listener.isAccepting);
+    const turns = { requests: slice(), responses: slice(), listings: slice(), changes: slice() };
+    const onFull = (reason: string): void => this.#warnOfRefusal(reason);
+    this.#capacity = { limits, turns, unsent: new UnsentBytes(limits), onFull };
+    this.#bodyBudget = { freeBytes: limits.maxBodyBytes };
     this.#listener = new HttpListener(
-      { ...limits, idleTimeoutMs: limits.stalledMs, requestTimeoutMs: 15_000 },
+      { ...limits, idleTimeoutMs: limits.stalledMs, requestTimeoutMs: 15_000, onFull },
       (request, response) =>
         this.#answer(request, response).catch((error) => sendError(request, response, KvError.of(error))),
+      access.serverFactory,
     );
   }
 
@@ -64,15 +60,23 @@ export class KvServer implements AsyncDisposable {
     return this.#listener.origin;
   }
 
-  serve(store: MapStore<string>): void {
-    this.#routes = new KvRoutes(store, this.#limits);
+  /** @param warn called at most once a minute while clients are refused for lack of connections. */
+  serve(store: MapStore<string>, warn?: (text: string) => void): void {
+    this.#routes = new KvRoutes(store, this.#capacity);
+    this.#warn = warn;
   }
 
-  /** Stops accepting requests, ends the streams, and waits briefly for requests in flight. Idempotent. */
+  /** Sends the clients to other nodes, and waits briefly for requests in flight. Idempotent. */
+  drain(): Promise<void> {
+    this.#drained ??= this.#listener.drain(this.#capacity.limits.closingMs, () => this.#routes?.close());
+    return this.#drained;
+  }
+
+  /** Drains, and closes the remaining connections. Idempotent. */
   async close(): Promise<void> {
-    this.#routes?.close();
+    await this.drain();
     this.#routes = undefined;
-    await this.#listener.close(this.#limits.closingMs);
+    await this.#listener.close(this.#capacity.limits.closingMs / 4);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -80,45 +84,63 @@ export class KvServer implements AsyncDisposable {
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { socket } = request;
-    response.on('close', () => {
-      if (!this.#listener.isListening) socket.end();
-    });
-    this.#access.check(request);
+    const permission = this.#access.check(request);
     // A pipelined response has no socket while an earlier one on its connection is still open.
     if (response.socket === null) throw new KvError('BUSY', 'a connection takes one request at a time');
-    const parsed = await readKvRequest(request, this.#limits.bodyTimeoutMs);
-    // Discard an unneeded body. Left unread, it would hide that the reader of a stream has disconnected.
-    request.resume();
+    const { limits, turns } = this.#capacity;
+    const buffer = new BodyBuffer(this.#bodyBudget);
+    try {
+      const parsed = await readKvRequest(request, { buffer, timeoutMs: limits.bodyTimeoutMs });
+      this.#access.authorize(permission, parsed);
+      // Discard an unneeded body. Left unread, it would hide that the reader of a stream has disconnected.
+      request.resume();
+      await turns.requests.run(() => {
+        buffer.release();
+        return this.#route(parsed, request.socket, response);
+      });
+    } catch (error) {
+      buffer.release();
+      await turns.responses.run(() => sendError(request, response, KvError.of(error)));
+    }
+  }
+
+  #route(parsed: KvRequest, socket: Socket, response: ServerResponse): Promise<void> {
     if (this.#routes === undefined)
       throw new KvError('NODE_CLOSED', 'this node is starting or shutting down: use another one');
     const isStream = parsed.kind === 'list' || parsed.kind === 'changes';
-    await this.#routes.answer(parsed, response, isStream ? abortsOnClose(response) : this.#disconnectOf(socket));
+    return this.#routes.answer(parsed, response, isStream ? this.#abortsOnClose(response) : this.#disconnectOf(socket));
+  }
+
+  #warnOfRefusal(reason: string): void {
+    if (performance.now() - this.#warnedAtMs < WARN_EVERY_MS) return;
+    this.#warnedAtMs = performance.now();
+    this.#warn?.(`refuses clients, because ${reason}: raise ulimit -n or the heap and memory, or add nodes`);
   }
 
   /** The requests of a connection share a signal. Creating and aborting one for each would cost more than the request. */
   #disconnectOf(socket: Socket): AbortSignal {
     const known = this.#disconnects.get(socket);
     if (known !== undefined) return known;
-    const signal = forManyCalls(abortsOnClose(socket));
+    const signal = this.#abortsOnClose(socket);
     this.#disconnects.set(socket, signal);
     return signal;
   }
-}
 
-function abortsOnClose(stream: Socket | ServerResponse): AbortSignal {
-  if (stream.destroyed) return AbortSignal.abort();
-  const closed = new AbortController();
-  stream.once('close', () => closed.abort());
-  return closed.signal;
+  /** Thousands of clients can disconnect at once, as when their gateway restarts. */
+  #abortsOnClose(stream: Socket | ServerResponse): AbortSignal {
+    if (stream.destroyed) return AbortSignal.abort(this.#disconnected);
+    const closed = new AbortController();
+    stream.once('close', () => this.#capacity.turns.responses.run(() => closed.abort(this.#disconnected)));
+    return forManyCalls(closed.signal);
+  }
 }
 
 function sendError(
   request: IncomingMessage,
   response: ServerResponse,
-  { code, message, headers, fields }: KvError,
+  { code, status, message, headers, fields }: KvError,
 ): void {
-  if (response.headersSent) {
+  if (response.headersSent || response.destroyed) {
     response.destroy();
     return;
   }
@@ -126,87 +148,7 @@ function sendError(
   if (response.socket === null) request.resume();
   // Close the connection if the client is unauthorized or its body is still unread.
   const hasBodyLeft = ['PUT', 'PATCH', 'POST'].includes(request.method ?? '') && !request.complete;
-  if (code === 'WRONG_TOKEN' || code === 'NOT_LOCAL' || hasBodyLeft) response.shouldKeepAlive = false;
+  if (status === 401 || code === 'NOT_LOCAL' || hasBodyLeft) response.shouldKeepAlive = false;
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
-  answerJson(setCommonHeaders(response), { error: code, message, ...fields }, KV_STATUS[code]);
-}
-
-interface KvAccessOptions {
-  /** The host at which the map is served. */
-  readonly host: string;
-  /** The token file, one token per line. It may be rotated at any time. */
-  readonly tokenFile: string | undefined;
-  /** The node's directory. Without one, `#` always begins a comment in the token file. */
-  readonly directory?: string;
-  /** Called when the token file becomes unusable. */
-  readonly warn: (text: string) => void;
-}
-
-/** Admits clients with a valid token. Without a token file it admits local programs, but not browsers. */
-export class KvAccess implements Disposable {
-  readonly #authentication: PeerAuthentication;
-  readonly #watch: CredentialWatch;
-  readonly #credentials: Credentials;
-  readonly #options: KvAccessOptions;
-
-  /** @throws UsageError if other machines would have access without a token, or the token file is unusable. */
-  static async open(options: KvAccessOptions): Promise<KvAccess> {
-    const { host, tokenFile, directory } = options;
-    if (tokenFile === undefined && !isLoopback(host)) {
-      throw new UsageError(`--serve is at ${host}, where other machines could change every key: give --token-file too`);
-    }
-    const acceptsLoneToken = tokenFile !== undefined && directory !== undefined && (await mayHaveLoneToken(directory));
-    const credentials = new Credentials({ secretFile: tokenFile }, '--token-file', { acceptsLoneToken });
-    await credentials.read().catch((error: Error) => {
-      throw new UsageError(error.message);
-    });
-    if (directory !== undefined && credentials.acceptsLoneToken) {
-      // Before the log exists, so that an interrupted first start can be repeated.
-      await writeMarker(directory, 'token-literal').catch((cause: Error) =>
-        options.warn(`--dir cannot be written (${cause.message}): the next start may need a token without #`),
-      );
-    }
-    return new KvAccess(credentials, options);
-  }
-
-  private constructor(credentials: Credentials, options: KvAccessOptions) {
-    const { tokenFile, warn } = options;
-    this.#credentials = credentials;
-    this.#options = options;
-    const settings = { peers: new Map(), tls: undefined, hasSecret: tokenFile !== undefined };
-    this.#authentication = new PeerAuthentication(settings, credentials);
-    this.#watch = new CredentialWatch({
-      credentials,
-      renewed: () => void this.persist(),
-      report: (error) => warn(error.message),
-    });
-  }
-
-  /** Records in the directory that a lone `#` line is a comment from now on. Never rejects. */
-  async persist(): Promise<void> {
-    const { tokenFile, directory, warn } = this.#options;
-    if (tokenFile === undefined || directory === undefined || this.#credentials.acceptsLoneToken) return;
-    await writeMarker(directory, 'token-comments').catch((cause: Error) =>
-      warn(`--dir cannot be written (${cause.message}): to retire the last token, put # and a blank before it`),
-    );
-  }
-
-  /** @throws KvError unless the request is authorized. */
-  check(request: IncomingMessage): void {
-    const rejection = this.#authentication.check(callerOf(request));
-    if (rejection === undefined) return;
-    if (rejection === 'wrongSecret') {
-      throw new KvError('WRONG_TOKEN', 'give the header authorization: Bearer <token>', {
-        headers: { 'www-authenticate': 'Bearer' },
-      });
-    }
-    throw new KvError(
-      'NOT_LOCAL',
-      'without --token-file only programs on this machine are served: no browser, no proxy',
-    );
-  }
-
-  [Symbol.dispose](): void {
-    this.#watch.end();
-  }
+  answerJson(setCommonHeaders(response), { error: code, message, ...fields }, status);
 }

@@ -1,0 +1,215 @@
+// Real processes of graft kv that serve their clients over TLS.
+import { dirname, join } from 'node:path';
+import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
+import { builtRelease } from '../../../scripts/built-release.mjs';
+import { freePorts } from '../../../scripts/harness/ports.mjs';
+import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
+import { KvClient } from '../../../src/client/index.js';
+import { KvEndpoints } from '../../../src/client/kv/kv-endpoints.js';
+import { Permits } from '../../../src/runtime/concurrency.js';
+import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
+import { compiledSourceDir } from '../../support/compiled.js';
+import { temporaryFiles } from '../../support/temporary-files.js';
+import { Authority } from '../../transport/http/certificates.js';
+import { graftHere } from '../graft-here.js';
+import { GraftProcess } from '../graft-process.js';
+
+const IDS = ['a', 'b', 'c'];
+const TOKEN = 'Zq8sVb2LmXw4Tn6RkYp0';
+const HTTPS = ['--serve-cert=served.cert', '--serve-key=served.key', '--client-ca=served.ca'];
+const WAIT = { timeout: 120_000, interval: 100 };
+const CLIENTS = 300;
+/** No lock expires because the machine is slow. Instead, each fault lasts until every lock has been renewed despite it. */
+const LOCK_TTL_MS = 600_000;
+vi.setConfig({ testTimeout: 600_000 });
+
+const RELAY = `for (const [from, port] of JSON.parse(process.argv[1]))
+  net.createServer({ noDelay: true }, (socket) =>
+    stream.pipeline(socket, net.connect({ host: '127.0.0.1', port, noDelay: true }), socket, () => {}),
+  ).listen(from, '127.0.0.1');`;
+
+/** Links each pair of nodes through a process. A proxy in this one would delay heartbeats while the clients are busy. */
+async function startNetwork() {
+  const ports = await freePorts(IDS.length ** 2);
+  const port = (from: string, to: string) => ports[IDS.indexOf(from) * IDS.length + IDS.indexOf(to)];
+  const links = ['ab', 'bc', 'ca'].map(([one, other]) => {
+    const routes = [
+      [port(one, other), port(other, other)],
+      [port(other, one), port(one, one)],
+    ];
+    const relay = new Subprocess(process.execPath, ['-e', RELAY, JSON.stringify(routes)]);
+    onTestFinished(() => relay.stop());
+    return { ends: [one, other], relay };
+  });
+  const signalLinks = (id: string, signal: NodeJS.Signals) => {
+    for (const { ends, relay } of links) if (ends.includes(id)) relay.signal(signal);
+  };
+  return { port, signalLinks };
+}
+
+/** Three nodes that are not started yet. They reach each other with mutual TLS, through links that can be cut. */
+async function createCluster() {
+  await using peerAuthority = await Authority.create();
+  await using authority = await Authority.create();
+  const write = await temporaryFiles();
+  const cwd = dirname(await write('tokens', TOKEN));
+  const identities = { peer: await peerAuthority.issue(IDS), served: await authority.issue(['localhost']) };
+  for (const [name, parts] of Object.entries(identities))
+    for (const [part, pem] of Object.entries(parts)) await write(`${name}.${part}`, pem);
+  const tls = await authority.issue(['client']);
+  const [network, ports] = [await startNetwork(), await freePorts(2 * IDS.length)];
+  const current = `${await compiledSourceDir()}/cli/main.js`;
+  const peerFlags = (id: string) => [
+    '--cluster=locks',
+    `--peers=${IDS.map((to) => `${to}=https://127.0.0.1:${network.port(id, to)}`)}`,
+    ...['cert', 'key', 'ca'].map((part) => `--tls${part}=${join(cwd, `peer.${part}`)}`),
+  ];
+  const nodes = IDS.map((id, at) => {
+    const [port, health] = ports.slice(2 * at);
+    const line = `kv --voters=${IDS} --id=${id} --dir=${id} --serve=${port} --http=${health} --token-file=tokens`;
+    return {
+      id,
+      address: `localhost:${port}`,
+      process: undefined as GraftProcess | undefined,
+      ready: () =>
+        vi.waitFor(
+          async () => expect(await (await fetch(`http://127.0.0.1:${health}/ready`)).text(), id).toBe('ready\n'),
+          WAIT,
+        ),
+      /** Stops the previous process, if there is one, and resolves when the new one is ready. */
+      async start(flags: readonly string[], program = current) {
+        if (this.process) expect(await this.process.end('SIGTERM'), this.process.output).toBe(0);
+        this.process = GraftProcess.startProgram(
+          program,
+          [...line.split(' '), ...peerFlags(id), ...PATIENT_FLAGS, ...flags],
+          { cwd },
+        );
+        await this.ready();
+      },
+    };
+  });
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((node) => node.process?.stop()));
+  });
+  onTestFailed(() => console.log(nodes.map((node) => node.process?.output.slice(-4_000)).join('\n')));
+  const leader = () =>
+    vi.waitUntil(async () => {
+      const { stdout } = await graftHere(['status', ...peerFlags('a')]);
+      return nodes.find(({ id }) => stdout.startsWith(`locks: ${id} leads`));
+    }, WAIT);
+  const client = () => {
+    const endpoints = nodes.map(({ address }) => address);
+    const kv = new KvClient({ endpoints, token: TOKEN, tls, timeoutMs: WAIT.timeout });
+    onTestFinished(() => kv.close());
+    return kv;
+  };
+  return { nodes, network, leader, client };
+}
+
+test('300 clients keep their locks and see every change, while a leader is frozen, one is cut off, and all nodes restart', async () => {
+  const { nodes, network, leader, client } = await createCluster();
+  await Promise.all(nodes.map((node) => node.start(HTTPS)));
+  const problems = new Set<string>();
+  const writer = client();
+  const after = await create(writer, 'start');
+  const written = ['changes/0'];
+  await create(writer, written[0]);
+  const [calls, reconnects] = [inTurns(), inTurns()];
+  const { call } = KvEndpoints.prototype;
+  const spy = vi.spyOn(KvEndpoints.prototype, 'call').mockImplementation(function (request) {
+    const send = () => call.call(this, request);
+    return request.path.startsWith('/changes') ? reconnects(send) : send();
+  });
+  onTestFinished(() => spy.mockRestore());
+  const addHolder = async (key: string) => {
+    const [kv, seen] = [client(), []];
+    const version = await create(kv, key, LOCK_TTL_MS);
+    const watch = async () => {
+      for await (const { changes } of kv.watch({ prefix: 'changes/', after }))
+        seen.push(...changes.map((change) => change.key));
+    };
+    watch().catch((error) => problems.add(String(error)));
+    await vi.waitUntil(() => seen.length > 0 || problems.size > 0, WAIT);
+    return { key, version, seen, renew: () => kv.renew(key, { version, ttlMs: LOCK_TTL_MS }) };
+  };
+  const holders = await Promise.all(Array.from({ length: CLIENTS }, (_, at) => calls(() => addHolder(`locks/${at}`))));
+  const write = async (count: number) => {
+    for (let left = count; left > 0; left--) {
+      written.push(`changes/${written.length}`);
+      await create(writer, written.at(-1));
+    }
+  };
+  /** Every client renews its lock, and then sees a new write and all earlier ones. */
+  const expectProgress = async (name: string) => {
+    const [renewed] = await Promise.all([Promise.all(holders.map(({ renew }) => calls(renew))), write(5)]);
+    expect(renewed, name).not.toContain(false);
+    await write(1);
+    await vi.waitUntil(() => problems.size > 0 || holders.every(({ seen }) => seen.length >= written.length), WAIT);
+    expect([...problems], name).toEqual([]);
+    for (const { seen } of holders) expect(seen, name).toEqual(written);
+  };
+
+  const frozen = await leader();
+  frozen.process.signal('SIGSTOP');
+  await expectProgress('frozen');
+  frozen.process.signal('SIGCONT');
+  await frozen.ready();
+
+  // Its clients still reach it.
+  const cutOff = await leader();
+  network.signalLinks(cutOff.id, 'SIGSTOP');
+  await expectProgress('cut off');
+  network.signalLinks(cutOff.id, 'SIGCONT');
+  await cutOff.ready();
+
+  for (const node of nodes) await Promise.all([node.start(HTTPS), expectProgress(`${node.id} restarts`)]);
+  await expectProgress('restarted');
+  const versions = (locks) => Object.fromEntries(locks.map(({ key, version }) => [key, version]));
+  expect(versions((await writer.list({ prefix: 'locks/' })).entries)).toEqual(versions(holders));
+});
+
+/** The clients share one event loop. On a busy machine, hundreds of handshakes at once would all time out in it. */
+function inTurns() {
+  const permits = new Permits(30);
+  return async <Result>(work: () => Promise<Result>) => {
+    const release = await permits.acquire();
+    return await work().finally(release);
+  };
+}
+
+/** Creates a key that no other client writes, and returns its version. The condition makes it safe to repeat. */
+async function create(kv: KvClient, key: string, ttlMs?: number): Promise<number> {
+  const transaction = { conditions: [{ key, version: 0 }], writes: [{ key, value: 'mine', ttlMs }] };
+  for (let timeoutMs = 3_000; ; timeoutMs *= 2) {
+    const signal = AbortSignal.timeout(timeoutMs);
+    try {
+      const result = await kv.transaction(transaction, { signal });
+      return result.succeeded ? result.version : result.conflicts[0].version;
+    } catch (error) {
+      if (!signal.aborted && error.code !== 'OUTCOME_UNKNOWN') throw error;
+    }
+  }
+}
+
+test('a cluster of release 0.4 moves to HTTPS node by node, and serves old and new clients meanwhile', async () => {
+  const old = join(await builtRelease('d0b6a89'), 'dist/cli/main.js');
+  const { nodes, client } = await createCluster();
+  const [a, b, c] = nodes;
+  const readAsOldClient = async (key: string) => {
+    const env = { GRAFT_KV_TOKEN: TOKEN, GRAFT_KV_ENDPOINTS: nodes.map(({ address }) => `http://${address}`).join() };
+    await using get = GraftProcess.startProgram(old, ['kv', 'get', key, '--timeout=2m'], { env });
+    await get.end();
+    return get.output;
+  };
+  // Node c has been upgraded, and has kept its command line.
+  await Promise.all([a.start([], old), b.start([], old), c.start([])]);
+  const kv = client();
+  for (const node of [a, b]) {
+    await node.start(HTTPS);
+    await create(kv, node.id);
+    expect(await readAsOldClient(node.id)).toBe('mine');
+  }
+  await c.start(HTTPS);
+  expect((await kv.list()).entries.map(({ key }) => key)).toEqual(['a', 'b']);
+  expect(await readAsOldClient('a')).toContain('use https://');
+});
