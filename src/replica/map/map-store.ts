@@ -63,7 +63,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   readonly #isDefaultLimit: boolean;
   readonly #backpressure: MapStoreParts<Value>['backpressure'];
   readonly #proposeUrgently: MapStoreParts<Value>['proposeUrgently'];
-  readonly #order = new WriteOrder();
+  readonly #order = new WriteOrder((renewal) => this.#shortensLife(renewal));
   #caughtUpAt: number | undefined;
   /** Resolves when all writes that wait for this replica to catch up have been proposed. Undefined if none waits. */
   #lastWaiting: Promise<unknown> | undefined;
@@ -234,6 +234,13 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     this.#fullBytes = bytes + allowance <= limit ? undefined : (this.#fullBytes ?? bytes);
     if (this.#fullBytes === undefined || command.writes.some((write) => this.#enlargesValue(write))) return limit;
     return Math.max(limit, this.#fullBytes) + allowance;
+  }
+
+  #shortensLife({ key, ttlMs = 0 }: MapWrite<unknown>): boolean {
+    const entry = this.machine.get(key);
+    const { clock } = this.machine;
+    const idleMs = Math.max(0, calendarMs(this.#clock) - clock.logMs);
+    return entry !== undefined && clock.deadlineAfter(idleMs + ttlMs) < (entry.expiresAtMs ?? Infinity) + clock.aheadMs;
   }
 
   #enlargesValue({ key, value }: MapWrite<Value>): boolean {

@@ -1,4 +1,4 @@
-import type { KeyCommand, TransactionCommand } from './commands.js';
+import type { KeyCommand, MapWrite, TransactionCommand } from './commands.js';
 
 type Write = KeyCommand<unknown> | TransactionCommand<unknown>;
 /** A write that keeps its order gets the number of its slot. */
@@ -10,8 +10,10 @@ const MAX_URGENT = 4_096;
 /**
  * Decides which writes of a map may overtake those that wait to be sent. A renewal has to, or a burst of writes would cost its
  * process a lock. It never overtakes a write of its own key, which may be the one that creates or releases the lock.
+ * One that shortens the key's life overtakes nothing, or the lock could expire before the writes that were made under it.
  */
 export class WriteOrder {
+  readonly #shortensLife: (renewal: MapWrite<unknown>) => boolean;
   /** The pending writes that keep their order. */
   readonly #slots: (Write | undefined)[] = [];
   readonly #freeSlots: number[] = [];
@@ -19,9 +21,13 @@ export class WriteOrder {
   #counts: Map<string, number> | undefined;
   #urgent = 0;
 
+  constructor(shortensLife: (renewal: MapWrite<unknown>) => boolean) {
+    this.#shortensLife = shortensLife;
+  }
+
   add(write: Write): Ticket {
-    const key = renewedKeyOf(write);
-    if (key !== undefined && this.#urgent < MAX_URGENT && !this.#hasPendingWrite(key)) {
+    const renewal = renewalOf(write);
+    if (renewal && this.#urgent < MAX_URGENT && !this.#shortensLife(renewal) && !this.#hasPendingWrite(renewal.key)) {
       this.#urgent += 1;
       return 'urgent';
     }
@@ -64,9 +70,9 @@ export class WriteOrder {
 }
 
 /** Undefined unless the write only renews one key, and depends on no other. */
-function renewedKeyOf(write: Write): string | undefined {
+function renewalOf(write: Write): MapWrite<unknown> | undefined {
   if ('key' in write || write.writes.length !== 1) return undefined;
   const [only] = write.writes;
   if (only?.ttlMs === undefined || only.value !== undefined) return undefined;
-  return write.conditions.every(({ key }) => key === only.key) ? only.key : undefined;
+  return write.conditions.every(({ key }) => key === only.key) ? only : undefined;
 }

@@ -8,16 +8,17 @@ afterEach(() => void vi.restoreAllMocks());
 
 const LIFETIME = { ttlMs: 1_000 };
 
-/** Takes a lock, and then starts writes that need two of its lifetimes. */
-async function lockAndBurst() {
+/** Takes a lock, and then starts writes that need two seconds. */
+async function lockAndBurst(lifetime = LIFETIME) {
   const hosts = await Hosts.start({ balance: false });
   const map = await hosts.settle(hosts.host('a').open('locks'));
   await hosts.untilResting();
-  await hosts.settle(map.set('lock', 1, LIFETIME));
+  await hosts.settle(map.set('lock', 1, lifetime));
+  const { version } = await hosts.settle(map.getEntry('lock'));
   hosts.network.setConditions({ bytesPerSecond: 500_000 });
   const burst = Promise.all(Array.from({ length: 50 }, () => map.set('data', 'x'.repeat(20_000))));
   await hosts.clock.advance(300);
-  return { map, settle: (...calls) => hosts.settle(burst.then(() => Promise.all(calls))) };
+  return { map, version, settle: (...calls) => hosts.settle(burst.then(() => Promise.all(calls))) };
 }
 
 test.each(
@@ -43,8 +44,19 @@ test.each(
   expect((await settle(created, map.renew('other', LIFETIME)))[1]).toBe(!ticket);
 });
 
+test.each(
+  variants([
+    ['shortens', { ttlMs: 10_000 }, { ttlMs: 1 }],
+    ['extends', LIFETIME, { ttlMs: 10_000 }],
+  ]),
+)('a renewal that %s a lock does not fail an earlier transaction under it', async (_what, before, after) => {
+  const { map, settle, version } = await lockAndBurst(before);
+  const fenced = map.transaction({ conditions: [{ key: 'lock', version }], writes: [{ key: 'result', value: 1 }] });
+  expect(await settle(fenced, map.renew('lock', after))).toMatchObject([{ succeeded: true }, true]);
+});
+
 test('only a limited number of plain renewals is urgent', () => {
-  const order = new WriteOrder();
+  const order = new WriteOrder(() => false);
   const renewal = (key, conditions = []) => ({ conditions, writes: [{ key, ...LIFETIME }] });
   expect(order.add(renewal('a', [{ key: 'b', version: 1 }]))).toBe(0);
   expect(Array.from({ length: 5_000 }, () => order.add(renewal('c'))).indexOf(1)).toBe(4_096);
