@@ -38,6 +38,11 @@ const OF_ELECTION_TIMEOUT = { probeInterval: 1 / 20, minQueueing: 1 / 8, recentB
 const QUEUEING = 1 / 4;
 /** Several senders may find a link idle at the same moment, so each takes only this share of it in one step. */
 const IDLE_SHARE = 1 / 4;
+/**
+ * How level a round trip must stay; the other values are in election timeouts. A plateau may be a queue after all, so the
+ * base stays `margin` below it, which makes the window grow slowly, and never passes `maxBase`.
+ */
+const PLATEAU = { maxRatio: 1.2, duration: 2, margin: 1 / 12, maxBase: 1 / 3 } as const;
 const PROBES_PER_WINDOW = 4;
 const MAX_GROWTH = 8;
 /** Beyond this number, all routes are measured anew. */
@@ -80,6 +85,8 @@ export class LinkWindow {
   /** When a collapse last caused a probe of the base. */
   #baseCheckedAtMs = Number.NEGATIVE_INFINITY;
   #baseRoundTripMs = Number.POSITIVE_INFINITY;
+  /** The range of the latest round trips of a collapsed window. */
+  #plateau: { readonly sinceMs: number; readonly minMs: number; readonly maxMs: number } | undefined;
 
   constructor(peers: readonly NodeId[], deps: LinkDeps) {
     this.#peers = peers;
@@ -164,6 +171,7 @@ export class LinkWindow {
       // A sender that took the queue of the others for distance would add to it, and then they would do the same.
       this.#baseRoundTripMs =
         measures === 'base' && wasAlone ? roundTripMs : Math.min(this.#baseRoundTripMs, roundTripMs);
+      this.detectPlateau(roundTripMs);
       // A collapsed window runs empty now and then, so that the base can be measured.
       const mayPipeline =
         !this.#isCollapsed || sentAtMs - this.#baseCheckedAtMs < OF_ELECTION_TIMEOUT.recentBase * electionTimeoutMinMs;
@@ -173,6 +181,24 @@ export class LinkWindow {
     }
     this.#release(offset);
     if (isAnswered) this.flushed(sender);
+  }
+
+  /**
+   * While others send, no probe finds the link idle. But a queue of single batches varies, so a round trip that stays level
+   * after all senders have backed off is probably distance.
+   */
+  protected detectPlateau(roundTripMs: number): void {
+    const { clock, electionTimeoutMinMs } = this.#deps;
+    const { sinceMs = clock.nowMs(), minMs = roundTripMs, maxMs = roundTripMs } = this.#plateau ?? {};
+    const plateau = { sinceMs, minMs: Math.min(minMs, roundTripMs), maxMs: Math.max(maxMs, roundTripMs) };
+    const isLevel = this.#isCollapsed && plateau.maxMs <= PLATEAU.maxRatio * plateau.minMs;
+    this.#plateau = isLevel ? plateau : undefined;
+    if (!isLevel || clock.nowMs() - sinceMs < PLATEAU.duration * electionTimeoutMinMs) return;
+    const baseMs = Math.min(
+      plateau.minMs - PLATEAU.margin * electionTimeoutMinMs,
+      PLATEAU.maxBase * electionTimeoutMinMs,
+    );
+    this.#baseRoundTripMs = Math.max(this.#baseRoundTripMs, baseMs);
   }
 
   #resize(usedBytes: number, { roundTripMs, baseMs }: { readonly roundTripMs: number; readonly baseMs: number }): void {

@@ -336,3 +336,14 @@ test('mutant: with a fixed slice for applying, refused callers starve the accept
   vi.spyOn(Backpressure.prototype, 'takeExtraApplyMs').mockReturnValue(0);
   expect((await floodEventLoop()).done).toBeLessThan(333);
 });
+
+test.each([
+  ['a route that gets longer is not taken for a slow link while all replicas propose', []],
+  ['mutant: unless they notice that the round trip stays level, part of their burst is refused', ['BUSY']],
+])('%s', async (title, failures) => {
+  if (title.startsWith('mutant')) vi.spyOn(LinkWindow.prototype, 'detectPlateau').mockReturnValue();
+  const { clock, network, write } = await finiteReplicas({}, 'all');
+  network.setConditions({ delayMs: 90 });
+  const writes = upTo(300).map((client) => write(client, 'x'.repeat(20_000)).catch(({ code }) => code));
+  expect(failuresOf(await clock.settled(Promise.all(writes)))).toEqual(new Set(failures));
+});
