@@ -1,11 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { isRecord } from '../../base/json.js';
-import { type MemoryLimits, processLimits } from '../../runtime/memory-limits.js';
+import { processLimits } from '../../runtime/memory-limits.js';
 
 const MIB = 1_048_576;
 /** The heap for a connection with its request or stream. Bodies and unsent responses are counted separately. */
 const CONNECTION_BYTES = 16 * 1_024;
-/** The share of the heap that connections may take. A container counts half, since it also holds their garbage and buffers. */
+/** The same in a container, which also holds garbage, buffers and the state of TLS. */
+const RESIDENT_BYTES = { plain: 32 * 1_024, tls: 64 * 1_024 };
+/** The share of the heap, and of a container, that connections may take. */
 const CONNECTIONS_SHARE = 1 / 8;
 /** Even the smallest heap gets so many. */
 const MIN_CONNECTIONS = 512;
@@ -15,13 +17,12 @@ const RESERVED_DESCRIPTORS = 256;
 export type KvLimits = ReturnType<typeof kvLimits>;
 
 /** Returns the limits on what clients can hold, in a process with these resources. */
-export function kvLimits(
-  descriptors = descriptorLimit(),
-  { heapBytes, containerBytes = Infinity }: MemoryLimits = processLimits(),
-) {
+export function kvLimits({ descriptors = descriptorLimit(), memory = processLimits(), hasTls = false } = {}) {
+  const { heapBytes, containerBytes = Infinity } = memory;
   const sockets = Math.max(descriptors - RESERVED_DESCRIPTORS, descriptors / 2);
   const spareConnections = Math.floor(Math.min(1_024, sockets / 4));
-  const byMemory = (CONNECTIONS_SHARE * Math.min(heapBytes, containerBytes / 2)) / CONNECTION_BYTES;
+  const residentBytes = hasTls ? RESIDENT_BYTES.tls : RESIDENT_BYTES.plain;
+  const byMemory = CONNECTIONS_SHARE * Math.min(heapBytes / CONNECTION_BYTES, containerBytes / residentBytes);
   const maxConnections = Math.floor(Math.min(sockets - spareConnections, Math.max(MIN_CONNECTIONS, byMemory)));
   const quarter = Math.floor(maxConnections / 4);
   const maxListings = Math.min(128, quarter);

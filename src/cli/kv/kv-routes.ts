@@ -119,8 +119,11 @@ export class KvRoutes {
   }
 
   async #transact(command: TransactionCommand<string>, response: ServerResponse, signal: AbortSignal): Promise<void> {
-    const { outcome, version, conflicts } = await this.#store.write(command, { signal });
+    const single = this.#store.machine.hasTransactions ? undefined : asKeyCommand(command);
+    const result = await this.#store.write(single ?? command, { signal });
+    const { outcome, version } = result;
     if (outcome !== 'conditionFailed') return this.#respond(() => answerJson(response, { version }));
+    const conflicts = single === undefined ? result.conflicts : [{ key: single.key, version: version ?? 0 }];
     throw new KvError('CONDITION_FAILED', 'these keys have other versions', { fields: { conflicts } });
   }
 }
@@ -133,6 +136,17 @@ function commandFor(
   if (ttlMs === undefined) return { key, value, only };
   const conditions = only === undefined ? [] : [{ key, version: only === 'absent' ? 0 : only }];
   return { conditions, writes: [{ key, value, ttlMs }] };
+}
+
+/**
+ * `KvClient` sets keys with transactions, which must not make an older map wait for all members or lose its rollback. A delete
+ * stays a transaction, since a key command does not return the version of a removal.
+ */
+function asKeyCommand({ conditions, writes }: TransactionCommand<string>): KeyCommand<string> | undefined {
+  const [[write], [condition]] = [writes, conditions];
+  if (writes.length > 1 || write?.value === undefined || write.ttlMs !== undefined) return undefined;
+  if (conditions.length > 1 || conditions.some(({ key }) => key !== write.key)) return undefined;
+  return { key: write.key, value: write.value, only: condition?.version === 0 ? 'absent' : condition?.version };
 }
 
 /** The version that the one key of a command has afterwards, if it exists. */

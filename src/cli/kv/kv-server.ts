@@ -35,7 +35,11 @@ export class KvServer implements AsyncDisposable {
    * Starts listening. Requests are rejected until {@link serve} is called.
    * @throws UsageError if the address cannot be used.
    */
-  static async start(address: ListenAddress, access: KvAccess, limits = kvLimits()): Promise<KvServer> {
+  static async start(
+    address: ListenAddress,
+    access: KvAccess,
+    limits = kvLimits({ hasTls: access.serverFactory !== undefined }),
+  ): Promise<KvServer> {
     const server = new KvServer(access, limits);
     await server.#listener.listen(address, 'serve');
     return server;

@@ -2,7 +2,7 @@
 import { causeText } from '../../base/errors.js';
 import { isCount, isRecord } from '../../base/json.js';
 import { describe } from '../../base/names.js';
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../client/kv/kv-protocol.js';
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES, typeOfValue } from '../../client/kv/kv-protocol.js';
 import { type KeyVersion, MAP_LIMITS, type MapWrite, type TransactionCommand } from '../../replica/map/commands.js';
 import { parseDuration } from '../flags/flags.js';
 import { badRequest, KvError } from './kv-error.js';
@@ -43,7 +43,9 @@ function parseJson(body: string): unknown {
   try {
     return JSON.parse(body);
   } catch (error) {
-    throw badRequest(`the body is not JSON: ${causeText(error)}`);
+    // The parser's message may quote a part of the body.
+    const position = / at position \d+(?= \(line [^"]*$|$)/.exec(causeText(error))?.[0] ?? '';
+    throw badRequest(`the body is not JSON${position}: check its quotation marks, commas and brackets`);
   }
 }
 
@@ -76,21 +78,21 @@ function readKey(fields: ReadonlyMap<string, unknown>, owner: string): string {
 
 /** JSON can escape half of a surrogate pair. No URL could name such a key, and no response could return such a value. */
 function readText(text: unknown, name: string): string {
-  if (typeof text !== 'string') throw badRequest(`${name} is ${describe(text)}: give a string`);
+  if (typeof text !== 'string') throw badRequest(`${name} is ${typeOfValue(text)}: give a string`);
   if (/\p{Surrogate}/u.test(text)) throw badRequest(`${name} has half of a surrogate pair: give valid Unicode`);
   return text;
 }
 
 function readFields(object: unknown, name: string, known: readonly string[]): ReadonlyMap<string, unknown> {
   const advice = `give an object with ${known.join(', ')}`;
-  if (!isRecord(object)) throw badRequest(`${name} is ${describe(object)}: ${advice}`);
+  if (!isRecord(object)) throw badRequest(`${name} is ${typeOfValue(object)}: ${advice}`);
   const unknown = Object.keys(object).find((field) => !known.includes(field));
   if (unknown !== undefined) throw badRequest(`${name} has ${describe(unknown)}: ${advice}`);
   return new Map(Object.entries(object));
 }
 
 function readList(list: unknown, name: string, maxLength: number): readonly unknown[] {
-  if (!Array.isArray(list)) throw badRequest(`${name} is ${describe(list)}: give an array`);
+  if (!Array.isArray(list)) throw badRequest(`${name} is ${typeOfValue(list)}: give an array`);
   if (list.length > maxLength) throw badRequest(`there are ${list.length} ${name}: give at most ${maxLength}`);
   return list;
 }

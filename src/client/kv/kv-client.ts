@@ -36,7 +36,7 @@ import { HTTP, parseUrl } from '../../transport/peers/addresses.js';
 import type { HttpTlsOptions } from '../../transport/peers/credentials.js';
 import { KvEndpoints } from './kv-endpoints.js';
 import { isDotSegment, keyPath, LONE_SURROGATE, percentEncode, survivesNormalization } from './kv-paths.js';
-import { checkBodySize, MAX_VALUE_BYTES, readEntryLine, readKvVersion } from './kv-protocol.js';
+import { checkBodySize, MAX_VALUE_BYTES, readEntryLine, readKvVersion, typeOfValue } from './kv-protocol.js';
 import { KV_TLS_GROUP, KvTls } from './kv-tls.js';
 import { KvTransport } from './kv-transport.js';
 import { KvWatcher } from './kv-watcher.js';
@@ -46,7 +46,7 @@ import { KvWrites } from './kv-writes.js';
 export interface KvClientOptions {
   /**
    * The `--serve` addresses of nodes of one cluster, such as `http://a:7500`. `a:7500` stands for `http:`, or with `tls`
-   * for `https:`. Each client tries them in a random order of its own, which spreads the clients over the nodes.
+   * for `https:`. They are first tried in this order.
    */
   readonly endpoints: readonly string[];
   /** A line of the nodes' `--token-file`. */
@@ -95,7 +95,7 @@ export class KvClient implements AsyncDisposable {
       );
     const tls = options.tls === undefined ? undefined : new KvTls(options.tls);
     const urls = endpoints.map((address, at) => parseEndpoint(`endpoints[${at}]`, address, tls));
-    this.#endpoints = new KvEndpoints(shuffled(urls), new KvTransport(token?.trim(), tls), timeoutMs);
+    this.#endpoints = new KvEndpoints(urls, new KvTransport(token?.trim(), tls), timeoutMs);
     this.#writes = new KvWrites(this.#endpoints, this);
     this.#updates = new KeyUpdates({ clock: systemClock, rng: { next: Math.random }, timeoutMs });
   }
@@ -223,8 +223,7 @@ export class KvClient implements AsyncDisposable {
    * they include every write that this client makes from now on.
    *
    * At its start the iteration fails as a read does. After that it reconnects for as long as it takes. It fails with
-   * `VERSION_TOO_OLD` if no reachable node has the changes, and with `BUSY` if no node has room for it within `timeoutMs`.
-   * It ends when the client closes.
+   * `VERSION_TOO_OLD` if no reachable node has the changes, and ends when the client closes.
    */
   watch(options: WatchOptions = {}): MapWatcher<string> {
     const signal = checkCall('watch', options, WATCH_OPTIONS);
@@ -256,12 +255,6 @@ function parseEndpoint(name: string, address: unknown, tls: KvTls | undefined): 
   return url.href.replace(/[/?#]+$/, '');
 }
 
-/** Not just a random start, which would send all clients of a failed node to the same next one. */
-function shuffled(urls: readonly string[]): readonly string[] {
-  const ranked = urls.map((url) => ({ url, rank: Math.random() }));
-  return ranked.sort((one, other) => one.rank - other.rank).map(({ url }) => url);
-}
-
 /** `fetch` would store an object as `[object Object]`, and half of a surrogate pair as U+FFFD. */
 function checkText(value: unknown): string {
   if (typeof value === 'string' && !LONE_SURROGATE.test(value)) return checkBodySize('value', value, MAX_VALUE_BYTES);
@@ -270,11 +263,6 @@ function checkText(value: unknown): string {
     'INVALID_VALUE',
     `the value ${problem}: give text, such as JSON for an object or base64 for bytes`,
   );
-}
-
-/** A value may be a secret, so an error names only its type. */
-function typeOfValue(value: unknown): string {
-  return value === undefined || typeof value === 'object' ? describe(value) : `a ${typeof value}`;
 }
 
 function misplacedValue(name: string, value: unknown, advice: string): GraftError {

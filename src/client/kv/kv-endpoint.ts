@@ -2,11 +2,13 @@ import { systemClock } from '../../runtime/clock.js';
 import { nextTurn, onAbort } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import { KvExchange } from './kv-exchange.js';
-import { KvFailure, readKvVersion } from './kv-protocol.js';
+import { readKvVersion } from './kv-protocol.js';
 import type { KvHttpRequest, KvTransport } from './kv-transport.js';
 
 /** After this time, a gateway that has not forwarded `/txn` is tried again. */
 const RECHECK_MS = 60_000;
+/** A node's `Keep-Alive` header. It is hop-by-hop, so even a gateway that adds no header removes it (RFC 9110, 7.6.1). */
+const NODE_KEEP_ALIVE = 'timeout=30';
 
 export interface KvOperation<Result> extends KvHttpRequest {
   /** Reads the response to its end, or returns the exchange to a caller that will abort it. */
@@ -43,23 +45,15 @@ const FIND_TXN_ROUTE: KvOperation<TxnRoute> = {
   },
 };
 
-/** For an endpoint that ends in the node's own `/kv`, which is the path of the listing. */
-const HAS_MISPLACED_KEYS: KvOperation<boolean> = {
-  path: '?prefix=kv%2F&limit=1',
-  async read(exchange) {
-    const first = await exchange.line();
-    await exchange.text();
-    return first !== undefined;
-  },
-};
-
-/** One address of a node or a gateway, and what the client has learned about it. Methods reject with a {@link KvFailure}. */
+/** One address of a node or a gateway, and what the client has learned about it. Methods reject with a `KvFailure`. */
 export class KvEndpoint {
   readonly url: string;
   /** The time of the last success, unless a failure has followed. */
   respondedAtMs = -Infinity;
   /** Whether a response has had a header that only gateways add. Some add none. */
   isGateway = false;
+  /** Whether the last response has come straight from a node. */
+  isDirect = false;
   readonly #transport: KvTransport;
   #txnRoute: TxnRoute | undefined;
   #recheckAtMs = -Infinity;
@@ -76,6 +70,7 @@ export class KvEndpoint {
     try {
       await exchange.send(operation, this.#transport);
       this.isGateway ||= exchange.header('server') + exchange.header('via') !== '';
+      this.isDirect = !this.isGateway && exchange.header('keep-alive') === NODE_KEEP_ALIVE;
       const result = await operation.read(exchange);
       this.respondedAtMs = performance.now();
       // `fetch` frees a connection one turn after its response. Before that, the next request would take another one from
@@ -110,7 +105,7 @@ export class KvEndpoint {
       const route = await this.send(FIND_TXN_ROUTE, attempt);
       // An outage or a retired token may have come between the two requests.
       if (route === 'blocked') await this.probe(attempt);
-      const problem = await this.#problemOf(route, attempt);
+      const problem = this.#problemOf(route);
       if (problem !== undefined && route !== this.#txnRoute)
         warn({ code: 'INVALID_OPTION', message: `${this.url}: ${problem}` });
       this.#txnRoute = route;
@@ -120,13 +115,10 @@ export class KvEndpoint {
   }
 
   /** Dropping the `/kv` would hide what a program has stored through it, and split a lock between old and new clients. */
-  async #problemOf(route: TxnRoute, attempt: KvAttempt): Promise<string | undefined> {
+  #problemOf(route: TxnRoute): string | undefined {
     if (route === 'transactions') return undefined;
     if (route === 'blocked' || !this.url.endsWith('/kv'))
       return 'its path /txn does not reach the transactions of a node, so writes use PUT and DELETE, which a gateway may repeat: check the address, and forward all paths';
-    const problem = `the address ends in /kv, which puts "kv/" before every key: give ${this.url.slice(0, -'/kv'.length)}`;
-    if (await this.send(HAS_MISPLACED_KEYS, attempt))
-      return `${problem}, where the keys that were written through this address begin with "kv/"`;
-    throw new KvFailure('refused', 'INVALID_OPTION', problem, { isDefinite: true });
+    return `the address ends in /kv, which puts "kv/" before every key: give ${this.url.slice(0, -'/kv'.length)}, where the keys that were written through this address begin with "kv/"`;
   }
 }

@@ -3,10 +3,10 @@ import { GraftError } from '../../base/errors.js';
 import { deferred } from '../../runtime/deferred.js';
 import { forManyCalls, onAbort, pause, TimeLimit, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
-import { KvEndpoint, type KvOperation } from './kv-endpoint.js';
+import { type KvAttempt, KvEndpoint, type KvOperation } from './kv-endpoint.js';
 import { KvFailure, silenceFailure } from './kv-protocol.js';
 import { KvQueue, type QueuedKvCall } from './kv-queue.js';
-import type { KvTransport } from './kv-transport.js';
+import { isStream, type KvTransport } from './kv-transport.js';
 
 const MAX_PENDING = 10_000;
 /** How long a call waits for a silent node. It doubles with each round, so that a slow cluster is still served. */
@@ -21,6 +21,8 @@ export interface KvCall<Result> extends KvOperation<Result>, Waiting {
   readonly notBefore?: Promise<unknown> | undefined;
   /** Sent instead to an endpoint that does not forward `/txn`. */
   readonly withoutTxn?: KvOperation<Result>;
+  /** Sent instead to a node that is reached without a gateway. */
+  readonly direct?: KvOperation<Result> | undefined;
   /** Marks a renewal, which is of no use once its key has expired. */
   readonly renewal?: { readonly silenceMs: number; readonly isRepeatable: boolean };
 }
@@ -102,8 +104,8 @@ export class KvEndpoints {
       this.#pending -= 1;
       limit.end();
       for (const remove of listeners) remove();
-      if (renewal?.isRepeatable) stop.abort();
       pending.queue.leave(pending);
+      if (renewal?.isRepeatable) stop.abort();
     }
   }
 
@@ -199,10 +201,14 @@ export class KvEndpoints {
     const { call, stop } = pending;
     const attempt = { silenceMs, stop };
     await endpoint.checkPath(attempt);
-    if (call.method === undefined) return await endpoint.send(call, attempt);
-    if (performance.now() - endpoint.respondedAtMs > HEALTHY_MS || call.renewal?.isRepeatable === false)
-      await endpoint.probe(attempt);
-    const operation = call.withoutTxn && !(await endpoint.takesTransactions(attempt)) ? call.withoutTxn : call;
+    const isCold = performance.now() - endpoint.respondedAtMs > HEALTHY_MS;
+    if (call.method === undefined) {
+      // A stream that times out loses its connection and the handshake with it, whereas a probe keeps it for the retry.
+      if (isCold && this.#transport.hasTls && isStream(call)) await endpoint.probe(attempt);
+      return await endpoint.send(call, attempt);
+    }
+    if (isCold || call.renewal?.isRepeatable === false) await endpoint.probe(attempt);
+    const operation = await operationFor(call, endpoint, attempt);
     stop.throwIfAborted();
     const overdue = new TimeLimit(silenceMs, () => {
       if (performance.now() - endpoint.respondedAtMs < silenceMs / 2) return;
@@ -219,6 +225,15 @@ export class KvEndpoints {
       overdue.end();
     }
   }
+}
+
+async function operationFor<Result>(
+  call: KvCall<Result>,
+  endpoint: KvEndpoint,
+  attempt: KvAttempt,
+): Promise<KvOperation<Result>> {
+  if (call.direct && endpoint.isDirect) return call.direct;
+  return call.withoutTxn && !(await endpoint.takesTransactions(attempt)) ? call.withoutTxn : call;
 }
 
 export function writeInDoubt(reason: string, cause?: unknown): GraftError {

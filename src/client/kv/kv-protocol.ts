@@ -10,6 +10,7 @@ import {
   numberWhere,
   objectWith,
 } from '../../base/json.js';
+import { describe } from '../../base/names.js';
 import { printable } from '../../base/printable.js';
 import { type KeyVersion, MAP_LIMITS, type MapChanges, type MapEntry } from '../../runtime/map-calls.js';
 
@@ -23,6 +24,11 @@ export function checkBodySize(name: string, text: string, maxBytes: number): str
   const bytes = Buffer.byteLength(text);
   if (bytes <= maxBytes) return text;
   throw new GraftError('COMMAND_TOO_LARGE', `the ${name} has ${bytes} bytes: give at most ${maxBytes}`);
+}
+
+/** A value may be a secret, so an error names only its type. */
+export function typeOfValue(value: unknown): string {
+  return value === undefined || typeof value === 'object' ? describe(value) : `a ${typeof value}`;
 }
 
 /**

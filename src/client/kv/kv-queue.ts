@@ -25,6 +25,8 @@ export class KvQueue {
   readonly #stalled = new Set<QueuedKvCall>();
   /** The age of the last call that its caller has aborted in flight. Callers tend to share one timeout. */
   #abortedAtAgeMs = 0;
+  /** When a call was last given up, in flight or while it waited. */
+  #givenUpAtMs = -Infinity;
 
   constructor({ timeoutMs, endpoints }: { readonly timeoutMs: number; readonly endpoints: number }) {
     this.#timeoutMs = timeoutMs;
@@ -58,6 +60,7 @@ export class KvQueue {
   }
 
   leave(call: QueuedKvCall): void {
+    if (call.stop.aborted) this.#givenUpAtMs = performance.now();
     this.#stalled.delete(call);
     const admittedAtMs = this.#inFlight.get(call);
     if (admittedAtMs === undefined) return;
@@ -68,7 +71,8 @@ export class KvQueue {
 
   /**
    * Admits the oldest call, or the newest if the oldest is close to its deadline. In strict order, an overloaded client
-   * would send every call just before its deadline, and complete none.
+   * would send every call just before its deadline, and complete none. The order is strict for as long as all calls meet
+   * their deadlines, since later calls would otherwise make the end of a large burst fail.
    */
   #admitNext(latencyMs: number): void {
     const oldest = this.#waiting[0]?.call;
@@ -77,6 +81,7 @@ export class KvQueue {
     const isLate =
       this.#timeoutMs - ageMs < Math.max(2 * latencyMs, this.#timeoutMs / 5) ||
       (oldest.signal !== undefined && Math.abs(ageMs - this.#abortedAtAgeMs) < this.#abortedAtAgeMs / 2);
-    (isLate ? this.#waiting.pop() : this.#waiting.shift())?.admit();
+    const isOverloaded = performance.now() - this.#givenUpAtMs < this.#timeoutMs;
+    (isLate && isOverloaded ? this.#waiting.pop() : this.#waiting.shift())?.admit();
   }
 }

@@ -46,6 +46,10 @@ export class KvTransport {
     this.#tls = tls;
   }
 
+  get hasTls(): boolean {
+    return this.#tls !== undefined;
+  }
+
   /** Rejects with an error for {@link connectionFailure}. Following a redirect could repeat a write, so none is followed. */
   async send(endpoint: string, request: KvHttpRequest, signal: AbortSignal): Promise<KvHttpResponse> {
     if (this.#tls === undefined && !this.#blockedEndpoints.has(endpoint)) {
@@ -107,10 +111,9 @@ export class KvTransport {
    * cost another TLS handshake, and slow it down further.
    */
   #cancel(outgoing: ClientRequest): void {
-    const { socket, method, path } = outgoing;
+    const { socket, method } = outgoing;
     const isWaiting = socket?.connecting === false && outgoing.listenerCount('response') > 0;
-    // Only listings and change streams are read with a query.
-    if (!isWaiting || method !== 'GET' || path.includes('?') || this.#abandonedReads >= MAX_ABANDONED_READS) {
+    if (!isWaiting || method !== 'GET' || isStream(outgoing) || this.#abandonedReads >= MAX_ABANDONED_READS) {
       outgoing.destroy();
       return;
     }
@@ -120,6 +123,11 @@ export class KvTransport {
     outgoing.once('timeout', () => outgoing.destroy());
     outgoing.once('response', (incoming) => incoming.resume());
   }
+}
+
+/** Whether a read is a listing or a change stream. Only those have a query. */
+export function isStream({ path }: Pick<KvHttpRequest, 'path'>): boolean {
+  return path.includes('?');
 }
 
 /**

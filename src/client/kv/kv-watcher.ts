@@ -112,7 +112,7 @@ export class KvWatcher implements MapWatcher<string> {
     }
   }
 
-  /** Outlasts any outage, and gives up only if the nodes refuse, or have no room for a whole timeout. */
+  /** Outlasts any outage, and gives up only if the nodes refuse. */
   async #reconnect(): Promise<MapChanges<string>> {
     for (;;) {
       await pause(RECONNECT_MS, this.#stop.signal);
@@ -141,7 +141,5 @@ export async function nextCommit(stream: KvExchange): Promise<MapChanges<string>
 function isOutage(error: unknown): error is GraftError {
   if (!(error instanceof GraftError)) return false;
   const { code, cause } = error;
-  // Without a cause, it is this client's own queue that is busy.
-  if (!(cause instanceof KvFailure)) return code === 'BUSY';
-  return code !== 'BUSY' && (cause.kind === 'transient' || cause.kind === 'unreachable');
+  return cause instanceof KvFailure ? cause.kind === 'transient' || cause.kind === 'unreachable' : code === 'BUSY';
 }

@@ -1,6 +1,7 @@
 // A gateway may repeat a PUT or a DELETE whose response it has lost (RFC 9110, 9.2.2), and nginx does. The second copy would
 // overwrite a later write, or fail its condition and so make `update()` run again. Gateways repeat neither POST nor PATCH,
 // so a single key is written as a transaction too, unless the map or the gateway cannot take that transaction.
+// A plain set or delete that goes straight to a node needs none. An update takes no such risk, since a proxy can be invisible.
 import { causeText, directCause, GraftError } from '../../base/errors.js';
 import type { KeyVersion, MapWrite, TransactionResult } from '../../runtime/map-calls.js';
 import type { Waiting } from '../../runtime/timeouts.js';
@@ -37,7 +38,7 @@ export class KvWrites {
   readonly #reader: VersionReader;
   #notBefore: Promise<unknown> = Promise.resolve();
   #upgradeNeededAtMs = -Infinity;
-  #hasWritten = false;
+  #hasTransacted = false;
 
   constructor(endpoints: KvEndpoints, reader: VersionReader) {
     this.#endpoints = endpoints;
@@ -90,12 +91,13 @@ export class KvWrites {
     const conditions = version === undefined ? [] : [{ key, version }];
     if (isDotSegment(key)) return await this.transact(conditions, [write], signal);
     const withoutTxn = keyRequest(write);
+    const direct = write.version === undefined ? withoutTxn : undefined;
     if (performance.now() - this.#upgradeNeededAtMs < UPGRADE_RECHECK_MS) return await this.#writeByPath(write);
     const startMs = performance.now();
     try {
       const request = transactionRequest(conditions, [write]);
-      const result = await this.#call<KeyResult | TransactionResult>({ ...request, withoutTxn, signal });
-      this.#hasWritten = true;
+      const result = await this.#call<KeyResult | TransactionResult>({ ...request, withoutTxn, direct, signal });
+      this.#hasTransacted ||= typeof result === 'object';
       return result;
     } catch (error) {
       const code = error instanceof GraftError ? error.code : undefined;
@@ -112,7 +114,7 @@ export class KvWrites {
 
   /** A caller with a short timeout never sees that error, and could otherwise write nothing while a member is down. */
   #mayHaveMissedUpgradeNeeded(startMs: number): boolean {
-    return !this.#hasWritten && !this.#endpoints.hasGateway && performance.now() - startMs < UPGRADE_RESPONSE_MS;
+    return !this.#hasTransacted && !this.#endpoints.hasGateway && performance.now() - startMs < UPGRADE_RESPONSE_MS;
   }
 
   /** Behind a gateway it always has a condition, which a second copy fails. That looks like any other conflict. */

@@ -42,11 +42,16 @@ describe('the limits', () => {
   ])(
     'fit %d descriptors, a heap of %d MiB and a container of %s',
     (files, heap, containerBytes, maxConnections, maxWatchers) => {
-      const limits = kvLimits(files, { heapBytes: heap * MIB, containerBytes });
+      const limits = kvLimits({ descriptors: files, memory: { heapBytes: heap * MIB, containerBytes } });
       expect(limits).toMatchObject({ maxConnections, maxWatchers });
       expect(files - maxConnections - limits.spareConnections).toBeGreaterThanOrEqual(128);
     },
   );
+
+  test('allow half as many connections with TLS in a container', () => {
+    const memory = { heapBytes: 4_096 * MIB, containerBytes: 2_048 * MIB };
+    expect(kvLimits({ descriptors: Infinity, memory, hasTls: true }).maxConnections).toBe(4_096);
+  });
 
   test.each([{ maxWatchers: 1 }, { maxConnections: 1 }])('cause one warning when clients exceed %j', async (limits) => {
     const { server, store, ask, open } = await serve(limits);

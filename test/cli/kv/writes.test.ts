@@ -124,7 +124,11 @@ describe('a transaction', () => {
     [{ writes: [{ key: 'k', delete: false }] }, /writes\[0\].value is undefined/],
     [{ writes: [{ ...set('k'), delete: true }] }, /writes\[0\] has delete/],
     [{ writes: [{ ...set('k'), ttl: 30 }] }, /writes\[0\].ttl is 30/],
-    [{ writes: [set('k', 7)] }, /writes\[0\].value is 7/],
+    [{ writes: [set('k', 7)] }, /writes\[0\].value is a number:/],
+    ['{"writes":[{"key":"k","value":secret}]}', /^(?!.*secret).*not JSON/],
+    ['"secret"', /the body is a string:/],
+    [{ writes: 'secret' }, /writes is a string:/],
+    [{ writes: ['secret'] }, /writes\[0\] is a string:/],
     [{ writes: [set('')] }, /writes\[0\].key has 0 bytes/],
     [{ writes: [set('\ud800')] }, /surrogate/],
     [{ writes: [set('k'), set('k')] }, /"k" is written twice/],
@@ -151,9 +155,23 @@ test('until all members are upgraded, expiry and transactions are refused, and a
   await ask('PUT /kv/k', 'old');
   expect(await ask('PUT /kv/k?ttl=1s', 'new')).toBe('501 UPGRADE_NEEDED');
   expect(await ask('PATCH /kv/k?ttl=1s')).toBe('501 UPGRADE_NEEDED');
-  expect(await ask('POST /txn', JSON.stringify({ writes: [set('k')] }))).toBe('501 UPGRADE_NEEDED');
+  expect(await ask('POST /txn', JSON.stringify({ writes: [set('k'), set('l')] }))).toBe('501 UPGRADE_NEEDED');
   expect(await ask('GET /kv/k')).toBe('200 "1" old');
   for (const path of ['/kv?limit=1', '/changes?since=0']) expect((await open(`GET ${path}`)).statusCode).toBe(200);
+});
+
+test.each([1, 2])('a transaction that only sets one key works alike at machine version %i', async (machineVersion) => {
+  const { json, state, apply } = await serve();
+  state.machineVersion = machineVersion;
+  apply({ key: 'other', value: 'v' });
+  const setIf = (...conditions: object[]) => json('POST /txn', { conditions, writes: [set('k')] });
+  const at = (version: number) => ({ key: 'k', version });
+  expect((await setIf(at(1))).conflicts).toEqual([at(0)]);
+  expect(await setIf(at(0))).toEqual({ version: 3 });
+  expect((await setIf(at(0))).conflicts).toEqual([at(3)]);
+  expect([await setIf(at(3)), await setIf()]).toEqual([{ version: 5 }, { version: 6 }]);
+  for (const conditions of [[{ key: 'other', version: 6 }], [at(6), at(0)]])
+    expect((await setIf(...conditions)).error).toBe(machineVersion === 1 ? 'UPGRADE_NEEDED' : 'CONDITION_FAILED');
 });
 
 test.each([1, 2])('a full map refuses growth, and serves reads and deletes, at machine version %i', async (version) => {

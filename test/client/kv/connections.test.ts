@@ -95,7 +95,7 @@ describe('over TLS', () => {
     expect(await kv.set('k', 'w')).toBe(2);
   });
 
-  test('a read that was given up keeps its connection', async () => {
+  test.each(['get', 'watch'])('a %s that was given up keeps its new connection', async (method) => {
     const [node, abort] = [await secured(), new AbortController()];
     const kv = clientOf([node], { tls: own });
     const sockets = [];
@@ -104,7 +104,10 @@ describe('over TLS', () => {
       abort.abort('too slow');
       return relay(response, forward);
     };
-    await expect(kv.get('k', { signal: abort.signal })).rejects.toBe('too slow');
+    const { signal } = abort;
+    await expect(method === 'get' ? kv.get('k', { signal }) : kv.watch({ after: 0, signal }).next()).rejects.toBe(
+      'too slow',
+    );
     const isReused = () =>
       Promise.all([...new Set(sockets)].map(() => kv.get('k'))).then(() => sockets.lastIndexOf(sockets[0]) > 0);
     await vi.waitUntil(isReused, { timeout: 15_000, interval: 5 });

@@ -9,7 +9,8 @@ export type Fault = (response: ServerResponse, forward: () => Promise<IncomingMe
 
 export const relay: Fault = async (response, forward) => {
   const answer = await forward();
-  answer.on('error', () => response.destroy()).pipe(response.writeHead(answer.statusCode, answer.headers));
+  const { 'keep-alive': _hopByHop, ...headers } = answer.headers;
+  answer.on('error', () => response.destroy()).pipe(response.writeHead(answer.statusCode, headers));
 };
 export const frozen: Fault = () => undefined;
 export const rejects =
@@ -66,9 +67,7 @@ export function movableClock(): (ms: number) => void {
   };
 }
 
-/** Returns a client that tries the nodes in the given order. */
 export function clientOf(nodes: readonly { url: string }[], options: Partial<KvClientOptions> = {}): KvClient {
-  using _inOrder = vi.spyOn(Math, 'random').mockReturnValue(0);
   const client = new KvClient({ endpoints: nodes.map(({ url }) => url), ...options });
   onTestFinished(() => client.close());
   return client;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer as createHttp2Server } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { inspect } from 'node:util';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { serve } from '../../cli/kv/served-map.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { clientOf, type Fault, failureOf, gateway, movableClock, rejects, relay } from './gateway.js';
@@ -93,24 +93,33 @@ test('keys pass a gateway that rejects encoded slashes and merges others', async
   expect(await kv.renew('jobs/7', { ttlMs: 60_000 })).toBe(true);
 });
 
-describe('an endpoint that ends in /kv', () => {
-  test.each(['k', 'txn'])('is refused by every method, in a map with the key %s', async (key) => {
-    const { server, apply, state } = await serve();
-    apply({ key, value: 'v' });
-    const kv = clientOf([{ url: `${server.url}/kv/` }], LONG);
-    for (const call of [kv.get('k'), kv.set('k', 'w'), kv.delete('k'), kv.list(), kv.watch().next()].map(failureOf))
-      expect(await call).toMatch(new RegExp(`^INVALID_OPTION .*give ${server.url}$`));
-    expect(state.index).toBe(1);
-  });
+test.each(['k', 'txn'])('an endpoint that ends in /kv keeps its meaning and warns, beside the key %s', async (key) => {
+  const [{ server, apply, machine }, warnings] = [await serve(), recordWarnings()];
+  apply({ key, value: 'v' });
+  const kv = clientOf([{ url: `${server.url}/kv` }]);
+  expect(await kv.get('k')).toBeUndefined();
+  await kv.update('k', () => 'w');
+  expect(machine.get('kv/k').value).toBe('w');
+  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('ends in /kv') }]);
+});
 
-  test('keeps its meaning if keys were stored through it, with one warning', async () => {
-    const [{ server, apply, machine }, warnings] = [await serve(), recordWarnings()];
-    apply({ key: 'kv/k', value: 'v' });
-    const kv = clientOf([{ url: `${server.url}/kv` }]);
-    await Promise.all([kv.get('k'), kv.update('k', (now) => `${now}+`)]);
-    expect([machine.get('kv/k').value, machine.size]).toEqual(['v+', 1]);
-    expect(await warnings()).toMatchObject([{ message: expect.stringContaining('ends in /kv') }]);
+test('without a gateway, each write is one command, and leaves a map without transactions as it is', async () => {
+  const { server, state, machine } = await serve();
+  state.machineVersion = 1;
+  const kv = clientOf([server]);
+  expect([await kv.set('k', 'v'), await kv.update('k', () => 'w'), await kv.delete('k')]).toEqual([1, 'w', true]);
+  expect([state.index, machine.defersVersion]).toEqual([3, true]);
+});
+
+test('without a gateway, a delete does not remove the write that follows its request', async () => {
+  const { server, replica, apply, machine } = await serve();
+  apply({ key: 'k', value: 'old' });
+  vi.spyOn(replica, 'propose').mockImplementationOnce(async (command) => {
+    const result = apply(command);
+    apply({ key: 'k', value: 'new' });
+    return result;
   });
+  expect([await clientOf([server]).delete('k'), machine.get('k')?.value]).toEqual([true, 'new']);
 });
 
 test('a peer port is recognized without waiting for the timeout', async () => {

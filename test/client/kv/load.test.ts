@@ -1,8 +1,6 @@
 // KvClient with silent nodes and too many calls, in simulated time. A replacement of `fetch` stands for the nodes.
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { KvClient } from '../../../src/client/index.js';
 import { KvQueue } from '../../../src/client/kv/kv-queue.js';
-import { seededRandom } from '../../support/seeded-random.js';
 import { clientOf } from './gateway.js';
 
 const NEVER = 1e9;
@@ -53,11 +51,22 @@ async function warmClient(options = {}) {
   return kv;
 }
 
-test('clients spread over the nodes', async () => {
-  vi.spyOn(Math, 'random').mockImplementation(seededRandom(1));
-  for (let at = 0; at < 30; at++) track(new KvClient({ endpoints: nodes.map(({ url }) => url) }).set('k', 'v'));
+test('clients begin with the first endpoint', async () => {
+  for (let at = 0; at < 30; at++) track(clientOf(nodes).set('k', 'v'));
   await pass(20);
-  expect(Math.min(...nodes.map(({ writes }) => writes))).toBeGreaterThanOrEqual(5);
+  expect(nodes.map(({ writes }) => writes)).toEqual([30, 0, 0]);
+});
+
+test('a burst that needs most of the timeout is not overtaken by later calls', async () => {
+  const queue = new KvQueue({ timeoutMs: 15_000, endpoints: 1 });
+  const newCall = () => ({ startMs: performance.now(), stop: new AbortController().signal });
+  const burst = Array.from({ length: 65 }, newCall);
+  const admitted = track(Promise.all(burst.map((call) => queue.enter(call))));
+  await pass(13_000);
+  const later = track(queue.enter(newCall()));
+  queue.leave(burst[0]);
+  await pass(0);
+  expect([admitted.outcome, later.outcome]).toEqual(['done', 'pending']);
 });
 
 test.each([
@@ -158,14 +167,11 @@ describe('a renewal', () => {
   });
 });
 
-test.each([
-  ['BUSY', 'BUSY', 0],
-  ['NO_LEADER', 'pending', 1],
-])('a watcher whose node is gone while the others report %s is %s, with %i warnings', async (error, outcome, count) => {
+test.each(['BUSY', 'NO_LEADER'])('a watcher warns and waits while the reachable nodes report %s', async (error) => {
   const warned = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const watcher = clientOf(nodes).watch({ after: 0 });
   expect(await outcomeAfter(20, watcher.next())).toBe('done');
   for (const node of nodes) node.error = error;
   nodes[1].delayMs = NEVER;
-  expect([await outcomeAfter(40_000, watcher.next()), warned.mock.calls.length]).toEqual([outcome, count]);
+  expect([await outcomeAfter(40_000, watcher.next()), warned.mock.calls.length]).toEqual(['pending', 1]);
 });
