@@ -1,12 +1,11 @@
 // Real processes of graft kv that serve their clients over TLS.
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { builtRelease } from '../../../scripts/built-release.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { KvClient } from '../../../src/client/index.js';
-import { KvEndpoints } from '../../../src/client/kv/kv-endpoints.js';
-import { Permits } from '../../../src/runtime/concurrency.js';
 import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
 import { compiledSourceDir } from '../../support/compiled.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
@@ -19,8 +18,8 @@ const TOKEN = 'Zq8sVb2LmXw4Tn6RkYp0';
 const HTTPS = ['--serve-cert=served.cert', '--serve-key=served.key', '--client-ca=served.ca'];
 const WAIT = { timeout: 120_000, interval: 100 };
 const CLIENTS = 300;
-/** No lock expires because the machine is slow. Instead, each fault lasts until every lock has been renewed despite it. */
-const LOCK_TTL_MS = 600_000;
+const LOCK_TTL_MS = 30_000;
+const RENEW_EVERY_MS = 3_000;
 vi.setConfig({ testTimeout: 600_000 });
 
 const RELAY = `for (const [from, port] of JSON.parse(process.argv[1]))
@@ -97,8 +96,8 @@ async function createCluster() {
       const { stdout } = await graftHere(['status', ...peerFlags('a')]);
       return nodes.find(({ id }) => stdout.startsWith(`locks: ${id} leads`));
     }, WAIT);
-  const client = () => {
-    const endpoints = nodes.map(({ address }) => address);
+  const client = (first = 0) => {
+    const endpoints = nodes.map((_, at) => nodes[(first + at) % nodes.length].address);
     const kv = new KvClient({ endpoints, token: TOKEN, tls, timeoutMs: WAIT.timeout });
     onTestFinished(() => kv.close());
     return kv;
@@ -114,25 +113,31 @@ test('300 clients keep their locks and see every change, while a leader is froze
   const after = await create(writer, 'start');
   const written = ['changes/0'];
   await create(writer, written[0]);
-  const [calls, reconnects] = [inTurns(), inTurns()];
-  const { call } = KvEndpoints.prototype;
-  const spy = vi.spyOn(KvEndpoints.prototype, 'call').mockImplementation(function (request) {
-    const send = () => call.call(this, request);
-    return request.path.startsWith('/changes') ? reconnects(send) : send();
-  });
-  onTestFinished(() => spy.mockRestore());
-  const addHolder = async (key: string) => {
-    const [kv, seen] = [client(), []];
-    const version = await create(kv, key, LOCK_TTL_MS);
+  let phase = 'start';
+  const addHolder = async (at: number) => {
+    const [kv, key] = [client(at), `locks/${at}`];
+    const holder = { key, version: await create(kv, key, LOCK_TTL_MS), seen: [], renewedIn: '' };
     const watch = async () => {
       for await (const { changes } of kv.watch({ prefix: 'changes/', after }))
-        seen.push(...changes.map((change) => change.key));
+        holder.seen.push(...changes.map((change) => change.key));
     };
-    watch().catch((error) => problems.add(String(error)));
-    await vi.waitUntil(() => seen.length > 0 || problems.size > 0, WAIT);
-    return { key, version, seen, renew: () => kv.renew(key, { version, ttlMs: LOCK_TTL_MS }) };
+    const keepRenewing = async () => {
+      for (;;) {
+        await sleep(RENEW_EVERY_MS);
+        const calledIn = phase;
+        if (!(await kv.renew(key, { version: holder.version, ttlMs: LOCK_TTL_MS }))) throw new Error('a lock is lost');
+        holder.renewedIn = calledIn;
+      }
+    };
+    // Both end when the client is closed, after the test.
+    for (const work of [watch, keepRenewing]) work().catch((error) => problems.add(`${phase}: ${error}`));
+    return holder;
   };
-  const holders = await Promise.all(Array.from({ length: CLIENTS }, (_, at) => calls(() => addHolder(`locks/${at}`))));
+  const holders = [];
+  while (holders.length < CLIENTS)
+    holders.push(...(await Promise.all(Array.from({ length: 30 }, (_, at) => addHolder(holders.length + at)))));
+  // Once this has expired, every lock that remains owes that to its renewals.
+  await create(writer, 'unrenewed', LOCK_TTL_MS);
   const write = async (count: number) => {
     for (let left = count; left > 0; left--) {
       written.push(`changes/${written.length}`);
@@ -141,8 +146,9 @@ test('300 clients keep their locks and see every change, while a leader is froze
   };
   /** Every client renews its lock, and then sees a new write and all earlier ones. */
   const expectProgress = async (name: string) => {
-    const [renewed] = await Promise.all([Promise.all(holders.map(({ renew }) => calls(renew))), write(5)]);
-    expect(renewed, name).not.toContain(false);
+    phase = name;
+    await write(5);
+    await vi.waitUntil(() => problems.size > 0 || holders.every(({ renewedIn }) => renewedIn === name), WAIT);
     await write(1);
     await vi.waitUntil(() => problems.size > 0 || holders.every(({ seen }) => seen.length >= written.length), WAIT);
     expect([...problems], name).toEqual([]);
@@ -163,19 +169,11 @@ test('300 clients keep their locks and see every change, while a leader is froze
   await cutOff.ready();
 
   for (const node of nodes) await Promise.all([node.start(HTTPS), expectProgress(`${node.id} restarts`)]);
+  await vi.waitUntil(async () => (await writer.get('unrenewed')) === undefined, WAIT);
   await expectProgress('restarted');
   const versions = (locks) => Object.fromEntries(locks.map(({ key, version }) => [key, version]));
   expect(versions((await writer.list({ prefix: 'locks/' })).entries)).toEqual(versions(holders));
 });
-
-/** The clients share one event loop. On a busy machine, hundreds of handshakes at once would all time out in it. */
-function inTurns() {
-  const permits = new Permits(30);
-  return async <Result>(work: () => Promise<Result>) => {
-    const release = await permits.acquire();
-    return await work().finally(release);
-  };
-}
 
 /** Creates a key that no other client writes, and returns its version. The condition makes it safe to repeat. */
 async function create(kv: KvClient, key: string, ttlMs?: number): Promise<number> {
