@@ -1,5 +1,6 @@
 import { causeText } from '../../base/errors.js';
-import { checkTls, readCredentialFile } from '../../transport/credential-files.js';
+import { checkKvTls } from '../../client/kv/kv-tls.js';
+import { readCredentialFile } from '../../transport/credential-files.js';
 import { UsageError } from '../exit.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
 
@@ -71,7 +72,7 @@ export class ServedCertificate {
     const ca = files.ca === undefined ? undefined : await readCredentialFile('--client-ca', files.ca);
     const pem = { cert: cert.text, key: key.text, ca: ca?.text };
     if (JSON.stringify(pem) === JSON.stringify(this.#pem)) return false;
-    checkTls({ cert, key, ...(ca && { ca }) }, {});
+    checkKvTls({ cert, key, ...(ca && { ca }) });
     this.#pem = pem;
     return true;
   }

@@ -2,7 +2,7 @@ import type { SecureContext } from 'node:tls';
 import { GraftError } from '../../base/errors.js';
 import { isRecord } from '../../base/json.js';
 import { checkOptions, type OptionGroup } from '../../base/options.js';
-import { checkTls, readPem, TLS_PARTS } from '../../transport/credential-files.js';
+import { checkTls, type NamedText, readPem, TLS_PARTS, type TlsPart } from '../../transport/credential-files.js';
 import { type HttpTlsOptions, TLS_GROUP } from '../../transport/peers/credentials.js';
 
 export type KvTlsOptions = Omit<HttpTlsOptions, 'names' | 'members'>;
@@ -11,6 +11,15 @@ const { names: _names, members: _members, ...PEM_OPTIONS } = TLS_GROUP.names;
 export const KV_TLS_GROUP: OptionGroup = { ...TLS_GROUP, names: PEM_OPTIONS };
 
 const RELOAD_MS = 1_000;
+
+/** As `checkTls`. Node.js would also accept a half-written list of CAs, and silently stop trusting the rest of them. */
+export function checkKvTls(parts: Readonly<Partial<Record<TlsPart, NamedText>>>): SecureContext {
+  const context = checkTls(parts, {});
+  const { ca } = parts;
+  if (ca === undefined || ca.text.match(/^-----BEGIN /gm)?.length === ca.text.match(/^-----END .*-----$/gm)?.length)
+    return context;
+  throw new GraftError('DRIVER_FAILED', `${ca.name} has a certificate that is cut short: write the file again`);
+}
 
 /** The CA and the certificate of a client. Requests reload them, since a timer would run for as long as an unclosed client. */
 export class KvTls {
@@ -56,7 +65,7 @@ export class KvTls {
       );
       const parts = { ...(cert && key && { cert, key }), ...(ca && { ca }) };
       const fingerprint = JSON.stringify(parts);
-      if (fingerprint !== this.#current?.fingerprint) this.#current = { fingerprint, context: checkTls(parts, {}) };
+      if (fingerprint !== this.#current?.fingerprint) this.#current = { fingerprint, context: checkKvTls(parts) };
     } catch (error) {
       // A certificate and its key are replaced one after the other, and the previous pair may still work.
       if (this.#current === undefined) throw error;

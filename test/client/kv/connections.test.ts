@@ -1,6 +1,8 @@
 // How KvClient connects: the forms of an endpoint, TLS, and tokens.
 import { once } from 'node:events';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { parseFlags } from '../../../src/cli/flags/flags.js';
+import { SERVED_TLS_FLAGS, ServedCertificate } from '../../../src/cli/kv/served-certificate.js';
 import { serve } from '../../cli/kv/served-map.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { Authority, type Identity } from '../../transport/http/certificates.js';
@@ -126,6 +128,23 @@ describe('over TLS', () => {
     node.server.setSecureContext({ ...own, ca: foreign.ca });
     skip(2_000);
     expect(await kv.get('k')).toBe('v');
+  });
+
+  test('a CA file that ends within its second certificate replaces nothing, on a node or a client', async () => {
+    const [node, write, skip] = [await secured(), await temporaryFiles(), movableClock()];
+    node.fault = withoutKeepAlive;
+    const bundle = `${foreign.ca}${own.ca}`;
+    const [cert, key, caFile] = [await write('cert', own.cert), await write('key', own.key), await write('ca', bundle)];
+    const args = ['--serve-cert', cert, '--serve-key', key, '--client-ca', caFile];
+    const served = await ServedCertificate.fromFlags(parseFlags(SERVED_TLS_FLAGS, args, {}));
+    const kv = clientOf([node], { tls: { caFile } });
+    await kv.set('k', 'v');
+    await write('ca', bundle.slice(0, -200));
+    skip(2_000);
+    expect([await failureOf(kv.get('k')), await failureOf(served.read())]).toEqual([
+      'no error',
+      expect.stringMatching(/--client-ca .*cut short/),
+    ]);
   });
 
   test('options that would weaken it unnoticed are rejected', () => {
