@@ -1,6 +1,8 @@
 // How KvClient connects: the forms of an endpoint, TLS, and tokens.
 import { once } from 'node:events';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { parseFlags } from '../../../src/cli/flags/flags.js';
+import { SERVED_TLS_FLAGS, ServedCertificate } from '../../../src/cli/kv/served-certificate.js';
 import { serve } from '../../cli/kv/served-map.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { Authority, type Identity } from '../../transport/http/certificates.js';
@@ -95,7 +97,7 @@ describe('over TLS', () => {
     expect(await kv.set('k', 'w')).toBe(2);
   });
 
-  test('a read that was given up keeps its connection', async () => {
+  test.each(['get', 'watch'])('a %s that was given up keeps its new connection', async (method) => {
     const [node, abort] = [await secured(), new AbortController()];
     const kv = clientOf([node], { tls: own });
     const sockets = [];
@@ -104,7 +106,10 @@ describe('over TLS', () => {
       abort.abort('too slow');
       return relay(response, forward);
     };
-    await expect(kv.get('k', { signal: abort.signal })).rejects.toBe('too slow');
+    const { signal } = abort;
+    await expect(method === 'get' ? kv.get('k', { signal }) : kv.watch({ after: 0, signal }).next()).rejects.toBe(
+      'too slow',
+    );
     const isReused = () =>
       Promise.all([...new Set(sockets)].map(() => kv.get('k'))).then(() => sockets.lastIndexOf(sockets[0]) > 0);
     await vi.waitUntil(isReused, { timeout: 15_000, interval: 5 });
@@ -123,6 +128,23 @@ describe('over TLS', () => {
     node.server.setSecureContext({ ...own, ca: foreign.ca });
     skip(2_000);
     expect(await kv.get('k')).toBe('v');
+  });
+
+  test('a CA file that ends within its second certificate replaces nothing, on a node or a client', async () => {
+    const [node, write, skip] = [await secured(), await temporaryFiles(), movableClock()];
+    node.fault = withoutKeepAlive;
+    const bundle = `${foreign.ca}${own.ca}`;
+    const [cert, key, caFile] = [await write('cert', own.cert), await write('key', own.key), await write('ca', bundle)];
+    const args = ['--serve-cert', cert, '--serve-key', key, '--client-ca', caFile];
+    const served = await ServedCertificate.fromFlags(parseFlags(SERVED_TLS_FLAGS, args, {}));
+    const kv = clientOf([node], { tls: { caFile } });
+    await kv.set('k', 'v');
+    await write('ca', bundle.slice(0, -200));
+    skip(2_000);
+    expect([await failureOf(kv.get('k')), await failureOf(served.read())]).toEqual([
+      'no error',
+      expect.stringMatching(/--client-ca .*cut short/),
+    ]);
   });
 
   test('options that would weaken it unnoticed are rejected', () => {
