@@ -1,5 +1,5 @@
 /** How long the steps of one {@link Turns} together may run in one turn of the event loop. */
-const SLICE_MS = 2;
+const SLICE_MS = 10;
 /**
  * The time between two slices while clients are connecting. Node.js accepts one connection per turn, so with a slice in each
  * turn the last of thousands of new clients would time out in the accept queue. Shorter slices would shrink the batches.

@@ -157,7 +157,7 @@ describe('writing lines', () => {
   test('lets the event loop turn before all streams are served', async () => {
     const [turns, order] = [new Turns(), [] as string[]];
     const slow = () => {
-      for (const endMs = performance.now() + 3; performance.now() < endMs; );
+      for (const endMs = performance.now() + 11; performance.now() < endMs; );
       order.push('stream');
     };
     const all = Promise.all([turns.run(slow), turns.run(slow)]);
