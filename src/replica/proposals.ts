@@ -64,6 +64,8 @@ export class Proposals<Result> implements LinkSender {
   /** The same for the commands that bypass the window. */
   readonly #urgent: Batch<Result>[] = [];
   readonly #waiting: WaitingBatches<Batch<Result>>;
+  /** The batches that wait in {@link #fetchCommitIndex}, in order, and how to resume each. */
+  readonly #fetching = new Map<Callers<Result>, (index: LogIndex) => void>();
   /** Set if the batches in flight may need a retry, which a waiting batch must not overtake. */
   #mustDrain = false;
   /** Set until the next flush by {@link beforeHandOver}. */
@@ -348,7 +350,12 @@ export class Proposals<Result> implements LinkSender {
       if (this.#isClosed) throw closed();
       if (callers.isAbandoned) return;
       const offset = link?.add(flight.bytes, this) ?? 0;
-      const appliedIndex = Math.max(reads.lastIndex ?? (await this.#fetchCommitIndex(callers)), queue.applied);
+      let commitIndex = reads.lastIndex;
+      if (commitIndex === undefined || this.#fetching.size > 0) {
+        commitIndex = await this.#fetchCommitIndex(callers);
+        this.#fetching.delete(callers);
+      }
+      const appliedIndex = Math.max(commitIndex, queue.applied);
       if (this.#isClosed) throw closed();
       if (callers.isAbandoned) return;
       const outcomes = await this.#requests.sendShared(
@@ -376,18 +383,24 @@ export class Proposals<Result> implements LinkSender {
 
   /**
    * A replica that has just started has applied little or nothing. In a long log, its command would be rejected as too old
-   * (rule 26, exactly once).
+   * (rule 26, exactly once). The first response resumes all waiting batches, so that none overtakes another.
    */
-  async #fetchCommitIndex(callers: Callers<Result>): Promise<LogIndex> {
+  #fetchCommitIndex(callers: Callers<Result>): Promise<LogIndex> {
     const abandoned = new AbortController();
     callers.onAbandoned = () => abandoned.abort();
-    try {
-      return await this.#deps.reads.readIndex(abandoned.signal);
-    } catch (cause) {
-      if (this.#isClosed) throw closed();
-      const text = `the proposal was not sent: no leader answered for ${this.#deps.timeoutMs} ms`;
-      throw new GraftError('NO_LEADER', text, { cause });
-    }
+    return new Promise((resolve, reject) => {
+      this.#fetching.set(callers, resolve);
+      this.#deps.reads.readIndex(abandoned.signal).then(
+        (index) => {
+          for (const resume of this.#fetching.values()) resume(index);
+        },
+        (cause) => {
+          this.#fetching.delete(callers);
+          const text = `the proposal was not sent: no leader answered for ${this.#deps.timeoutMs} ms`;
+          reject(this.#isClosed ? closed() : new GraftError('NO_LEADER', text, { cause }));
+        },
+      );
+    });
   }
 
   #deliverOwn({ origin, serial, appliedIndex, batch }: OwnProposal<Result>, isRetry: boolean): Delivery {

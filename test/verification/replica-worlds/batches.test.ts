@@ -38,6 +38,14 @@ test("a follower's commands share entries of some 32 KiB, and keep their order",
   expect(leader.replica.election.status().replica?.lastIndex).toBe(1 + 3);
 });
 
+test("a follower's first commands keep their order while it is still asking for the commit index", async () => {
+  const { world, follower } = await start();
+  world.network.setConditions({ delayMs: 10 });
+  const calls = [];
+  for (; calls.length < 8; await world.run(7)) calls.push(follower.replica.propose('x'));
+  expect(await world.settled(Promise.all(calls))).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
+});
+
 test.each([
   [256, 1],
   [257, 2],

@@ -41,3 +41,20 @@ test.each([...new Set([...seeds(SEEDS), MILD_OVERLOAD_SEED])])(
     expect(await violationsUnder(cluster, { capacity, ...plan }), replay).toEqual({});
   },
 );
+
+test.each(seeds({ quick: 2, all: 24 }))('uneven bursts of one proposer keep their order with seed %i', async (seed) => {
+  const random = new PlanRandom(derivedRng(seed, 'order'));
+  const resources = { applyMs: random.pick([0, 2]), syncMs: 1, bytesPerSecond: random.pick([4_000_000, undefined]) };
+  const through = random.pick(['leader', 'follower', 'hosts']);
+  const { clock, network, write } = await (through === 'hosts'
+    ? finiteHosts(resources, 1, 'propose')
+    : finiteReplicas(resources, through));
+  network.setConditions({ delayMs: random.pick([0, 1, 20]) });
+  const writes = [];
+  while (writes.length < 200) {
+    const command = 'x'.repeat(random.pick([1, 1_000, 10_000]));
+    for (let left = random.pick([1, 7, 50]); left > 0; left--) writes.push(write(seed, command));
+    await clock.advance(random.pick([0, 1, 30]));
+  }
+  expect(await clock.settled(Promise.all(writes))).toEqual(writes.map((_, at) => at + 1));
+});
