@@ -44,7 +44,11 @@ test.each([...new Set([...seeds(SEEDS), MILD_OVERLOAD_SEED])])(
 
 test.each(seeds({ quick: 2, all: 24 }))('uneven bursts of one proposer keep their order with seed %i', async (seed) => {
   const random = new PlanRandom(derivedRng(seed, 'order'));
-  const resources = { applyMs: random.pick([0, 2]), syncMs: 1, bytesPerSecond: random.pick([4_000_000, undefined]) };
+  const resources = {
+    applyMs: random.pick([0, 2]),
+    syncMs: 1,
+    bytesPerSecond: random.pick([4_000_000, 1_000_000_000]),
+  };
   const through = random.pick(['leader', 'follower', 'hosts']);
   const { clock, network, write } = await (through === 'hosts'
     ? finiteHosts(resources, 1, 'propose')
