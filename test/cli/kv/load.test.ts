@@ -69,7 +69,11 @@ test.each([
   ['every 10 ms while clients are connecting', true, [2, 2, 4, 4, 5]],
 ])('client work runs in order, for 2 ms %s', async (_, isAccepting, expected) => {
   const [clock, turns, done] = [manualClock(), new Turns(() => isAccepting), [] as number[]];
-  for (let step = 0; step < 5; step++) void turns.run(() => [done.push(step), (clock.ms += 5)]);
+  for (let step = 0; step < 5; step++)
+    void turns.run(() => {
+      done.push(step);
+      clock.ms += 5;
+    });
   const counts = [];
   for (; done.length < 5; clock.ms += 5) counts.push(await nextTurn().then(() => done.length));
   expect([counts, done]).toEqual([expected, [0, 1, 2, 3, 4]]);
