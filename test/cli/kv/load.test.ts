@@ -67,7 +67,7 @@ describe('the limits', () => {
 test.each([
   ['in each turn', false, [2, 4, 5]],
   ['every 10 ms while clients are connecting', true, [2, 2, 4, 4, 5]],
-])('client work runs in order, for 2 ms %s', async (_, isAccepting, expected) => {
+])('client work runs in order, for 10 ms %s', async (_, isAccepting, expected) => {
   const [clock, turns, done] = [manualClock(), new Turns(() => isAccepting), [] as number[]];
   for (let step = 0; step < 5; step++)
     void turns.run(() => {
