@@ -58,7 +58,7 @@ async function failureOf(options: object): Promise<SimulationFailure> {
 
 describe('a correct state machine', () => {
   test('passes, with commands, reads and restores exercised', async () => {
-    const seeds = rounds({ quick: 4, all: 60 });
+    const seeds = rounds({ quick: 10, all: 60 });
     const summary = await simulateStateMachine({ ...OPTIONS, seeds });
     expect(summary.seeds).toBe(seeds);
     expect(summary.commands).toBeGreaterThan(10 * seeds);
