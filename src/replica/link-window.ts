@@ -45,7 +45,7 @@ const IDLE_SHARE = 1 / 4;
 const PLATEAU = { maxRatio: 1.2, duration: 2, margin: 1 / 12, maxBase: 1 / 3 } as const;
 const PROBES_PER_WINDOW = 4;
 const MAX_GROWTH = 8;
-/** Beyond this number, all routes are measured anew. */
+/** Beyond this number, all routes are measured again. */
 const MAX_ROUTES = 4_096;
 
 /** Returns this process's window for the route to these peers: a follower's leader, or a leader's other voters. */

@@ -337,7 +337,7 @@ export class Proposals<Result> implements LinkSender {
   }
 
   /**
-   * Proposes a batch, and settles its callers. Never rejects. The timeout starts anew, or a batch that has waited for most of
+   * Proposes a batch, and settles its callers. Never rejects. The timeout restarts, or a batch that has waited for most of
    * it would end as unknown.
    */
   async #settle(batch: Batch<Result>, unsent: number): Promise<void> {

@@ -173,7 +173,7 @@ export class KvClient implements AsyncDisposable {
    * Makes a key expire `ttlMs` from now. Its value and version stay.
    *
    * With `version` it is repeated on another node if one does not respond. The first copy may still be applied later, and
-   * then sets its lifetime anew, so renew one version always with the same `ttlMs`.
+   * then restarts its lifetime, so renew one version always with the same `ttlMs`.
    * @returns false if the key does not exist, has expired, or does not have `version`.
    */
   async renew(key: string, options: RenewOptions): Promise<boolean> {
