@@ -93,6 +93,7 @@ export interface ReplicaStatus {
   /**
    * Whether this replica is a voter and counts toward a quorum. False until all replicas have met at the first start,
    * after a lost disk until it has caught up (rule 22, lost disk), and while its log is closed after a failed write.
+   * In the status of a host's `election`, it is also false after a start until the host votes in its groups.
    */
   readonly counts: boolean;
   /** The last entry that it has. While its log is closed, the last one that it has applied. */
@@ -166,6 +167,10 @@ export interface UnhealthyGroup {
   readonly code?: string | undefined;
 }
 
+export const HOST_PROBLEMS = ['silent', 'diskFailed', 'copiesFailed', 'diskExhausted', 'full'] as const;
+
+export type HostProblem = (typeof HOST_PROBLEMS)[number];
+
 /** A summary of the groups of one host. */
 export interface GroupsStatus {
   /** The groups in the catalogue, as far as this host has applied it. */
@@ -176,11 +181,24 @@ export interface GroupsStatus {
   readonly maxListed?: number | undefined;
   /** The listed groups that are not at their target. This and the next two are absent until all hosts run release 0.4. */
   readonly moving?: number | undefined;
-  /** The listed groups that have fewer voters than they should, counting only those on hosts that answer this one. */
+  /** The listed groups that have fewer voters than they should, not counting those on hosts that are down. */
   readonly underReplicated?: number | undefined;
   /** All hosts, including silent ones, with the number of groups that each is a member of. Zones are known once `copies` is used. */
   readonly hosts?:
-    | readonly { readonly id: NodeId; readonly zone?: string | undefined; readonly copies: number }[]
+    | readonly {
+        readonly id: NodeId;
+        readonly zone?: string | undefined;
+        readonly copies: number;
+        /**
+         * Absent while the host works. With any problem but `full` it is down, and is replaced after `repairAfterMs`.
+         * - `silent`: It does not answer this host.
+         * - `diskFailed`: Its writes fail or hang.
+         * - `copiesFailed`: Copies have failed on it, and none is running.
+         * - `diskExhausted`: Its disk is so full that it no longer follows its groups.
+         * - `full`: It is short of disk space or heap, and gets no further copies.
+         */
+        readonly problem?: 'silent' | 'diskFailed' | 'copiesFailed' | 'diskExhausted' | 'full' | undefined;
+      }[]
     | undefined;
   /** The groups of which this host has a copy. The following numbers count among these. */
   readonly local: number;

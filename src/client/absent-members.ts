@@ -86,7 +86,17 @@ export function unhealthyGroups(nodes: readonly NodeReport[], isHostDown: boolea
       groupFinding(id, problem),
     ),
   );
-  return [...cutOff, ...awaitedRestore(nodes), ...own];
+  return [...cutOff, ...nodes.flatMap(diskProblem), ...awaitedRestore(nodes), ...own];
+}
+
+/** The other problems of a host have findings of their own, and so have disks that are full on a majority. */
+function diskProblem({ id, groups }: NodeReport): readonly Finding[] {
+  const problem = groups?.hosts?.find((host) => host.id === id)?.problem;
+  if (problem === 'diskFailed') {
+    return [degraded('notCounting', id, `${id} cannot write to its disk: see its log, and repair or replace the disk`)];
+  }
+  if (problem === undefined || (groups?.diskUsage ?? 0) < 1 || groups?.shortages?.includes('disk')) return [];
+  return [degraded('shortage', id, `the disk of ${id} is full: free space, enlarge it, or move groups to other hosts`)];
 }
 
 /**

@@ -166,9 +166,11 @@ function withoutWork(nodes: readonly NodeReport[]): readonly Finding[] {
 
 /** Finds replicas that are meant to count toward a quorum, and do not (rules 37 and 38). */
 function notCounting(nodes: readonly NodeReport[]): readonly Finding[] {
-  return nodes.flatMap(({ id, replica }) => {
+  return nodes.flatMap(({ id, replica, groups }) => {
     if (replica?.counts !== false || replica.role === 'learner' || replica.role === 'removed') return [];
-    const why = replica.role === 'staging' ? 'it is catching up' : 'its directory is new, or cannot be written';
+    const isHostVoter = groups !== undefined && replica.role === 'voter';
+    const cause = isHostVoter ? 'it does not vote in all its groups' : 'its directory is new, or cannot be written';
+    const why = replica.role === 'staging' ? 'it is catching up' : cause;
     return [degraded('notCounting', id, `${id} does not count yet: ${why}; keep all other replicas running`)];
   });
 }

@@ -105,8 +105,8 @@ export class GroupAdmin<Group> implements AdministeredGroups {
 
   #waits(): GroupWaits {
     const { facts, clock, settings, reconciler } = this.#host;
-    const { planner } = reconciler.core.cluster;
-    return new GroupWaits(facts, { nowMs: clock.nowMs(), repairAfterMs: settings.repairAfterMs, planner });
+    const { cluster } = reconciler.core;
+    return new GroupWaits(facts, { nowMs: clock.nowMs(), repairAfterMs: settings.repairAfterMs, cluster });
   }
 
   /** The catalogue has only the name of such a group until its restore is committed. */

@@ -5,8 +5,10 @@ import type { CheckedPlacement, Listing } from '../core/host/catalogue-records.j
 import { unknownGroup } from '../core/host/catalogue-state.js';
 import { obstacleOf, placementRefusal, refillRefusal, stalledRefill, upgradeRefusal } from '../core/host/refusals.js';
 import { discardRefusal } from '../core/host/restore-refusals.js';
+import { HostRoom } from '../core/host/room.js';
 import { choiceOf } from '../core/host/target.js';
 import { within } from '../runtime/timeouts.js';
+import { warn } from '../runtime/warnings.js';
 import { type GroupCopy, notReady } from './group-copy.js';
 import {
   assertOpen,
@@ -31,6 +33,7 @@ export class GroupCalls<Group> {
   readonly removing = new Set<Promise<boolean>>();
   readonly #host: GroupCallParts<Group>;
   #hasAwaitedHosts = false;
+  #confirmedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(host: GroupCallParts<Group>) {
     this.#host = host;
@@ -51,7 +54,10 @@ export class GroupCalls<Group> {
     if (check() !== undefined) await catalogue.read({ signal });
     const refusal = await lastingRefusal(this.#host, check, { signal });
     if (refusal !== undefined) throw refusal;
-    return { choice: choiceOf(facts, copies), seenIndex: catalogue.machine.index };
+    return {
+      choice: choiceOf(facts, copies, catalogue.machine.listings.get(name)),
+      seenIndex: catalogue.machine.index,
+    };
   }
 
   /** The first groups would otherwise all go to the hosts that happen to register or answer first, and then have to move. */
@@ -71,8 +77,34 @@ export class GroupCalls<Group> {
 
   /** See `ReplicaHost.move`. */
   async move(name: string, options: MoveOptions): Promise<void> {
+    const { catalogue, settings } = this.#host;
+    const { signal, copies = settings.copies } = options;
+    if (parsePlacement(options) === undefined && copies !== undefined) await this.#confirmHosts(signal);
     const placement = await this.checkHosts(name, options);
-    await this.#host.catalogue.propose({ op: 'move', name, ...placement }, { signal: options.signal });
+    if (placement.choice === undefined) this.#warnUnlessItFits(name, placement);
+    await catalogue.propose({ op: 'move', name, ...placement }, { signal });
+  }
+
+  /**
+   * A host that has just died still counts as reachable, and a move to fewer copies could keep it in place of a live one. A
+   * confirmation is reused briefly, or a loop over all groups would wait for a beat each time.
+   */
+  async #confirmHosts(signal: AbortSignal | undefined): Promise<void> {
+    const { clock, settings } = this.#host;
+    if (clock.nowMs() - this.#confirmedAtMs < settings.catalogue.settings.timings.heartbeatIntervalMs) return;
+    await confirmReachability(this.#host, { signal });
+    this.#confirmedAtMs = clock.nowMs();
+  }
+
+  /** The sizes are estimates, so they do not overrule an operator who has named the hosts. */
+  #warnUnlessItFits(name: string, placement: CheckedPlacement): void {
+    const { catalogue, facts } = this.#host;
+    const listing = catalogue.machine.listings.get(name);
+    const room = new HostRoom(facts);
+    const small = [...catalogue.placementOf(placement).keys()].filter((id) => listing && !room.fits(listing, id));
+    if (small.length === 0) return;
+    const text = `group ${describe(name)} may not fit the heap or disk of ${small.join(', ')}, whose groups could then refuse writes`;
+    warn({ code: 'UNSAFE_CHANGE', message: `${text}: move it elsewhere, or give copies instead of voters` });
   }
 
   /** See `ReplicaHost.open`. If a restore or a refill replaces the copy meanwhile, it returns the new one. */

@@ -30,6 +30,7 @@ export interface CopyContext<Group> extends RunContext {
   readonly groups: {
     readonly copies: ReadonlyMap<GroupNumber, unknown>;
     lastStopMs(name: string): number;
+    noteStart(number: GroupNumber, outcome: 'started' | 'failed'): void;
     noteStop(name: string, number: GroupNumber, final: FinalState | undefined): void;
   };
   start(options: GroupOptions, name: string): Promise<Group>;
@@ -205,6 +206,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
       this.#handle = handle;
       this.failure = undefined;
       run.isServing = true;
+      context.groups.noteStart(this.number, 'started');
       context.links.deliverEarly(this.number);
       this.onChange();
       return undefined;
@@ -239,6 +241,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     const cause = advise(thrown, groupAdvice(this.name));
     const text = `it could not be started: ${causeText(cause)}`;
     const reported = cause instanceof GraftError ? cause : new GraftError('HANDLER_FAILED', text, { cause });
+    if (this.failure === undefined) this.#context.groups.noteStart(this.number, 'failed');
     // The retries of thousands of groups would repeat it for ever.
     if (this.failure === undefined || causeText(this.failure) !== causeText(cause))
       this.#context.report(this.name, reported);

@@ -67,6 +67,7 @@ export class GroupRun implements DriverOwner {
   readonly driver: GroupDriver;
   readonly covers: GroupCovers;
   readonly stoppedAtMs: number;
+  readonly startedAtMs: number;
   /** Undefined until the log has been read. */
   replica: ReplicaControl | undefined;
   /** Set while the user's `start` function runs. */
@@ -88,6 +89,7 @@ export class GroupRun implements DriverOwner {
     this.#context = context;
     this.#listener = listener;
     this.stoppedAtMs = stoppedAtMs;
+    this.startedAtMs = context.clock.nowMs();
     this.covers = context.links.beats.attach(listener.number, listener.turn);
     this.covers.preferredLeader = listener.preferredLeader;
     this.driver = new GroupDriver(this, context.links, listener.number);

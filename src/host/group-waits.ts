@@ -1,26 +1,19 @@
 import type { NodeId } from '../base/names.js';
 import type { Listing } from '../core/host/catalogue-records.js';
 import { rankHosts } from '../core/host/choosing.js';
-import type { HostFacts, PlannerState } from '../core/host/host-io.js';
+import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum, isDown } from '../core/host/condition.js';
+import type { ClusterState, HostFacts } from '../core/host/host-io.js';
 import { PlacementRules } from '../core/host/placement-rules.js';
 import { knownVoters } from '../core/host/refusals.js';
-import {
-  availableHosts,
-  hasReachableQuorum,
-  isReachable,
-  silentAmong,
-  type Target,
-  targetOf,
-  targetVoters,
-} from '../core/host/target.js';
+import { HostRoom } from '../core/host/room.js';
+import { availableHosts, isReachable, silentAmong, type Target, targetOf, targetVoters } from '../core/host/target.js';
 import type { GroupWait } from '../transport/control/group-description.js';
 import { isAtTarget } from './placement-census.js';
 
 interface RepairTiming {
   readonly nowMs: number;
   readonly repairAfterMs: number;
-  /** Only the catalogue's leader has one. Other hosts estimate from the silence that they have seen. */
-  readonly planner: PlannerState | undefined;
+  readonly cluster: ClusterState;
 }
 
 /**
@@ -30,6 +23,7 @@ interface RepairTiming {
 export class GroupWaits extends PlacementRules {
   readonly #timing: RepairTiming;
   readonly #allHosts: Target;
+  readonly #room: HostRoom;
   readonly #hosts: readonly NodeId[];
   readonly #candidates: readonly NodeId[];
 
@@ -38,7 +32,8 @@ export class GroupWaits extends PlacementRules {
     this.#timing = timing;
     this.#allHosts = targetOf(facts, {});
     this.#hosts = availableHosts(facts);
-    this.#candidates = this.#hosts.filter((id) => isReachable(facts, id) && facts.hasRoom(id));
+    this.#candidates = this.#hosts.filter((id) => acceptsMoves(facts, id));
+    this.#room = new HostRoom(facts);
   }
 
   isAtTarget(listing: Listing): boolean {
@@ -51,10 +46,10 @@ export class GroupWaits extends PlacementRules {
     const { name, copies, refilling, policy } = listing;
     if (facts.catalogue.pendingOf(name) !== undefined) return wait('restoring', 'a restore is replacing it');
     const voters = knownVoters(facts, listing);
-    if (!hasReachableQuorum(facts, voters)) {
+    if (!hasWorkingQuorum(facts, voters)) {
       return wait(
         'noQuorum',
-        `it has no quorum without ${silentAmong(facts, voters).join(', ')}, so it cannot be repaired or moved`,
+        `it has no quorum without ${voters.filter((id) => !canVote(facts, id)).join(', ')}, so it cannot be repaired or moved`,
       );
     }
     if (!facts.isUpgraded) return wait('upgrade', 'it reports its members once all hosts run release 0.4');
@@ -72,7 +67,7 @@ export class GroupWaits extends PlacementRules {
 
   /** Only the catalogue's leader times the moves, but every host can tell that a copy is not even a member. */
   #fillingText({ number, report }: Listing, filling: readonly NodeId[]): string {
-    const stalled = filling.filter((id) => this.#timing.planner?.stalls?.moves[number]?.stalled.includes(id));
+    const stalled = filling.filter((id) => this.#timing.cluster.planner?.stalls?.moves[number]?.stalled.includes(id));
     if (stalled.length > 0) return `its copy on ${stalled.join(', ')} has stalled: look at the errors of that host`;
     const members = (this.facts.viewOf(number) ?? report)?.members ?? [];
     const absent = filling.filter((id) => members.every((member) => member.id !== id));
@@ -85,7 +80,7 @@ export class GroupWaits extends PlacementRules {
     const { facts } = this;
     const { voters = [], copies = 0 } = listing;
     if (voters.length < copies) return this.#obstacle(listing, undefined) ?? queued('it gets another host');
-    const from = voters.find((id) => facts.catalogue.retirements.has(id)) ?? silentAmong(facts, voters)[0];
+    const from = voters.find((id) => facts.catalogue.retirements.has(id)) ?? voters.find((id) => isDown(facts, id));
     return from && (this.#obstacle(listing, from) ?? queued(`${from} is replaced`));
   }
 
@@ -95,16 +90,16 @@ export class GroupWaits extends PlacementRules {
     const { loads, retirements } = facts.catalogue;
     const isRepair = from !== undefined && !retirements.has(from);
     const need =
-      from === undefined ? 'it has too few copies' : `${from} ${isRepair ? 'does not answer' : 'is being removed'}`;
-    const silent = silentAmong(facts, this.#hosts);
-    if (isRepair && this.isOutage(silent, this.#hosts)) {
-      return wait(
-        'tooManySilent',
-        `nothing is repaired while over a third of the hosts are silent: start or remove ${silent.join(', ')}`,
-      );
+      from === undefined ? 'it has too few copies' : `${from} ${isRepair ? downText(facts, from) : 'is being removed'}`;
+    if (isRepair && this.#timing.cluster.outageSinceMs !== undefined) {
+      const down = this.#hosts.filter((id) => isDown(facts, id));
+      const [state, remedy] = down.some((id) => isReachable(facts, id)) ? ['down', 'fix'] : ['silent', 'start'];
+      const text = `nothing is repaired while over a third of the hosts are ${state}`;
+      return wait('tooManySilent', `${text}: ${remedy} or remove ${down.join(', ')}`);
     }
     const others = (listing.voters ?? []).filter((id) => id !== from);
-    const [to] = rankHosts(loads, this.#candidates, {
+    const candidates = this.#candidates.filter((id) => this.#room.fits(listing, id));
+    const [to] = rankHosts(loads, candidates, {
       number: listing.number,
       others,
       holders: knownVoters(facts, listing),
@@ -119,10 +114,16 @@ export class GroupWaits extends PlacementRules {
         `${need}, and replacing it would cost a zone: add a host in zone ${loads.zoneOf(from)}, or remove ${from}`,
       );
     }
-    const { nowMs, repairAfterMs, planner = { repairsAtMs: 0, overdueRevision: 0 } } = this.#timing;
-    const seconds = Math.ceil((this.lostAtMs(from, planner, repairAfterMs) - nowMs) / 1_000);
+    const { nowMs, repairAfterMs, cluster } = this.#timing;
+    if (!Number.isFinite(repairAfterMs))
+      return wait('notDue', `${need}, and repairs are turned off: fix or remove ${from}`);
+    const seconds = Math.ceil((this.lostAtMs(from, cluster, repairAfterMs) - nowMs) / 1_000);
     return seconds > 0 ? wait('notDue', `${need}, and is replaced in about ${seconds} s unless it returns`) : undefined;
   }
+}
+
+function downText(facts: HostFacts, id: NodeId): string {
+  return isReachable(facts, id) ? `does not work (${conditionOf(facts, id)})` : 'does not answer';
 }
 
 function wait(reason: string, text: string): GroupWait {

@@ -1,4 +1,5 @@
 import type { GraftError } from '../base/errors.js';
+import { UNLIMITED_BYTES } from '../base/host-vitals.js';
 import type { NodeId } from '../base/names.js';
 import type { GroupsStatus } from '../base/states.js';
 import { HEAP_SHORTAGE, type HeapShortage, type Heaps, heapFull } from '../replica/limits.js';
@@ -21,6 +22,8 @@ const SMALL_GROUPS_SHARE = 1 / 4;
 const MAX_UNDERESTIMATE = 4;
 /** A snapshot may copy the whole state, which may not fit if the group takes more than this share of the free heap. */
 const SNAPSHOT_SHARE = 1 / 2;
+/** Moves leave this share of the heap below the first shortage, for growth and for errors of the estimates. */
+const HEADROOM = 0.05;
 /** A host with a full heap may pause for several beats, but a dead one must not block growth for good. */
 const FORGET_AFTER_MS = 10_000;
 
@@ -37,6 +40,8 @@ export class HostHeaps implements Heaps {
   /** The usage that is attributed to the rest of the program. It rises only by what the groups cannot account for. */
   #baseUsage = 0;
   #reading: HeapReading | undefined;
+  /** The last reading, or the one at the start, with the estimate for the groups at that time. */
+  #reference: (HeapReading & { readonly groupBytes: number }) | undefined;
   #gauge: HeapGauge | undefined;
 
   constructor(clock: Clock, groups: Pick<CacheSweeper, 'heapBytes' | 'refineEstimate'>) {
@@ -66,7 +71,8 @@ export class HostHeaps implements Heaps {
     };
     const isHigh = (reading: HeapReading): boolean => this.#levelOf(reading) > HEAP_SHORTAGE.none;
     this.#gauge = new HeapGauge({ clock: this.#clock, isHigh, onUsage });
-    this.#baseUsage = this.#gauge.read().usage;
+    this.#reference = { ...this.#gauge.read(), groupBytes: 0 };
+    this.#baseUsage = this.#reference.usage;
   }
 
   close(): void {
@@ -76,6 +82,7 @@ export class HostHeaps implements Heaps {
   /** Records the live part of this host's own heap. */
   measured(host: NodeId, reading: HeapReading): void {
     this.#reading = reading;
+    this.#reference = { ...reading, groupBytes: this.#groups.heapBytes.all };
     this.#updateBase();
     const level = this.#levelOf(reading);
     this.#own = level === HEAP_SHORTAGE.none ? undefined : { host, level };
@@ -93,21 +100,41 @@ export class HostHeaps implements Heaps {
   }
 
   /** A counter with a long log has a large estimate too, so the heap must really have grown. */
-  #hasGrown(reading: HeapReading): boolean {
+  #hasGrown(reading: HeapReading, groups = this.#groups.heapBytes): boolean {
     const { usage } = reading;
-    return !isSmall(this.#groups.heapBytes.all, reading) && usage - this.#baseUsage >= (1 - usage) / 2;
+    return !isSmall(groups.all, reading) && usage - this.#baseUsage >= (1 - usage) / 2;
   }
 
-  #levelOf(reading: HeapReading): number {
+  #levelOf(reading: HeapReading, groups = this.#groups.heapBytes): number {
     const { usage } = reading;
     if (usage < USAGE.tight) return HEAP_SHORTAGE.none;
     if (usage >= USAGE.max) return HEAP_SHORTAGE.exhausted;
-    const hasGrown = this.#hasGrown(reading);
+    const hasGrown = this.#hasGrown(reading, groups);
     if (hasGrown && usage >= USAGE.exhausted) return HEAP_SHORTAGE.exhausted;
-    const { defaultMaps, largestGrowing } = this.#groups.heapBytes;
+    const { defaultMaps, largestGrowing } = groups;
     const mayOutgrowSnapshot = largestGrowing > SNAPSHOT_SHARE * (1 - usage) * reading.limitBytes;
     if (hasGrown && (usage >= USAGE.full || mayOutgrowSnapshot)) return HEAP_SHORTAGE.full;
     return isSmall(defaultMaps, reading) ? HEAP_SHORTAGE.none : HEAP_SHORTAGE.tight;
+  }
+
+  /**
+   * Returns how much further copies may take without causing a shortage, and a factor that corrects the groups' estimates if
+   * they exceed the whole heap. Collections can be minutes apart, so the growth since the last one is estimated too.
+   */
+  capacity(): { readonly roomBytes: number; readonly estimateScale: number } {
+    if (this.#reference === undefined) return { roomBytes: UNLIMITED_BYTES, estimateScale: 1 };
+    const { usage, limitBytes, groupBytes } = this.#reference;
+    const groups = this.#groups.heapBytes;
+    const estimateScale = Math.min(1, (usage * limitBytes) / Math.max(1, groupBytes));
+    const grownBytes = estimateScale * (groups.all - groupBytes);
+    let roomBytes = 0;
+    for (let step = Math.floor(limitBytes / 2); step >= 1_024; step = Math.floor(step / 2)) {
+      const bytes = roomBytes + step;
+      const reading = { usage: usage + HEADROOM + (grownBytes + bytes) / limitBytes, limitBytes };
+      const after = { ...groups, all: groups.all + bytes, defaultMaps: groups.defaultMaps + bytes };
+      if (this.#levelOf(reading, after) === HEAP_SHORTAGE.none) roomBytes = bytes;
+    }
+    return { roomBytes, estimateScale };
   }
 
   /** Records the shortage in a beat of another host. */

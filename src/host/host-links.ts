@@ -10,6 +10,7 @@ import { StepLoop } from '../runtime/step-loop.js';
 import { type Bundle, SESSION_FRAMES } from '../wire/host/codec.js';
 import { BundleLane, type BundleLaneOptions, type LaneName } from './bundles.js';
 import type { HostHeaps } from './host-heaps.js';
+import type { HostMonitor } from './host-monitor.js';
 import { HostRequests } from './host-requests.js';
 import { HostPace } from './pace.js';
 
@@ -31,6 +32,7 @@ export interface HostLinksOptions extends Omit<BundleLaneOptions, 'name' | 'rece
   readonly timings: Timings;
   readonly listener: LinkListener;
   readonly heaps: Pick<HostHeaps, 'ownLevel' | 'received'>;
+  readonly monitor: Pick<HostMonitor, 'vitalsFor' | 'received' | 'forget'>;
 }
 
 /** The limits for the messages that are kept for groups which do not run yet. */
@@ -96,6 +98,7 @@ export class HostLinks {
       if (ids.includes(id)) continue;
       this.pace.forget(id);
       this.requests.forget(id);
+      this.#options.monitor.forget(id);
     }
     this.peers = ids;
     this.#loop.post({ kind: 'peers', ids });
@@ -131,7 +134,10 @@ export class HostLinks {
   }
 
   #receive(lane: LaneName, { from, frames, beat, answer }: Bundle): void {
-    if (beat !== undefined && this.peers.includes(from)) this.#options.heaps.received(from, beat.heapShortage);
+    if (beat !== undefined && this.peers.includes(from)) {
+      this.#options.heaps.received(from, beat.heapShortage);
+      this.#options.monitor.received(from, beat);
+    }
     if (beat !== undefined) this.#loop.post({ kind: 'beat', from, beat });
     if (answer !== undefined) {
       this.pace.answered(from, answer.beatNumber, this.#options.clock.nowMs());
@@ -157,7 +163,10 @@ export class HostLinks {
     if (effect.kind === 'sendBeat') {
       if (this.beats.isReachable(effect.to)) this.pace.sent(effect.to, effect.beat.number, clock.nowMs());
       else this.pace.forget(effect.to);
-      this.lanes.beats.sendNow(effect.to, { beat: { heapShortage: this.#options.heaps.ownLevel, ...effect.beat } });
+      const vitals = this.#options.monitor.vitalsFor(effect.to, effect.beat);
+      this.lanes.beats.sendNow(effect.to, {
+        beat: { heapShortage: this.#options.heaps.ownLevel, vitals, ...effect.beat },
+      });
     } else if (effect.kind === 'sendAnswer') {
       const session = this.requests.sessions.offer(effect.to, effect.answer.beatIncarnation);
       this.lanes.beats.sendNow(effect.to, { answer: { session, ...effect.answer } });

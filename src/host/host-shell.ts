@@ -3,6 +3,7 @@ import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import type { GroupsStatus } from '../base/states.js';
 import { grantDurationMs } from '../core/election/grants.js';
 import type { HostRequest } from '../core/host/host-io.js';
+import { Readiness } from '../core/host/readiness.js';
 import { shortageStatus } from '../replica/backpressure.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/environment.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
@@ -26,6 +27,7 @@ import { HostDisk } from './host-disk.js';
 import { HostLimits } from './host-limits.js';
 import { HostLinks, type LinkListener } from './host-links.js';
 import { HostMembers } from './host-members.js';
+import { HostMonitor } from './host-monitor.js';
 import { settlingMs } from './host-parts.js';
 import type { HostRequests } from './host-requests.js';
 import { summarizeGroups } from './host-status.js';
@@ -87,6 +89,8 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   readonly calls = new GroupCalls<Group>(this);
   readonly backups = new GroupBackups<Group>(this);
   readonly restores = new GroupRestores<Group>(this);
+  readonly #monitor: HostMonitor = new HostMonitor(this);
+  readonly #readiness: Readiness;
   readonly #links: HostLinks;
   readonly #strangers: StrangerWatch;
   readonly #elections: RationedQueue<GroupRun>;
@@ -126,7 +130,10 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     const environment: ReplicaEnvironment = {
       ...standaloneEnvironment(clock),
       createSpace: (deps) => disk.createSpace(0, deps),
-      status: () => (host === undefined ? {} : { groups: host.status() }),
+      status: (replica) =>
+        host === undefined
+          ? {}
+          : { replica: { ...replica, counts: replica.counts && host.#isReady }, groups: host.status() },
       administered: ({ settings: own }) => {
         if (host?.catalogue.listener === undefined)
           throw new GraftError('BUSY', `host ${own.id} is starting: try again`);
@@ -172,6 +179,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.limits = new HostLimits(clock);
     const links = new HostLinks({
       heaps: this.limits.heaps,
+      monitor: this.#monitor,
       ...{ id, cluster: membership.name, driver: rpc, clock, timings, listener: this },
       incarnation: drawIncarnation(rng),
       clusterId: () => catalogue.control.clusterId,
@@ -192,6 +200,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       catalogue,
       beats: links.beats,
       hasRoom: (host) => disk.shortageOf(host) === 0 && !this.limits.heaps.shortageOf((other) => other === host),
+      vitalsOf: (host) => this.#monitor.vitalsOf(host),
       grantsEndMs: (name) => this.groups.grantsEndMs(name),
       viewOf: (number) => this.groups.copies.get(number)?.view,
     });
@@ -200,6 +209,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     const placement = { zone, limit, repairAfterMs, usesCopies: settings.copies !== undefined };
     const reconciler = new Reconciler(this.facts, { clock, balance, placement, abandonAfterMs: turnMs }, this);
     this.reconciler = reconciler;
+    this.#readiness = new Readiness(this.facts, reconciler.core.names);
     this.#elections = new RationedQueue(clock, {
       ...{ pace: links.pace, turnMs },
       begin: (run) => run.beginTurn(),
@@ -262,6 +272,11 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     return this.#closing === undefined && this.catalogue.control.isOpen;
   }
 
+  /** Without a leader, a probe fails anyway, and `graft status` needs to know who could vote for one. */
+  get #isReady(): boolean {
+    return !this.catalogue.control.hasLeader || this.#readiness.isReady();
+  }
+
   status(): GroupsStatus {
     return {
       ...summarizeGroups(this.facts, this.groups.copies.values(), this.#census),
@@ -295,8 +310,10 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     const { hosts, control } = this.catalogue;
     this.#isReviewDue = false;
     if (this.reconciler.isStopped) return;
+    this.#monitor.check();
     this.#links.setPeers(hosts.map(({ id }) => id).filter((id) => id !== this.id));
-    this.facts.noteSilentHosts();
+    this.facts.noteConditions();
+    this.#readiness.update();
     // Each recovered group is a cluster of one, and would take writes beside its working original (rule G19).
     for (const { run } of this.groups.copies.values())
       if (run?.replica?.hasJoined) run.replica.setYielding(control.isYielding);
@@ -365,6 +382,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     );
     for (const queue of queues) queue.resume();
     this.#strangers.check();
+    if (this.#monitor.check()) this.#readiness.update();
   }
 
   onAnswer(): void {

@@ -7,6 +7,7 @@ import {
   type UnhealthyGroup,
 } from '../base/states.js';
 import type { Listing } from '../core/host/catalogue-records.js';
+import { isDown } from '../core/host/condition.js';
 import type { HostFacts } from '../core/host/host-io.js';
 import { knownVoters } from '../core/host/refusals.js';
 import { isReachable, isUnderReplicated, votersAmong } from '../core/host/target.js';
@@ -65,7 +66,7 @@ function problemOf(facts: HostFacts, { name, number, replica }: GroupCopy<unknow
 function isPartOfMove(facts: HostFacts, listing: Listing, problem: GroupProblem): boolean {
   const { copies, voters: target = [], report, number } = listing;
   if (copies === undefined || report === undefined || problem === 'voterSilent') return false;
-  const voters = votersAmong(report.members).filter((id) => isReachable(facts, id));
+  const voters = votersAmong(report.members).filter((id) => !isDown(facts, id));
   if (voters.length < copies) return false;
   const hasSurplus = voters.length > copies;
   const isSpare = !voters.includes(facts.id) || (hasSurplus && !target.includes(facts.id));

@@ -1,13 +1,15 @@
+import type { HostVitals } from '../base/host-vitals.js';
 import type { GroupNumber, NodeId } from '../base/names.js';
 import type { Beats } from '../core/covers/beats.js';
 import { CATALOGUE_VERSION } from '../core/host/catalogue-records.js';
 import type { CatalogueState } from '../core/host/catalogue-state.js';
+import { isDown } from '../core/host/condition.js';
 import type { HostFacts } from '../core/host/host-io.js';
 import type { MembershipView } from '../core/membership/membership-view.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Catalogue } from './catalogue.js';
 
-export interface FactSources extends Pick<HostFacts, 'id' | 'log' | 'viewOf' | 'hasRoom' | 'grantsEndMs'> {
+export interface FactSources extends Pick<HostFacts, 'id' | 'log' | 'viewOf' | 'hasRoom' | 'vitalsOf' | 'grantsEndMs'> {
   readonly clock: Clock;
   readonly catalogue: Catalogue;
   readonly beats: Beats;
@@ -20,6 +22,7 @@ export class LiveFacts implements HostFacts {
   readonly catalogue: CatalogueState;
   readonly #sources: FactSources;
   #silentSinceMs = new Map<NodeId, number>();
+  #downSinceMs = new Map<NodeId, number>();
 
   constructor(sources: FactSources) {
     this.#sources = sources;
@@ -64,6 +67,14 @@ export class LiveFacts implements HostFacts {
     return this.#sources.hasRoom(id);
   }
 
+  vitalsOf(id: NodeId): HostVitals | undefined {
+    return this.#sources.vitalsOf(id);
+  }
+
+  downSinceMs(id: NodeId): number | undefined {
+    return isDown(this, id) ? (this.#downSinceMs.get(id) ?? this.#sources.clock.nowMs()) : undefined;
+  }
+
   /** Whether that host is this one, or answers its beats. */
   isReachable(id: NodeId): boolean {
     return id === this.id || this.#sources.beats.isReachable(id);
@@ -79,8 +90,10 @@ export class LiveFacts implements HostFacts {
     return this.hosts.every(({ id }) => !beats.isReachable(id) || beats.answeredBeatSentAtMs(id) >= sinceMs);
   }
 
-  /** Call it when the hosts or their reachability have changed. */
-  noteSilentHosts(): void {
+  /** Call it when the hosts or their conditions have changed. */
+  noteConditions(): void {
+    const down = this.hosts.filter(({ id }) => isDown(this, id));
+    this.#downSinceMs = new Map(down.map(({ id }) => [id, this.downSinceMs(id) ?? 0]));
     const silent = this.hosts.filter(({ id }) => !this.isReachable(id));
     this.#silentSinceMs = new Map(silent.map(({ id }) => [id, this.silentSinceMs(id) ?? 0]));
   }

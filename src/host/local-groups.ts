@@ -1,6 +1,7 @@
 import { GraftError } from '../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import type { Rng } from '../base/random.js';
+import { SUSPICIOUS_STARTS } from '../core/host/condition.js';
 import type { CopyLabel } from '../core/host/host-io.js';
 import type { FinalState } from '../core/host/stop-confirmations.js';
 import { Permits } from '../runtime/concurrency.js';
@@ -27,6 +28,9 @@ interface Stop {
 /** The copies that a host has. It performs the core's effects on them, and posts the results. */
 export class LocalGroups<Group> implements CopyStoreListener {
   readonly copies = new Map<GroupNumber, GroupCopy<Group>>();
+  /** The first few groups that have failed to start since the last one succeeded. They stay when their copies are deleted. */
+  readonly failedStarts = new Set<GroupNumber>();
+  hasStartedCopy = false;
   readonly #context: CopyContext<Group> & LocalGroupsOptions<Group>;
   readonly #store: CopyStore;
   readonly #databases: GroupDatabases | undefined;
@@ -136,6 +140,13 @@ export class LocalGroups<Group> implements CopyStoreListener {
   finalStateOf(name: string, number: GroupNumber): FinalState | undefined {
     const stop = this.#stops.get(name);
     return stop?.number === number ? stop.final : undefined;
+  }
+
+  noteStart(number: GroupNumber, outcome: 'started' | 'failed'): void {
+    if (outcome === 'started') {
+      this.hasStartedCopy = true;
+      this.failedStarts.clear();
+    } else if (this.failedStarts.size < SUSPICIOUS_STARTS) this.failedStarts.add(number);
   }
 
   noteStop(name: string, number: GroupNumber, final: FinalState | undefined): void {

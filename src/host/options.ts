@@ -13,6 +13,7 @@ import {
 } from '../base/options.js';
 import { TIMINGS_GROUP } from '../base/timings.js';
 import { MAX_LISTED_GROUPS } from '../core/host/catalogue-records.js';
+import { DEFAULT_REPAIR_AFTER_MS } from '../core/host/placement-stalls.js';
 import {
   parseReplicaOptions,
   REPLICA_CLUSTER,
@@ -49,7 +50,7 @@ export interface HostOptions<Group = unknown>
   readonly copies?: number | undefined;
   /** Hosts that may fail together share a zone. A group's `copies` are spread over as many as possible. Default: the id. */
   readonly zone?: string | undefined;
-  /** How long a host may be silent before it is replaced in the groups with `copies`. At least 1000. Default 300 000. */
+  /** How long a host may be down before its `copies` are replaced: at least 1000, or `Infinity` for never. Default 300 000. */
   readonly repairAfterMs?: number | undefined;
   /**
    * A host that has so many groups is not chosen for further `copies`. Creating any other group through this host fails with
@@ -144,7 +145,7 @@ export interface HostSettings {
 }
 
 const DEFAULT_MAX_GROUPS = 5_000;
-const DEFAULT_REPAIR_AFTER_MS = 300_000;
+const REPAIR_DELAY = milliseconds(1_000);
 
 const COPIES: OptionRule = { accepts: (value) => value === 1 || value === 3 || value === 5, advice: 'give 1, 3 or 5' };
 
@@ -159,7 +160,10 @@ const HOST_OPTIONS: OptionTable<HostOptions & ServeOptions> = {
   balance: oneOf(true, false),
   copies: COPIES,
   zone: { accepts: isGroupName, advice: `give 1 to ${MAX_NAME_LENGTH} characters, and no control character` },
-  repairAfterMs: milliseconds(1_000),
+  repairAfterMs: {
+    accepts: (given) => given === Number.POSITIVE_INFINITY || REPAIR_DELAY.accepts(given),
+    advice: `${REPAIR_DELAY.advice}, or Infinity`,
+  },
 };
 
 const MOVE_TABLE: OptionTable<MoveOptions> = { voters: true, copies: COPIES, signal: true };

@@ -1,8 +1,9 @@
 import type { NodeId } from '../base/names.js';
-import type { GroupsStatus } from '../base/states.js';
+import type { GroupsStatus, HostProblem } from '../base/states.js';
 import { type Listing, MAX_LISTED_GROUPS } from '../core/host/catalogue-records.js';
+import { conditionOf, isDown } from '../core/host/condition.js';
 import type { HostFacts } from '../core/host/host-io.js';
-import { isReachable, type Target, targetOf, targetVoters } from '../core/host/target.js';
+import { type Target, targetOf, targetVoters } from '../core/host/target.js';
 
 type Counts = Pick<GroupsStatus, 'moving' | 'underReplicated' | 'maxListed' | 'hosts'>;
 
@@ -19,16 +20,19 @@ export class PlacementCensus {
   get counts(): Counts {
     const facts = this.#facts;
     if (!facts.isUpgraded) return {};
-    const reachable = facts.hosts.map(({ id }) => id).filter((id) => isReachable(facts, id));
-    const key = `${facts.catalogue.index} ${facts.hostsVersion} ${reachable.join()}`;
-    if (this.#last?.key !== key) this.#last = { key, counts: this.#count(new Set(reachable)) };
+    const conditions = facts.hosts.map(({ id }) => conditionOf(facts, id));
+    const key = `${facts.catalogue.index} ${facts.hostsVersion} ${conditions.join()}`;
+    if (this.#last?.key !== key) this.#last = { key, counts: this.#count() };
     return this.#last.counts;
   }
 
-  #count(reachable: ReadonlySet<NodeId>): Counts {
+  #count(): Counts {
     const facts = this.#facts;
     const { listings, profiles } = facts.catalogue;
-    const hosts = new Map(facts.hosts.map(({ id }) => [id, { id, zone: profiles.get(id)?.zone, copies: 0 }]));
+    const hosts = new Map(
+      facts.hosts.map(({ id }) => [id, { id, zone: profiles.get(id)?.zone, copies: 0, ...problemOf(facts, id) }]),
+    );
+    const working = new Set([...hosts.keys()].filter((id) => !isDown(facts, id)));
     const allHosts = targetOf(facts, {});
     const allVoters = targetVoters(allHosts);
     let [moving, underReplicated, withCopies] = [0, 0, 0];
@@ -41,7 +45,7 @@ export class PlacementCensus {
       for (const { id, role } of report.members) {
         const host = hosts.get(id);
         if (host !== undefined) host.copies += 1;
-        if (role === 'voter' && reachable.has(id)) answering += 1;
+        if (role === 'voter' && working.has(id)) answering += 1;
       }
       if (answering < (copies ?? (policy ?? voters ?? allVoters).length)) underReplicated += 1;
     }
@@ -49,6 +53,11 @@ export class PlacementCensus {
     const usesCopies = profiles.size > 0 && 2 * withCopies >= listings.size;
     return { moving, underReplicated, hosts: [...hosts.values()], ...(usesCopies && { maxListed: MAX_LISTED_GROUPS }) };
   }
+}
+
+function problemOf(facts: HostFacts, id: NodeId): { readonly problem?: HostProblem } {
+  const condition = conditionOf(facts, id);
+  return condition === 'working' || condition === 'untried' ? {} : { problem: condition };
 }
 
 /**

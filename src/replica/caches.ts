@@ -1,3 +1,4 @@
+import type { Footprint } from '../base/host-vitals.js';
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { ApplyQueue } from './apply-queue.js';
 import type { Checksums } from './checksums.js';
@@ -9,7 +10,7 @@ import type { ReplicaLog } from './replica-log.js';
 
 interface CacheDeps {
   readonly group: RaftGroup;
-  readonly log: Pick<ReplicaLog, 'snapshot'>;
+  readonly log: Pick<ReplicaLog, 'snapshot' | 'diskBytes'>;
   readonly queue: Pick<ApplyQueue, 'applied'>;
   readonly checksums: Pick<Checksums, 'shrink'>;
   readonly proposals: Pick<Proposals<unknown>, 'forgetAccepted'>;
@@ -49,6 +50,15 @@ export class ReplicaCaches implements Reclaimable {
     if (sizedState !== undefined) return REPLICA_BYTES + sizedState.bytes + (sizedState.history?.bytes ?? 0);
     const recentBytes = HEAP_PER_BYTE.entries * Math.max(0, compactor.snapshots.grownBytes);
     return REPLICA_BYTES + HEAP_PER_BYTE.snapshot * (log.snapshot?.bytes ?? 0) + recentBytes;
+  }
+
+  get footprint(): Footprint {
+    const { log, persistence } = this.#deps;
+    return {
+      heap: this.heapBytes,
+      log: (log.snapshot?.bytes ?? 0) + log.diskBytes,
+      database: persistence?.stateBytes ?? 0,
+    };
   }
 
   get isEstimatedByLog(): boolean {

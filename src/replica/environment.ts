@@ -1,4 +1,5 @@
 import type { GroupNumber, NodeId } from '../base/names.js';
+import type { ReplicaStatus } from '../base/states.js';
 import type { CoverPort } from '../core/election/cover-port.js';
 import type { NodeStatus } from '../node/status.js';
 import type { Clock } from '../runtime/clock.js';
@@ -41,8 +42,8 @@ export interface ReplicaEnvironment extends ReplicaConditions {
   admits(id: NodeId): boolean;
   /** Called when a proposal or a read begins. */
   called(): void;
-  /** Additional fields for the replica's status. */
-  status(): Pick<NodeStatus, 'groups'>;
+  /** The fields that it adds to the replica's status, or replaces there. */
+  status(own: ReplicaStatus): Pick<NodeStatus, 'groups' | 'replica'>;
   /** Returns what serves the requests of operators, given the replica's own. */
   administered(own: Administered): Administered;
 }

@@ -1,4 +1,5 @@
 import type { GraftError } from '../base/errors.js';
+import type { Footprint } from '../base/host-vitals.js';
 import type { NodeId } from '../base/names.js';
 import type { GroupProblem, ReplicaMember } from '../base/states.js';
 import { memberAt } from '../core/membership/configuration.js';
@@ -21,6 +22,7 @@ interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
   readonly proposals: { beforeHandOver(): void; finish(): Promise<void> };
   readonly queue: { readonly applied: LogIndex };
   readonly compactor: { readonly snapshots: { readonly savedCommandIndex: number } };
+  readonly caches: { readonly footprint: Footprint };
   readonly machineVersion: number;
   readonly hasJoined: boolean;
   readonly hasCallers: boolean;
@@ -41,6 +43,8 @@ export class ReplicaControl {
   #seenList: unknown;
   #seenSleep: unknown;
   #seenFlags = 0;
+  /** The end of the log when the replica was first seen to be a full member, or after a later truncation. */
+  #filledUpTo: LogIndex = Number.POSITIVE_INFINITY;
   #isToldToYield = false;
   #hasHandedOver = false;
 
@@ -159,6 +163,18 @@ export class ReplicaControl {
   get isFilling(): boolean {
     const configuration = this.shell.group.replicator?.configuration;
     return configuration !== undefined && !configuration.isVoter && configuration.ownMember?.role !== 'learner';
+  }
+
+  /** Whether it has also applied what it was filled with, so that {@link footprint} is that of the whole group. */
+  get isFilled(): boolean {
+    if (this.isFilling) return false;
+    this.#filledUpTo = Math.min(this.#filledUpTo, this.shell.group.replicator?.position.index ?? this.#filledUpTo);
+    return this.shell.queue.applied >= this.#filledUpTo;
+  }
+
+  /** An estimate of the heap and disk space that it takes. */
+  get footprint(): Footprint {
+    return this.shell.caches.footprint;
   }
 
   /** The voters, if it is one of them. */

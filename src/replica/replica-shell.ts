@@ -87,7 +87,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly #snapshotSender: SnapshotSender;
   readonly #snapshotReceiver: SnapshotReceiver;
   readonly #repair: LogRepair;
-  readonly #caches: ReplicaCaches;
+  readonly caches: ReplicaCaches;
   /** The verdict that the log had at the start. */
   readonly #storedVerdict: Quarantine | undefined;
   readonly #hardStateWrites: HardStateWrite[] = [];
@@ -211,7 +211,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       onApplied: (index, bytes) => {
         this.#comparison.applied(index);
         this.proposals.entryApplied(index, bytes);
-        if (this.#phase !== 'stopped') limits.caches.applied(this.#caches, bytes);
+        if (this.#phase !== 'stopped') limits.caches.applied(this.caches, bytes);
         environment.applied();
       },
     });
@@ -277,7 +277,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#snapshotReceiver = new SnapshotReceiver(deps);
     this.#repair = new LogRepair(deps, this.compactor, onFailure, (to) => void this.#handOver(to));
     const { proposals, compactor } = this;
-    this.#caches = new ReplicaCaches({
+    this.caches = new ReplicaCaches({
       ...{ group, log, queue, proposals, compactor, checksums: state.checksums, guard: this.space.guard },
       persistence: this.#persistence,
     });
@@ -345,7 +345,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       ...(this.#map && { map: { keys: this.#map.keys, bytes: this.#map.bytes } }),
     };
     const { voters, size } = this.elector.electorate;
-    return { ...super.status(), voters, size, replica, ...this.environment.status() };
+    return { ...super.status(), voters, size, replica, ...this.environment.status(replica) };
   }
 
   /** A leader accepts no commands during a transfer, so those that are waiting go first. */
@@ -669,7 +669,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   /** Rejects the pending calls, applies and sends nothing more, and closes the channel. */
   #stopServing(): Promise<void> {
     this.#phase = 'stopped';
-    this.environment.limits.caches.forget(this.#caches);
+    this.environment.limits.caches.forget(this.caches);
     this.proposals.close();
     this.#comparison.close();
     this.compactor.close();

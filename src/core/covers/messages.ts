@@ -1,3 +1,4 @@
+import type { HostVitals } from '../../base/host-vitals.js';
 import type { Incarnation, Term } from '../../base/messages.js';
 import type { GroupNumber } from '../../base/names.js';
 
@@ -22,6 +23,8 @@ export interface Beat {
   readonly refusals: readonly CoverRefusal[];
   /** Set if the sender is short of heap (rule G12, bounds). It has no effect on covers. */
   readonly heapShortage?: number | undefined;
+  /** Rule G33, condition. They have no effect on covers either. */
+  readonly vitals?: HostVitals | undefined;
 }
 
 export interface CoverRefusal {

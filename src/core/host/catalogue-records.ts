@@ -89,7 +89,7 @@ export interface Departure {
 /** Asks the catalogue to choose a group's hosts. It does that in order of the log, so simultaneous creations spread. */
 export interface HostChoice {
   readonly copies: number;
-  /** The candidates, and those among them that do not answer the proposer, or are short of disk space or heap. */
+  /** The candidates, and those among them that the proposer does not know to work, or that are short of disk space or heap. */
   readonly hosts: readonly NodeId[];
   readonly silent: readonly NodeId[];
   readonly full: readonly NodeId[];

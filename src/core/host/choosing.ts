@@ -86,7 +86,7 @@ function noHostsFor(name: string, loads: HostLoads, { copies, hosts, silent, ful
     return new GraftError('TOO_MANY_GROUPS', `${text}, since these hosts have reached maxGroups: ${limits}. ${advice}`);
   }
   const reasons = [
-    ...(silent.length > 0 ? [`no answer from ${silent.join(', ')}`] : []),
+    ...(silent.length > 0 ? [`no answer from ${silent.join(', ')} (or no working disk)`] : []),
     ...(full.length > 0 ? [`not enough disk space or heap on ${full.join(', ')}`] : []),
   ];
   return new GraftError(

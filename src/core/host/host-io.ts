@@ -1,3 +1,4 @@
+import type { HostVitals } from '../../base/host-vitals.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import type { MemberStep, MembershipView } from '../membership/membership-view.js';
 import type { RosterMember, StorageId } from '../membership/seats.js';
@@ -25,6 +26,10 @@ export interface HostFacts {
   readonly log: { readonly storageId: StorageId; readonly mark: GroupNumber };
   /** Since when a host has answered no beats. Undefined if it is reachable, or is this one. */
   silentSinceMs(id: NodeId): number | undefined;
+  /** Since when a host has been down without a break, for whichever reasons (rule G33, condition). */
+  downSinceMs(id: NodeId): number | undefined;
+  /** What a host last measured about itself. Only a change of its `fault` is followed by a `changed` input. */
+  vitalsOf(id: NodeId): HostVitals | undefined;
   /** False if a host is short of disk space or heap. No `changed` input follows when this changes. */
   hasRoom(id: NodeId): boolean;
   /** When all lease grants of this host's stopped replicas of that name have expired. */
@@ -112,7 +117,7 @@ export interface Requester {
 /** The destinations of one group. */
 export interface MoveWatch {
   readonly waiting: readonly { readonly id: NodeId; readonly joinsAtMs: number; readonly votesAtMs: number }[];
-  /** Those of `waiting` whose time is up. */
+  /** Those of `waiting` whose time is up, or whose host is down. */
   readonly stalled: readonly NodeId[];
   /** All that have stalled. The move is not redirected to them, so it comes to an end. */
   readonly tried: readonly NodeId[];
@@ -126,10 +131,6 @@ export interface Stalls {
 
 /** The timers of the catalogue's leader. A new leader starts them again. */
 export interface PlannerState {
-  /** No host counts as lost before this. */
-  repairsAtMs: number;
-  /** Whether too many hosts for a repair were silent at the last plan. */
-  isOutage?: boolean;
   stalls?: Stalls | undefined;
   planAtMs?: number | undefined;
   /** Moves up to this revision should have been acknowledged by now, and those up to `awaited` will be next. */
@@ -140,6 +141,10 @@ export interface PlannerState {
 /** What the core keeps for the work that concerns no single name. */
 export interface ClusterState extends Requester {
   planner?: PlannerState | undefined;
+  /** Set while too many hosts are down for a repair. Every host keeps this time and the next, so a new leader can go on. */
+  outageSinceMs?: number | undefined;
+  /** No host counts as lost before this. */
+  repairsAtMs?: number | undefined;
 }
 
 /** All that the core keeps for one name. A crash loses it, and it is rebuilt from the labels on the disk. */

@@ -2,8 +2,9 @@ import type { GroupNumber, NodeId } from '../../base/names.js';
 import type { MemberRole, MemberStep, MembershipView } from '../membership/membership-view.js';
 import type { Listing, Reservation } from './catalogue-records.js';
 import { isNewerReport } from './catalogue-state.js';
+import { canVote, hasWorkingQuorum } from './condition.js';
 import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
-import { hasReachableQuorum, isReachable, type Target, targetOf, targetVoters, votersAmong } from './target.js';
+import { isReachable, type Target, targetOf, targetVoters, votersAmong } from './target.js';
 
 /** How long the preferred host must have covered a group before it gets the leadership (rule G13, balance). */
 const BALANCE_AFTER_MS = 3_000;
@@ -88,10 +89,10 @@ export class LeaderRules {
       const others = voters.filter((voter) => voter !== id);
       if (id === listing.refilling && !this.leavesTwoVoters(others)) return false;
       const awaited = [...missing, ...this.refillingVoters(listing).filter((voter) => voter !== id)];
-      return missing.length < wanted.length && this.maySpare(listing, id, awaited) && hasReachableQuorum(facts, others);
+      return missing.length < wanted.length && this.maySpare(listing, id, awaited) && hasWorkingQuorum(facts, others);
     });
     // Removing a live member first would bring the quorum closer to its limit. The leader goes last, since it has to transfer.
-    const rank = ({ id }: MemberRole): number => Number(isReachable(facts, id)) + Number(id === facts.id);
+    const rank = ({ id }: MemberRole): number => Number(canVote(facts, id)) + Number(id === facts.id);
     const lowest = Math.min(...surplus.map(rank));
     return surplus
       .filter((member) => rank(member) === lowest)

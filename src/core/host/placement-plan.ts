@@ -1,11 +1,13 @@
 import type { NodeId } from '../../base/names.js';
 import type { Listing, PlannedChange } from './catalogue-records.js';
 import { chooseLeader, rankHosts } from './choosing.js';
+import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum } from './condition.js';
 import type { HostFacts, Stalls } from './host-io.js';
 import type { HostLoads } from './host-loads.js';
 import { LeaderBalance } from './leader-balance.js';
 import { hasLeavingVoter, missingVoters, reportedVoters } from './placement-stalls.js';
-import { availableHosts, hasReachableQuorum, isReachable } from './target.js';
+import { HostRoom } from './room.js';
+import { availableHosts, isReachable } from './target.js';
 
 /** How many copies a host receives at once. */
 const MAX_INCOMING = 16;
@@ -20,7 +22,7 @@ type PlacedListing = Listing & { readonly voters: readonly NodeId[] };
 
 /** What the catalogue's leader has concluded from the passing of time. */
 export interface PlanInput {
-  /** The hosts that have been silent for so long that they are replaced. */
+  /** The hosts that have been down for so long that they are replaced. */
   readonly lost: readonly NodeId[];
   readonly mayBalance: boolean;
   /** A group that has not acknowledged a revision up to this one has no working leader, so its move takes no resources. */
@@ -35,10 +37,13 @@ export interface PlanInput {
 export class PlacementPlan {
   /** Whether a move counts toward the limit although its group has not acknowledged it yet. */
   awaitsReports = false;
+  /** Whether a host was passed over because a group did not fit. */
+  awaitsRoom = false;
   protected readonly facts: HostFacts;
   /** Includes the changes of this round. */
   protected readonly loads: HostLoads;
   readonly #input: PlanInput;
+  readonly #room: HostRoom;
   readonly #changes = new Map<string, PlannedChange>();
   /** The group that was moved longest ago comes first. */
   readonly #groups: readonly PlacedListing[];
@@ -53,7 +58,8 @@ export class PlacementPlan {
     this.facts = facts;
     this.loads = catalogue.loads.clone();
     this.#input = input;
-    this.#candidates = availableHosts(facts).filter((id) => isReachable(facts, id) && facts.hasRoom(id));
+    this.#room = new HostRoom(facts);
+    this.#candidates = availableHosts(facts).filter((id) => acceptsMoves(facts, id));
     this.#groups = [...catalogue.listings.values()]
       .filter((group): group is PlacedListing => group.voters !== undefined && !catalogue.pendingOf(group.name))
       .sort((one, other) => catalogue.revisionOf(one) - catalogue.revisionOf(other));
@@ -92,7 +98,10 @@ export class PlacementPlan {
   /** Replaces a lost host, or extends a target that a recovery has left short. That is urgent, so any free host will do. */
   #repair(group: PlacedListing): void {
     const isShort = group.voters.length < (group.copies ?? 0);
-    const lost = isShort ? [undefined] : group.voters.filter((id) => this.#input.lost.includes(id));
+    // A destination that answers is left to `#redirect`. Without its failing copy it would look healthy, and be chosen again.
+    const isLost = (id: NodeId): boolean =>
+      this.#input.lost.includes(id) && (!isReachable(this.facts, id) || reportedVoters(group).includes(id));
+    const lost = isShort ? [undefined] : group.voters.filter(isLost);
     for (const from of lost) {
       const to = this.#replacementsFor(group, from).find((id) => this.#isFree(group, id));
       if (to === undefined || (from !== undefined && !this.keepsZones(group, from, to))) continue;
@@ -111,7 +120,7 @@ export class PlacementPlan {
     const holders = reportedVoters(group);
     const isLeaving = hasLeavingVoter(facts, group, this.#input.lost);
     if (!isLeaving && holders.length >= (group.copies ?? 0)) return;
-    const full = missingVoters(group).filter((id) => isLeaving && isReachable(facts, id) && !facts.hasRoom(id));
+    const full = missingVoters(group).filter((id) => isLeaving && conditionOf(facts, id) === 'full');
     const isRemoval = holders.some((id) => facts.catalogue.retirements.has(id));
     for (const from of [...full, ...stalled]) {
       const to = this.#replacementsFor(group, from, tried).find((id) => this.#isFree(group, id));
@@ -141,7 +150,7 @@ export class PlacementPlan {
     const stalled = moves?.[group.number]?.stalled ?? [];
     if (missingVoters(group).some((id) => id !== from && isFilling(id) && !stalled.includes(id))) return [];
     const [others, holders] = [group.voters.filter((id) => id !== from), reportedVoters(group)];
-    const candidates = this.#candidates.filter((id) => !without.includes(id));
+    const candidates = this.#candidates.filter((id) => !without.includes(id) && this.fits(group, id));
     const ranked = rankHosts(loads, candidates, { number: group.number, others, holders });
     const fewest = Math.min(...ranked.map((id) => loads.sharingZone(id, others)));
     const best = ranked.filter((id) => loads.sharingZone(id, others) === fewest);
@@ -225,7 +234,10 @@ export class PlacementPlan {
     const voters = [...group.voters.filter((id) => id !== from), to].sort();
     const leader = voters.find((id) => id === group.leader) ?? chooseLeader(this.loads, voters, group.turn);
     this.#record(group, { voters, leader });
-    if (!reportedVoters(group).includes(to)) this.#countMove(group, [to]);
+    if (!reportedVoters(group).includes(to)) {
+      this.#countMove(group, [to]);
+      this.#room.reserve(group, to);
+    }
     this.#sortCandidates();
   }
 
@@ -243,15 +255,15 @@ export class PlacementPlan {
     return [...voters].sort((one, other) => this.loads.copiesOn(other) - this.loads.copiesOn(one));
   }
 
-  #accepts({ voters }: PlacedListing, id: NodeId): boolean {
-    return !voters.includes(id) && this.loads.isBelowLimit(id);
+  #accepts(group: PlacedListing, id: NodeId): boolean {
+    return !group.voters.includes(id) && this.loads.isBelowLimit(id) && this.fits(group, id);
   }
 
   #isFree(group: PlacedListing, id: NodeId): boolean {
     return this.hasSlot(id) || reportedVoters(group).includes(id);
   }
 
-  /** Whether the group is at its target, all of which answers and stays. */
+  /** Whether the group is at its target, all of which works and stays. */
   #isSettled(group: PlacedListing): boolean {
     const { facts } = this;
     const { report, voters, refilling } = group;
@@ -260,7 +272,7 @@ export class PlacementPlan {
       report.members.length === voters.length &&
       refilling === undefined &&
       missingVoters(group).length === 0 &&
-      voters.every((id) => isReachable(facts, id) && !facts.catalogue.retirements.has(id))
+      voters.every((id) => canVote(facts, id) && !facts.catalogue.retirements.has(id))
     );
   }
 
@@ -268,7 +280,14 @@ export class PlacementPlan {
 
   /** Rule G25: a group without a quorum cannot move, and would leave its hosts needlessly when they return. */
   protected hasQuorum(group: Listing): boolean {
-    return hasReachableQuorum(this.facts, reportedVoters(group));
+    return hasWorkingQuorum(this.facts, reportedVoters(group));
+  }
+
+  /** Rule G23: one host with a full heap stops the growth of all its groups, which is worse than a missing copy. */
+  protected fits(group: Listing, id: NodeId): boolean {
+    const fits = this.#room.fits(group, id);
+    this.awaitsRoom ||= !fits;
+    return fits;
   }
 
   /** Rules G22 and G25: otherwise the outage of one zone could take the group's quorum. */

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../base/names.js';
+import { conditionOf, isDown } from './condition.js';
 import type {
   ClusterState,
   HostCoreOptions,
@@ -9,8 +10,8 @@ import type {
   Stalls,
 } from './host-io.js';
 import { PlacementPlan, type PlanInput } from './placement-plan.js';
-import { findStalls, type StallInput } from './placement-stalls.js';
-import { availableHosts, silentAmong, targetOf } from './target.js';
+import { findStalls, reportedVoters, type StallInput } from './placement-stalls.js';
+import { availableHosts, isReachable, silentAmong, targetOf } from './target.js';
 
 /** A plan passes over all groups, so changes are collected before it: for 50 ms, and a further second for 20,000 groups. */
 const PLAN_DELAY_MS = 50;
@@ -38,7 +39,8 @@ export class PlacementRules {
     if (this.#options === undefined || !isUpgraded) return undefined;
     const { repairAfterMs, zone, limit, usesCopies } = this.#options;
     if (!leadsCatalogue) state.planner = undefined;
-    else state.planner ??= { repairsAtMs: step.nowMs + repairAfterMs, overdueRevision: 0 };
+    else state.planner ??= { overdueRevision: 0 };
+    this.watchOutage(state, repairAfterMs, step);
     // A command contains the catalogue's index, so a new one would cancel the one in flight after every entry.
     const { attempt, planner } = state;
     const command = attempt?.request.kind === 'propose' ? attempt.request.command : undefined;
@@ -58,32 +60,35 @@ export class PlacementRules {
     planner.planAtMs ??= step.nowMs + PLAN_DELAY_MS + PLAN_DELAY_MS_PER_GROUP * catalogue.listings.size;
     if (!step.isDue(planner.planAtMs)) return undefined;
     planner.planAtMs = undefined;
-    return this.#plan(planner, repairAfterMs, step);
+    return this.#plan(state, planner, repairAfterMs, step);
   }
 
-  #plan(planner: PlannerState, repairAfterMs: number, step: HostStep): HostRequest | undefined {
+  #plan(state: ClusterState, planner: PlannerState, repairAfterMs: number, step: HostStep): HostRequest | undefined {
     const { facts } = this;
     const seenIndex = facts.catalogue.index;
     const hosts = availableHosts(facts);
     const silent = silentAmong(facts, hosts);
-    const isLost = (id: NodeId): boolean => step.isDue(this.lostAtMs(id, planner, repairAfterMs));
-    // The hosts of an outage return one by one, so the wait begins again when it ends.
-    if (planner.isOutage) planner.repairsAtMs = step.nowMs + repairAfterMs;
-    planner.isOutage = this.isOutage(silent, hosts);
-    const lost = planner.isOutage ? [] : silent.filter(isLost);
+    const isLost = (id: NodeId): boolean => step.isDue(this.lostAtMs(id, state, repairAfterMs));
+    const lost = state.outageSinceMs === undefined ? hosts.filter(isLost) : [];
     if (planner.awaited !== undefined && planner.awaited.overdueAtMs <= step.nowMs) {
       planner.overdueRevision = planner.awaited.revision;
       planner.awaited = undefined;
     }
     planner.stalls = this.watchMoves({ before: planner.stalls, lost, repairAfterMs }, step);
     const { overdueRevision, stalls } = planner;
-    const plan = this.createPlan({ lost, overdueRevision, stalls, mayBalance: lost.length === silent.length });
+    const plan = this.createPlan({
+      lost,
+      overdueRevision,
+      stalls,
+      mayBalance: silent.every((id) => lost.includes(id)),
+    });
     const changes = plan.make();
     if (plan.awaitsReports) {
       planner.awaited ??= { revision: seenIndex, overdueAtMs: step.nowMs + ACKNOWLEDGE_WITHIN_MS };
       step.isDue(planner.awaited.overdueAtMs);
     } else planner.awaited = undefined;
-    if (hosts.some((id) => !silent.includes(id) && !facts.hasRoom(id))) step.isDue(step.nowMs + RECHECK_ROOM_MS);
+    if (plan.awaitsRoom || hosts.some((id) => conditionOf(facts, id) === 'full'))
+      step.isDue(step.nowMs + RECHECK_ROOM_MS);
     return changes.length === 0 ? undefined : { kind: 'propose', command: { op: 'place', changes, seenIndex } };
   }
 
@@ -97,17 +102,35 @@ export class PlacementRules {
 
   // ---------------------------------------------------------------- the conditions
 
-  /** Rule G25: only this leader's own term counts. Before that, it may have been the one that was cut off. */
-  protected lostAtMs(id: NodeId, { repairsAtMs }: PlannerState, repairAfterMs: number): number {
-    return Math.max(repairsAtMs, (this.facts.silentSinceMs(id) ?? 0) + repairAfterMs);
+  protected lostAtMs(id: NodeId, { repairsAtMs }: ClusterState, repairAfterMs: number): number {
+    const dueMs = (this.facts.downSinceMs(id) ?? Number.POSITIVE_INFINITY) + repairAfterMs;
+    return Math.max(dueMs, repairsAtMs ?? dueMs);
   }
 
   /**
-   * Rule G25: so many hosts are more likely cut off than lost, and their copies could overload the others. A host whose copies
-   * have all been replaced does not count, or losses that are months apart would add up.
+   * Rule G25: the hosts of an outage return one by one, so repairs wait for as long again as it has lasted. That also covers
+   * a host that was cut off itself, since it saw an outage of all others.
    */
-  protected isOutage(silent: readonly NodeId[], hosts: readonly NodeId[]): boolean {
-    const replaced = silent.filter((id) => !this.facts.catalogue.loads.isTargeted(id)).length;
-    return 3 * (silent.length - replaced) > hosts.length - replaced;
+  protected watchOutage(state: ClusterState, repairAfterMs: number, { nowMs }: HostStep): void {
+    const lastedMs = nowMs - (state.outageSinceMs ?? nowMs);
+    if (lastedMs > 0)
+      state.repairsAtMs = Math.max(state.repairsAtMs ?? nowMs, nowMs + Math.min(lastedMs, repairAfterMs));
+    state.outageSinceMs = this.isOutage(availableHosts(this.facts)) ? (state.outageSinceMs ?? nowMs) : undefined;
+  }
+
+  /**
+   * Rule G25: over a third of the hosts are more likely cut off than lost, and a majority that is down has a common cause. A
+   * host whose copies have all been replaced does not count, or losses that are months apart would add up.
+   */
+  protected isOutage(hosts: readonly NodeId[]): boolean {
+    const { facts } = this;
+    const { loads, listings } = facts.catalogue;
+    const counted = hosts.filter((id) => loads.isTargeted(id) || isReachable(facts, id));
+    if (3 * silentAmong(facts, counted).length > counted.length) return true;
+    const down = counted.filter((id) => isDown(facts, id));
+    if (2 * down.length <= counted.length) return false;
+    // Misconfigured new hosts are the targets of moves, but never come to vote.
+    const voters = new Set([...listings.values()].flatMap(reportedVoters));
+    return 2 * down.filter((id) => voters.has(id)).length > counted.length;
   }
 }

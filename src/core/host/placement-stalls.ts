@@ -1,10 +1,12 @@
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import type { Listing } from './catalogue-records.js';
+import { hasWorkingQuorum, isDown } from './condition.js';
 import type { HostFacts, HostStep, MoveWatch, Stalls } from './host-io.js';
-import { hasReachableQuorum, isReachable, votersAmong } from './target.js';
+import { isReachable, votersAmong } from './target.js';
 
 // Finds destinations that answer beats but whose copies do not come to vote (docs/internals/groups.md, rule G25, repair).
 
+export const DEFAULT_REPAIR_AFTER_MS = 300_000;
 /** Twice the longest backoff of a copy whose start has failed. */
 const MIN_JOIN_MS = 60_000;
 /** A copy that has joined may be receiving a large snapshot, so it gets this many times as long. */
@@ -19,7 +21,8 @@ export interface StallInput {
 /** Returns undefined if there is nothing to remember. */
 export function findStalls(facts: HostFacts, input: StallInput, step: HostStep): Stalls | undefined {
   const { before, lost, repairAfterMs } = input;
-  const joinMs = Math.max(repairAfterMs, MIN_JOIN_MS);
+  // Removals have to get past a stalled destination even if repairs are turned off.
+  const joinMs = Number.isFinite(repairAfterMs) ? Math.max(repairAfterMs, MIN_JOIN_MS) : DEFAULT_REPAIR_AFTER_MS;
   const deadlines = { joinsAtMs: step.nowMs + joinMs, votesAtMs: step.nowMs + CATCH_UP_FACTOR * joinMs };
   const moves: Record<GroupNumber, MoveWatch> = {};
   const suspects = new Set(before?.suspects);
@@ -31,13 +34,13 @@ export function findStalls(facts: HostFacts, input: StallInput, step: HostStep):
     const known = before?.moves[group.number];
     const revision = facts.catalogue.revisionOf(group);
     // A group without a working leader admits nobody, which is not the fault of the destination.
-    const canAdmit = group.report?.revision === revision && hasReachableQuorum(facts, reportedVoters(group));
+    const canAdmit = group.report?.revision === revision && hasWorkingQuorum(facts, reportedVoters(group));
     const waiting = (canAdmit ? missingVoters(group) : [])
       .filter((id) => isReachable(facts, id) && id !== group.refilling)
       .map((id) => known?.waiting.find((each) => each.id === id) ?? { id, ...deadlines });
     const hasJoined = (id: NodeId): boolean => group.report?.members.some((member) => member.id === id) === true;
     const stalled = waiting
-      .filter(({ id, joinsAtMs, votesAtMs }) => step.isDue(hasJoined(id) ? votesAtMs : joinsAtMs))
+      .filter(({ id, joinsAtMs, votesAtMs }) => isDown(facts, id) || step.isDue(hasJoined(id) ? votesAtMs : joinsAtMs))
       .map(({ id }) => id);
     for (const id of stalled) suspects.add(id);
     const tried = [...new Set([...(known?.tried ?? []), ...stalled])];

@@ -33,7 +33,9 @@ export function placementRefusal(facts: HostFacts, group: GroupId, copies: numbe
     const text = `group ${describe(group.name)} cannot be placed with copies until all hosts have run release 0.4 or newer at the same time`;
     return new GraftError('UPGRADE_NEEDED', `${text}. Upgrade, start or remove the other hosts first`);
   }
-  const hosts = facts.catalogue.hostsFor(group, { choice: choiceOf(facts, copies) });
+  const listing = facts.catalogue.listings.get(group.name);
+  const moved = listing?.number === group.number ? listing : undefined;
+  const hosts = facts.catalogue.hostsFor(group, { choice: choiceOf(facts, copies, moved) });
   return hosts instanceof GraftError ? hosts : undefined;
 }
 

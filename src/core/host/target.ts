@@ -1,9 +1,12 @@
+import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import type { MemberRole } from '../membership/membership-view.js';
 import { RESERVED } from '../membership/roster.js';
 import type { HostChoice, Listing } from './catalogue-records.js';
+import { conditionOf, type HostCondition } from './condition.js';
 import type { HostFacts } from './host-io.js';
+import { HostRoom } from './room.js';
 
 /** The members that a group should have, with their roles (docs/internals/groups.md, rule G20, target and report). */
 export type Target = ReadonlyMap<NodeId, 'voter' | 'learner'>;
@@ -28,10 +31,26 @@ export function availableHosts(facts: HostFacts): readonly NodeId[] {
   return [...targetOf(facts, {}).keys()].filter((id) => facts.catalogue.profiles.has(id));
 }
 
-/** The candidates for a group with `copies`, as this host sees them. */
-export function choiceOf(facts: HostFacts, copies: number): HostChoice {
+/**
+ * The candidates for a group with `copies`, as this host sees them.
+ * @param moved the group, if it exists and takes its data along.
+ */
+export function choiceOf(facts: HostFacts, copies: number, moved?: Listing): HostChoice {
   const hosts = availableHosts(facts);
-  return { copies, hosts, silent: silentAmong(facts, hosts), full: hosts.filter((id) => !facts.hasRoom(id)) };
+  const room = new HostRoom(facts);
+  const full = hosts.filter((id) => !facts.hasRoom(id) || (moved !== undefined && !room.fits(moved, id)));
+  const avoiding = (...conditions: readonly HostCondition[]): HostChoice => {
+    const silent = hosts.filter((id) => ['silent', 'diskFailed', ...conditions].includes(conditionOf(facts, id)));
+    return { copies, hosts, silent, full };
+  };
+  const isPossible = (choice: HostChoice): boolean =>
+    !(facts.catalogue.hostsFor(moved ?? { name: '', number: 0 }, { choice }) instanceof GraftError);
+  // One broken group can make all hosts look bad, and must not keep other groups from being created.
+  const preferred = [
+    avoiding('copiesFailed', moved === undefined ? 'untried' : 'diskExhausted'),
+    avoiding('copiesFailed'),
+  ];
+  return preferred.find(isPossible) ?? avoiding();
 }
 
 export function targetVoters(target: Target): readonly NodeId[] {

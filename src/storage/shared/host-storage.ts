@@ -70,6 +70,11 @@ export interface SharedLog {
    * @internal
    */
   readonly volume?: SharedVolume | undefined;
+  /**
+   * How many writes it has completed, and whether it is waiting for one, or to be reopened after one has failed.
+   * @internal
+   */
+  readonly progress?: { readonly writes: number; readonly isWaiting: boolean };
 
   /** The copies in the order of their numbers, without group 0. */
   copies(): readonly { readonly group: GroupNumber; readonly label: string }[];

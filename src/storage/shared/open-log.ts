@@ -157,6 +157,10 @@ export class OpenLog {
     return this.#nextIndex;
   }
 
+  get isBusy(): boolean {
+    return this.#isBusy;
+  }
+
   /** Why no more changes are accepted; undefined while they are. */
   get failure(): GraftError | undefined {
     return this.#failure;

@@ -49,6 +49,7 @@ export class SegmentedSharedLog implements SharedLog {
   #endBackoff: () => void = () => undefined;
   /** False from a failure until the next durable write. */
   #isHealthy = true;
+  #writes = 0;
   /** Why the log will not be open again. */
   #end: GraftError | undefined;
   /** The deletion of snapshot files in progress. Never rejects. */
@@ -101,6 +102,11 @@ export class SegmentedSharedLog implements SharedLog {
   /** @internal */
   get volume(): SharedVolume | undefined {
     return this.#current.volume;
+  }
+
+  /** @internal */
+  get progress(): NonNullable<SharedLog['progress']> {
+    return { writes: this.#writes, isWaiting: this.#reopening !== undefined || this.#current.log.isBusy };
   }
 
   copies(): readonly { readonly group: GroupNumber; readonly label: string }[] {
@@ -180,6 +186,7 @@ export class SegmentedSharedLog implements SharedLog {
     let cleaner: Cleaner | undefined;
     const written = (): void => {
       this.#isHealthy = true;
+      this.#writes += 1;
       cleaner?.cleanIfDue();
     };
     const failed = (error: GraftError): void => cleaner && this.#onFailed(error);

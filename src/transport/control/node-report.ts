@@ -18,6 +18,7 @@ import type { ScheduleStatus } from '../../base/schedule.js';
 import {
   GROUP_PROBLEMS,
   type GroupsStatus,
+  HOST_PROBLEMS,
   MAX_NAMED_GROUPS,
   type ReplicaMember,
   type ReplicaStatus,
@@ -201,7 +202,15 @@ const readGroups = objectWith<GroupsStatus>({
   moving: lenient(count),
   underReplicated: lenient(count),
   hosts: lenient(
-    arrayOf(objectWith<NonNullable<GroupsStatus['hosts']>[number]>({ id, zone: lenient(name), copies: count }), 255),
+    arrayOf(
+      objectWith<NonNullable<GroupsStatus['hosts']>[number]>({
+        id,
+        zone: lenient(name),
+        copies: count,
+        problem: lenient(memberOf(HOST_PROBLEMS)),
+      }),
+      255,
+    ),
   ),
   local: count,
   leading: count,

@@ -64,11 +64,11 @@ export function checkGroupFrame(what: string, m: RawGroupFrame) {
 
 export interface Beat {
   incarnation: number; number: number; epoch?: EpochName | undefined; applied: number;
-  refusals: readonly CoverRefusal[]; heapShortage?: number | undefined;
+  refusals: readonly CoverRefusal[]; heapShortage?: number | undefined; vitals?: HostVitals | undefined;
 }
 export interface RawBeat {
   incarnation: WireInteger; number: WireInteger; epoch: RawEpochName | undefined; applied: WireInteger;
-  refusals: RawCoverRefusal[]; heapShortage: number;
+  refusals: RawCoverRefusal[]; heapShortage: number; vitals: RawHostVitals | undefined;
 }
 export function writeBeat(w: WireWriter, m: Beat): WireWriter {
   if (m.incarnation) w.tag(8).integer(m.incarnation);
@@ -77,10 +77,11 @@ export function writeBeat(w: WireWriter, m: Beat): WireWriter {
   if (m.applied) w.tag(32).integer(m.applied);
   for (const each of m.refusals) writeCoverRefusal(w.begin(42), each).ldelim();
   if (m.heapShortage) w.tag(120).uint32(m.heapShortage);
+  if (m.vitals) writeHostVitals(w.begin(50), m.vitals).ldelim();
   return w;
 }
 export function readBeat(r: WireReader, m?: RawBeat): RawBeat {
-  m ??= { incarnation: 0, number: 0, epoch: undefined, applied: 0, refusals: [], heapShortage: 0 };
+  m ??= { incarnation: 0, number: 0, epoch: undefined, applied: 0, refusals: [], heapShortage: 0, vitals: undefined };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.incarnation = r.integer();
@@ -89,6 +90,7 @@ export function readBeat(r: WireReader, m?: RawBeat): RawBeat {
     else if (tag === 32) m.applied = r.integer();
     else if (tag === 42) m.refusals.push(r.nested(readCoverRefusal, undefined));
     else if (tag === 120) m.heapShortage = r.uint32();
+    else if (tag === 50) m.vitals = r.nested(readHostVitals, m.vitals);
     else r.skipField(tag);
   }
   return m;
@@ -99,7 +101,118 @@ export function checkBeat(what: string, m: RawBeat) {
     epoch: m.epoch ? checkEpochName(what, m.epoch) : undefined, applied: readInteger(what, 'Applied', m.applied),
     refusals: m.refusals.map((each) => checkCoverRefusal(what, each)),
     heapShortage: m.heapShortage ? m.heapShortage : undefined,
+    ...(m.vitals ? { vitals: checkHostVitals(what, m.vitals) } : undefined),
   };
+}
+
+export interface HostVitals {
+  fault: number; room: Footprint; catalogueIndex: number; largest: readonly SizedGroup[]; others: Footprint;
+  stuck: readonly StuckGroup[];
+}
+export interface RawHostVitals {
+  fault: number; room: RawFootprint | undefined; catalogueIndex: WireInteger; largest: RawSizedGroup[];
+  others: RawFootprint | undefined; stuck: RawStuckGroup[];
+}
+export function writeHostVitals(w: WireWriter, m: HostVitals): WireWriter {
+  if (m.fault) w.tag(8).uint32(m.fault);
+  if (m.room) writeFootprint(w.begin(18), m.room).ldelim();
+  if (m.catalogueIndex) w.tag(24).integer(m.catalogueIndex);
+  for (const each of m.largest) writeSizedGroup(w.begin(34), each).ldelim();
+  if (m.others) writeFootprint(w.begin(42), m.others).ldelim();
+  for (const each of m.stuck) writeStuckGroup(w.begin(50), each).ldelim();
+  return w;
+}
+export function readHostVitals(r: WireReader, m?: RawHostVitals): RawHostVitals {
+  m ??= { fault: 0, room: undefined, catalogueIndex: 0, largest: [], others: undefined, stuck: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.fault = r.uint32();
+    else if (tag === 18) m.room = r.nested(readFootprint, m.room);
+    else if (tag === 24) m.catalogueIndex = r.integer();
+    else if (tag === 34) m.largest.push(r.nested(readSizedGroup, undefined));
+    else if (tag === 42) m.others = r.nested(readFootprint, m.others);
+    else if (tag === 50) m.stuck.push(r.nested(readStuckGroup, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkHostVitals(what: string, m: RawHostVitals) {
+  return {
+    fault: m.fault, room: checkFootprint(what, m.room ?? refuse(what, 'Room', undefined, 'a Footprint')),
+    catalogueIndex: readInteger(what, 'CatalogueIndex', m.catalogueIndex),
+    largest: m.largest.map((each) => checkSizedGroup(what, each)),
+    others: checkFootprint(what, m.others ?? refuse(what, 'Others', undefined, 'a Footprint')),
+    stuck: m.stuck.map((each) => checkStuckGroup(what, each)),
+  };
+}
+
+export interface Footprint { heap: number; log: number; database: number }
+export interface RawFootprint { heap: WireInteger; log: WireInteger; database: WireInteger }
+export function writeFootprint(w: WireWriter, m: Footprint): WireWriter {
+  if (m.heap) w.tag(8).integer(m.heap);
+  if (m.log) w.tag(16).integer(m.log);
+  if (m.database) w.tag(24).integer(m.database);
+  return w;
+}
+export function readFootprint(r: WireReader, m?: RawFootprint): RawFootprint {
+  m ??= { heap: 0, log: 0, database: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.heap = r.integer();
+    else if (tag === 16) m.log = r.integer();
+    else if (tag === 24) m.database = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkFootprint(what: string, m: RawFootprint) {
+  return {
+    heap: readInteger(what, 'Heap', m.heap), log: readInteger(what, 'Log', m.log),
+    database: readInteger(what, 'Database', m.database),
+  };
+}
+
+export interface SizedGroup { group: number; size: Footprint }
+export interface RawSizedGroup { group: WireInteger; size: RawFootprint | undefined }
+export function writeSizedGroup(w: WireWriter, m: SizedGroup): WireWriter {
+  if (m.group) w.tag(8).integer(m.group);
+  if (m.size) writeFootprint(w.begin(18), m.size).ldelim();
+  return w;
+}
+export function readSizedGroup(r: WireReader, m?: RawSizedGroup): RawSizedGroup {
+  m ??= { group: 0, size: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.group = r.integer();
+    else if (tag === 18) m.size = r.nested(readFootprint, m.size);
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkSizedGroup(what: string, m: RawSizedGroup) {
+  return {
+    group: readPositive(what, 'Group', m.group),
+    size: checkFootprint(what, m.size ?? refuse(what, 'Size', undefined, 'a Footprint')),
+  };
+}
+
+export interface StuckGroup { group: number }
+export interface RawStuckGroup { group: WireInteger }
+export function writeStuckGroup(w: WireWriter, m: StuckGroup): WireWriter {
+  if (m.group) w.tag(8).integer(m.group);
+  return w;
+}
+export function readStuckGroup(r: WireReader, m?: RawStuckGroup): RawStuckGroup {
+  m ??= { group: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.group = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkStuckGroup(what: string, m: RawStuckGroup) {
+  return { group: readPositive(what, 'Group', m.group) };
 }
 
 export interface EpochName { incarnation: number; number: number }

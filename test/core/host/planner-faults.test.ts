@@ -19,6 +19,8 @@ function proposals(listings, { ids = 'abcde', silent = '', full = '', retiring =
     ...{ id: 'a', catalogue, isCurrent: true, isUpgraded: true, leadsCatalogue: true },
     hosts: [...ids].map((id) => ({ id, storageId: 1, role: 'voter' })),
     silentSinceMs: (id) => (silent.includes(id) ? 0 : undefined),
+    downSinceMs: (id) => (silent.includes(id) ? 0 : undefined),
+    vitalsOf: () => undefined,
     hasRoom: (id) => !full.includes(id),
   };
   const core = new HostCore(facts, { placement: { ...profiles[0], repairAfterMs: 1_000, usesCopies: true } });

@@ -29,6 +29,8 @@ export class Planner {
   }
 
   silentSinceMs = (id) => this.silent.get(id);
+  downSinceMs = this.silentSinceMs;
+  vitalsOf = () => undefined;
   hasRoom = (id) => !this.full.has(id);
 
   get ids() {

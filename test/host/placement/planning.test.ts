@@ -142,10 +142,11 @@ describe.each([
   },
   {
     rule: 'a leader that was cut off itself does not replace the host that it hears last',
-    mutant: [PlacementRules, 'lostAtMs', (_id, _planner, repairAfterMs) => repairAfterMs],
+    mutant: [PlacementRules, 'watchOutage', () => undefined],
     story() {
-      const planner = new Planner('a b c d').create(4).lose('d');
+      const planner = new Planner('a b c d').create(4).lose('b c d');
       Object.assign(planner, { leadsCatalogue: false }).run(PAST_REPAIR_MS);
+      for (const id of 'bc') planner.silent.delete(id);
       return Object.assign(planner, { leadsCatalogue: true }).run().moves;
     },
     well: 0,

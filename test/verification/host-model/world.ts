@@ -149,6 +149,7 @@ export class World {
 
   factsOf(host: Host, { state, hosts, isUpgraded }: Catalogue = this.catalogueOf(host)): HostFacts {
     const sinceMs = this.context.machines.cores.at(host.core).hasWaited ? Number.NEGATIVE_INFINITY : 0;
+    const silentSinceMs = (id: NodeId) => (id !== host.id && this.#isSilent(this.host(id)) ? sinceMs : undefined);
     return {
       id: host.id,
       catalogue: state,
@@ -158,7 +159,10 @@ export class World {
       hosts: hosts.map((id) => ({ id, storageId: FOUNDING_STORAGE, role: 'voter' })),
       hostsVersion: HOSTS.length - hosts.length,
       log: { storageId: FOUNDING_STORAGE, mark: host.mark },
-      silentSinceMs: (id) => (id !== host.id && this.#isSilent(this.host(id)) ? sinceMs : undefined),
+      silentSinceMs,
+      // A host that is replaced while it runs is covered by the fault `suspicion`.
+      downSinceMs: silentSinceMs,
+      vitalsOf: () => undefined,
       savedIndex: host.savedIndex,
       // The model has no leases.
       grantsEndMs: () => 0,

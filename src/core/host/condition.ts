@@ -1,0 +1,69 @@
+import { HOST_FAULT } from '../../base/host-vitals.js';
+import type { NodeId } from '../../base/names.js';
+import { quorumSize } from '../../base/quorum.js';
+import type { HostProblem } from '../../base/states.js';
+import type { HostFacts } from './host-io.js';
+
+// The one notion of a host's condition, for routing, placement, repair, readiness and status (docs/internals/groups.md, rule
+// G33, condition). A host diagnoses itself with `faultOf`, and every host combines that with its own view in `conditionOf`.
+
+/** An `untried` host has yet to show that it can start a copy. */
+export type HostCondition = 'working' | 'untried' | HostProblem;
+
+/** What a host observes about itself. */
+export interface Symptoms {
+  /** For how long its log has been trying to write without success. */
+  readonly blockedForMs: number;
+  /** Whether its disk is so full that it has stopped storing the entries of its groups. */
+  readonly isDiskExhausted: boolean;
+  /** `failed` if none is running and at least one has failed. */
+  readonly copies: 'running' | 'failed' | 'none';
+  /** How many different groups have failed to start since the last one succeeded. */
+  readonly failedStarts: number;
+  /** Whether the process has found groups in the cluster, and not started one yet. */
+  readonly isNewcomer: boolean;
+}
+
+/** A disk that completes no write for this long has failed. A shorter delay only moves leaderships (rule 25, transfer). */
+export const DISK_TIMEOUT_MS = 5_000;
+/** One failed start may be the fault of its group. */
+export const SUSPICIOUS_STARTS = 2;
+
+/** Returns one of {@link HOST_FAULT}. */
+export function faultOf({ blockedForMs, isDiskExhausted, copies, failedStarts, isNewcomer }: Symptoms): number {
+  if (blockedForMs >= DISK_TIMEOUT_MS) return HOST_FAULT.diskFailed;
+  if (copies === 'failed') return HOST_FAULT.copiesFailed;
+  if (isDiskExhausted) return HOST_FAULT.diskExhausted;
+  const isSuspicious = failedStarts >= (copies === 'running' ? SUSPICIOUS_STARTS : 1);
+  return isNewcomer || isSuspicious ? HOST_FAULT.untried : HOST_FAULT.none;
+}
+
+export function conditionOf(facts: HostFacts, id: NodeId): HostCondition {
+  if (facts.silentSinceMs(id) !== undefined) return 'silent';
+  const fault = facts.vitalsOf(id)?.fault;
+  if (fault === HOST_FAULT.diskFailed) return 'diskFailed';
+  if (fault === HOST_FAULT.copiesFailed) return 'copiesFailed';
+  if (fault === HOST_FAULT.diskExhausted) return 'diskExhausted';
+  if (!facts.hasRoom(id)) return 'full';
+  return fault === HOST_FAULT.untried ? 'untried' : 'working';
+}
+
+/** Whether existing groups may move to this host. A move risks nothing, so it is how an untried host proves itself. */
+export function acceptsMoves(facts: HostFacts, id: NodeId): boolean {
+  const condition = conditionOf(facts, id);
+  return condition === 'working' || condition === 'untried';
+}
+
+/** Whether the copies on this host have stopped following their groups. If that lasts, they are replaced. */
+export function isDown(facts: HostFacts, id: NodeId): boolean {
+  return conditionOf(facts, id) !== 'full' && !acceptsMoves(facts, id);
+}
+
+/** Whether this host can be part of a quorum. One with an exhausted disk still stores entries if its group depends on it. */
+export function canVote(facts: HostFacts, id: NodeId): boolean {
+  return !isDown(facts, id) || conditionOf(facts, id) === 'diskExhausted';
+}
+
+export function hasWorkingQuorum(facts: HostFacts, voters: readonly NodeId[]): boolean {
+  return voters.length > 0 && voters.filter((id) => canVote(facts, id)).length >= quorumSize(voters.length);
+}

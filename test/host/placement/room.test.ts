@@ -1,0 +1,65 @@
+// No planned move fills a host (docs/internals/groups.md, rule G23, planned moves).
+import { afterEach, expect, test, vi } from 'vitest';
+import { HostRoom, NO_FOOTPRINT, summarizeSizes } from '../../../src/core/host/room.js';
+import { HostHeaps } from '../../../src/host/host-heaps.js';
+import { ReplicatedMap } from '../../../src/host/index.js';
+import { eventually } from '../operations/scenarios.js';
+import { ZonedHosts } from './clusters.js';
+import { Planner, REPAIR_AFTER_MS } from './planner.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** All groups have size 10, and d has measured room for 35. It never measures again, however quickly the moves end. */
+function movesToSmallHost(resource, begin) {
+  const planner = new Planner('a b c').create(40).join('d');
+  const amount = (bytes) => ({ ...NO_FOOTPRINT, [resource]: bytes });
+  const sizes = summarizeSizes(planner.listings.map(({ number }) => ({ group: number, size: amount(10) })));
+  const vitals = { fault: 0, room: amount(35), catalogueIndex: planner.catalogue.index, ...sizes };
+  planner.vitalsOf = () => vitals;
+  begin(planner);
+  return planner.run(REPAIR_AFTER_MS + 20_000).moves;
+}
+
+test.each([
+  ['a repair', 'heap', (planner) => planner.lose('c')],
+  ['a removal', 'log', ({ catalogue }) => catalogue.retirements.set('c', { id: 'c', confirmedBy: [] })],
+  ['balancing', 'database', () => undefined],
+])('%s stops where the room for the %s ends, but not in a mutant that ignores earlier moves', (_, resource, begin) => {
+  expect(movesToSmallHost(resource, begin)).toBe(3);
+  vi.spyOn(HostRoom.prototype, 'reserve').mockReturnValue(undefined);
+  expect(movesToSmallHost(resource, begin)).toBeGreaterThan(20);
+});
+
+test('a repair takes what fits the heap, and continues when there is more room', async () => {
+  const limits = {};
+  const start = (options) => {
+    limits[options.id] = options.rpc.environment.limits;
+    return ReplicatedMap.start(options);
+  };
+  const hosts = await ZonedHosts.start('e1 n1 w1 w2', { start });
+  await hosts.fill(8);
+  await hosts.untilQuiet();
+  const { heaps, caches } = limits.w1;
+  const limitBytes = 2.4 * caches.heapBytes.all;
+  const collect = (bytes) => heaps.measured('w1', { usage: caches.heapBytes.all / bytes, limitBytes: bytes });
+  collect(limitBytes);
+  hosts.kill('w2');
+  await hosts.clock.advance(25_000);
+  collect(limitBytes);
+  expect([hosts.host('w1').status().local, heaps.ownLevel]).toEqual([5, 0]);
+
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  const waiting = hosts.names.find((name) => hosts.membersOf(name).includes('w2'));
+  await hosts.settle(hosts.any.move(waiting, { voters: ['e1', 'n1', 'w1'] }));
+  expect(warn.mock.calls[0][0]).toContain('may not fit the heap or disk of w1');
+
+  collect(10 * limitBytes);
+  await eventually(hosts, () => hosts.any.status().underReplicated === 0);
+  await hosts.expectData();
+});
+
+test('a program whose own data fills most of the heap still has room for small groups', () => {
+  const heaps = new HostHeaps({}, { heapBytes: { all: 1e6, defaultMaps: 1e6, largestGrowing: 0 } });
+  heaps.measured('a', { usage: 0.75, limitBytes: 1e9 });
+  expect(heaps.capacity().roomBytes).toBeGreaterThan(30e6);
+});
