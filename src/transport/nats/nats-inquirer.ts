@@ -10,7 +10,7 @@ import type { NatsConnectionLike, NatsMessageLike, NatsSource, NatsSubscriptionL
 import { readClientFailure } from './connection-monitor.js';
 import { NatsChannel } from './nats-channel.js';
 import { NatsLink } from './nats-link.js';
-import { tolerantSource } from './options.js';
+import { tolerantSource, warnOfMisplaced } from './options.js';
 import { ClusterSubjects } from './subjects.js';
 
 /**
@@ -36,7 +36,7 @@ export class NatsInquirer implements Inquirer {
    * @throws GraftError `INVALID_OPTION`.
    */
   constructor(source: NatsSource, limits: { readonly openTimeoutMs?: number } = {}) {
-    this.#link = new NatsLink(tolerantSource(source));
+    this.#link = new NatsLink(warnOfMisplaced(tolerantSource(source), ['openTimeoutMs'], 'NatsInquirer'));
     this.#timeoutMs = checkValue('openTimeoutMs', limits.openTimeoutMs ?? 5_000, milliseconds(1));
   }
 

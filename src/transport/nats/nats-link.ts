@@ -3,7 +3,7 @@ import { SharedParts } from '../../runtime/runtime.js';
 import type { Attempt } from '../../runtime/timeouts.js';
 import { isNatsConnection, type NatsConnectionLike, type NatsSource } from './connection-like.js';
 import { ConnectionMonitor } from './connection-monitor.js';
-import { checkSource } from './options.js';
+import { checkSource, warnOfMisplaced } from './options.js';
 import { OwnConnection } from './own-connection/own-connection.js';
 
 export interface LinkedConnection {
@@ -43,7 +43,7 @@ export class NatsLink {
    * @throws GraftError `INVALID_OPTION` when `source` is neither.
    */
   constructor(source: NatsSource) {
-    this.#source = checkSource(source);
+    this.#source = warnOfMisplaced(checkSource(source), ['allowAdmin', 'allowStepDown'], 'NatsRpcDriver');
   }
 
   /**

@@ -4,7 +4,7 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { type OnIgnored, throwIgnored } from '../../base/options.js';
-import { warn, warnIgnored } from '../../runtime/warnings.js';
+import { warn, warnIgnored, warnIgnoredOnce } from '../../runtime/warnings.js';
 import { secretMistake } from '../credential-files.js';
 import { isNatsConnection, type NatsConnectOptions, type NatsSource } from './connection-like.js';
 import { type GivenAddress, parseServers, splitServers } from './own-connection/server-address.js';
@@ -46,6 +46,24 @@ export function checkAuthentication(options: NatsConnectOptions): void {
   const given = names.filter((name) => options[name] !== undefined);
   if (given.length < 2) return;
   throw new GraftError('INVALID_OPTION', `${given.join(' and ')} are both given: give one of them`);
+}
+
+/**
+ * Warns of `names` among the options of a connection, since they belong in the second argument of `owner`. They are not
+ * honoured: an upgrade must not turn on an `allowAdmin` that has had no effect so far.
+ * @returns the source to use, since the result of a function can be checked only when it is called.
+ */
+export function warnOfMisplaced(source: NatsSource, names: readonly string[], owner: string): NatsSource {
+  const onIgnored = warnIgnoredOnce();
+  const check = <Options>(options: Options): Options => {
+    for (const name of names) {
+      if (Reflect.get(Object(options), name) === undefined) continue;
+      const text = `${name} is not an option of a NATS connection: give it in the second argument of ${owner}`;
+      onIgnored(new GraftError('INVALID_OPTION', text));
+    }
+    return options;
+  };
+  return typeof source === 'function' ? async () => check(await source()) : check(source);
 }
 
 /** Applies {@link tolerantOptions} if `source` is an options object. Anything else is left to {@link checkSource}. */
