@@ -70,7 +70,7 @@ export interface HostRestore extends Pick<HostBackup, 'missing' | 'isStale' | 'i
   readonly unpinned: readonly string[];
 }
 
-const MANIFEST = 'manifest.json';
+export const MANIFEST = 'manifest.json';
 const MANIFEST_VERSION = 1;
 
 const text = matching((value): value is string => typeof value === 'string');
@@ -174,9 +174,15 @@ export class BackupDirectory {
 
   /** @throws GraftError `BACKUP_CORRUPT`, `LOG_READ_FAILED`. */
   async read(): Promise<HostBackup> {
-    await stat(this.#path).catch(this.#unreadable);
+    if (!(await stat(this.#path).catch(this.#unreadable)).isDirectory()) {
+      const advice = 'give the directory that host.backup() wrote, or restore one snapshot file with host.restore()';
+      throw new GraftError('LOG_READ_FAILED', `backup ${this.#path} is not a directory: ${advice}`);
+    }
     const bytes = await unlessMissing(readFile(this.pathOf(MANIFEST))).catch(this.#unreadable);
-    if (bytes === undefined) throw this.#corrupt(`it has no ${MANIFEST}, so host.backup() has not finished it`);
+    if (bytes === undefined)
+      throw this.#corrupt(
+        `it has no ${MANIFEST}, so host.backup() has not finished it, or did not write this directory`,
+      );
     const manifest = readManifest(parseJsonObject(bytes));
     if (manifest === INVALID) throw this.#corrupt(`its ${MANIFEST} is damaged, or is from a later release`);
     const { groups, missing, isStale, incomplete } = manifest;

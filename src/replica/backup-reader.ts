@@ -22,7 +22,7 @@ import { SnapshotFile } from '../storage/segments/snapshot-format.js';
 import { BATCH_BLOCK_BYTES, decodeOnlyHeader } from '../storage/wal/batch-file.js';
 import { isCheckpointMarker } from '../wire/replica/persistent-formats.js';
 import { headerIn } from '../wire/replica/state-chunks.js';
-import { BackupStream, defectiveBackup, PIECE_BYTES, type Pieces } from './backup-stream.js';
+import { BackupStream, defectiveBackup, notOneFile, PIECE_BYTES, type Pieces } from './backup-stream.js';
 
 /** A path, the bytes themselves, or 0 for the standard input. */
 export type BackupInput = string | Uint8Array | 0;
@@ -147,6 +147,7 @@ async function openSource(input: BackupInput, signal: AbortSignal | undefined): 
   try {
     if (input !== 0) {
       const stats = await stat(input);
+      if (stats.isDirectory()) throw notOneFile(nameOf(input), 'a directory');
       if (stats.isFile()) return fileSource(nameOf(input), await open(input, 'r'), stats.size);
     }
     const pieces = await openPipe(input === 0 ? await inheritedFile(0) : await resolveFile(input));

@@ -30,6 +30,17 @@ export function defectiveBackup(what: string, { kind, reason }: SnapshotDefect):
   return new GraftError('BACKUP_CORRUPT', `${what} ${text}`);
 }
 
+/** How the manifest.json of a `host.backup()` begins. */
+const MANIFEST_START = /^\{\s*"version":\s*\d+,\s*"groups":/;
+
+/** The error for a path that names something other than one snapshot. It says nothing about the backup's integrity. */
+export function notOneFile(what: string, found: string): GraftError {
+  const advice =
+    'give one snapshot file. For the directory of a host.backup(), run graft snapshot verify DIR, ' +
+    'or call host.restoreAll(DIR) in your program (docs/operations/recovery.md#restoring-groups)';
+  return new GraftError('LOG_READ_FAILED', `${what} is ${found}: ${advice}`);
+}
+
 /** One pass over a backup, which is decompressed if it begins like gzip. It stops after the length in its header. */
 export class BackupStream implements SnapshotSource {
   readonly size: number;
@@ -111,6 +122,7 @@ function notSnapshot(what: string, head: Buffer): GraftError {
     const advice = 'That release wrote the backup to a file named "-" in its working directory: give it as ./-';
     return new GraftError('BACKUP_CORRUPT', `${what} has only the message of graft 0.3. ${advice}`);
   }
+  if (MANIFEST_START.test(head.toString('latin1'))) return notOneFile(what, 'the manifest of a host.backup()');
   const bytes = head.length < BATCH_BLOCK_BYTES ? `${head.length} bytes` : 'bytes';
   return defectiveBackup(what, { kind: 'corrupt', reason: `its ${bytes} do not begin with the header of a snapshot` });
 }

@@ -1,6 +1,8 @@
+import { stat } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
 import { describe } from '../../base/names.js';
 import { printable } from '../../base/printable.js';
-import { BackupDirectory, type HostBackup } from '../../host/backup-directory.js';
+import { BackupDirectory, type HostBackup, MANIFEST } from '../../host/backup-directory.js';
 import { FILES_AT_ONCE } from '../../host/group-backups.js';
 import type { BackupProgress } from '../../host/index.js';
 import { forEachAtOnce } from '../../runtime/concurrency.js';
@@ -8,6 +10,12 @@ import type { CommandCall } from '../command.js';
 import { EXIT } from '../exit.js';
 
 const MAX_LINES = 20;
+
+/** Returns the directory that `file` names, by itself or by its manifest. Undefined for anything else. */
+export async function backupDirectoryOf(file: string): Promise<string | undefined> {
+  if (file !== '-' && (await stat(file).catch(() => undefined))?.isDirectory()) return file;
+  return basename(file) === MANIFEST ? dirname(file) : undefined;
+}
 
 /** Runs `graft snapshot verify` on the directory of a `host.backup()`. @returns the exit code. */
 export async function verifyBackupDirectory(

@@ -16,7 +16,7 @@ import { isRoot } from '../../storage/files/ownership.js';
 import { FileTarget } from '../backup/file-target.js';
 import { openStreamTarget } from '../backup/stream-target.js';
 import { type BackupTarget, checkNotLock } from '../backup/target.js';
-import { verifyBackupDirectory } from '../backup/verify-directory.js';
+import { backupDirectoryOf, verifyBackupDirectory } from '../backup/verify-directory.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
@@ -161,7 +161,7 @@ export const verifySnapshotCommand: Command = {
   details: [
     "FILE is a backup, or a snapshot file from a replica's directory. Nothing is changed.",
     INPUT_HELP,
-    'It may also be the directory of a host.backup(). The exit code is 4 if that lacks groups or entries.',
+    'It may also be the directory or manifest of a host.backup(). The exit code is 4 if that lacks groups or entries.',
     'The exit code is 7 if a file is corrupt or cannot be read.',
   ],
   examples: ['graft snapshot verify flags.snapshot', 'graft snapshot verify /backups/monday'],
@@ -171,8 +171,9 @@ export const verifySnapshotCommand: Command = {
   async run(call) {
     const { flags, terminal, signal } = call;
     const file = readFileArgument(flags);
-    if (file !== '-' && (await stat(file).catch(() => undefined))?.isDirectory()) {
-      return await verifyBackupDirectory(call, file, progressNotes(terminal)).catch(
+    const directory = await backupDirectoryOf(file);
+    if (directory !== undefined) {
+      return await verifyBackupDirectory(call, directory, progressNotes(terminal)).catch(
         failInterrupted(call, 'not all groups were verified'),
       );
     }
