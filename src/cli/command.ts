@@ -33,7 +33,7 @@ export interface Command {
   readonly explainStray?: (stray: StrayArguments) => string | undefined;
   /** True if it handles signals itself. */
   readonly ownsSignals?: boolean;
-  /** Whether it streams results, and so should exit when their reader goes away. */
+  /** Whether it streams results, and so should exit when their reader goes away or they cannot be written. */
   readonly endsWithReader?: boolean;
   /** @returns the exit code. */
   readonly run: (call: CommandCall, program: readonly string[]) => Promise<number>;
@@ -60,6 +60,7 @@ export function commandHelp(name: string, command: Command): string {
     command.details.join('\n'),
     ...groups.map(({ title, flags }) => `${title}:\n${flagsHelp(flags)}`),
     `Exit codes:\n${[...new Set(exits)].sort().join('\n')}`,
+    `It exits with ${EXIT.log} instead of ${EXIT.done} if its output cannot be written, as on a full disk.`,
     `Examples:\n${command.examples.map((example) => `  ${example}`).join('\n')}`,
   ].join('\n\n');
 }

@@ -1,3 +1,4 @@
+import { causeText, GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import { VERSION } from '../version.js';
 import { allFlags, type Command, commandHelp } from './command.js';
@@ -92,9 +93,22 @@ export async function runProgram(options: ProgramOptions): Promise<number> {
   const exiting = new AbortController();
   const exitCode = await dispatch(options, exiting);
   await options.out.flushed(exiting.signal);
+  const outputCode = checkOutput(options);
   // Do not wait for a reader of the standard error.
   await options.error.flushed(AbortSignal.abort());
-  return exitCode;
+  // The command's own failure says more, for example that a change may still take effect.
+  return exitCode === EXIT.done ? outputCode : exitCode;
+}
+
+/** Reports a result that could not be written. @returns the exit code. */
+function checkOutput({ args, out, error }: ProgramOptions): number {
+  if (out.failure === undefined) return EXIT.done;
+  const advice = 'free some space, or redirect it elsewhere. Any change that the command has made stays in effect';
+  const failure = new GraftError('LOG_WRITE_FAILED', `the output is incomplete (${causeText(out.failure)}): ${advice}`);
+  const { code, message } = failureText(failure);
+  const [own] = split(args, true);
+  error.write(own.includes('--json') ? `${JSON.stringify({ error: code, message })}\n` : `graft: ${message}\n`);
+  return exitCodeOf(failure);
 }
 
 async function dispatch(options: ProgramOptions, exiting: AbortController): Promise<number> {
@@ -128,8 +142,7 @@ async function execute(
   let flags: FlagValues | undefined;
   const explain = (message: string): string => withFlagHint(message, flags);
   let isJson = args.includes('--json');
-  if (command.endsWithReader === true)
-    out.readerGone.addEventListener('abort', () => exiting.abort(new ExitRequested()));
+  if (command.endsWithReader === true) out.lost.addEventListener('abort', () => exiting.abort(new ExitRequested()));
   const stopListening = command.ownsSignals === true ? () => undefined : options.onExitRequest(() => end(exiting));
   try {
     // Before parsing, so that `graft run --pool --help` works although `--pool` has no value.

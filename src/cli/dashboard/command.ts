@@ -28,7 +28,7 @@ const STALE_AFTER_MS = 2_000;
 
 const PAGE_FLAGS = {
   listen: { value: 'HOST:PORT', help: 'address to serve on; port 0 picks a free port', default: DEFAULT_LISTEN },
-  'allow-host': { value: 'NAMES', help: 'host names to accept, besides localhost and IP addresses' },
+  'allow-host': { value: 'NAMES', isList: true, help: 'host names to accept, besides localhost and IP addresses' },
   interval: INTERVAL_FLAG,
 } as const satisfies Flags;
 

@@ -17,6 +17,7 @@ const CLUSTER_FLAGS = {
   cluster: { short: 'c', value: 'NAME', env: 'GRAFT_CLUSTER', help: 'name of the cluster' },
   voters: {
     value: 'IDS',
+    isList: true,
     env: 'GRAFT_VOTERS',
     help: 'comma-separated ids of all voters',
     default: 'as the nodes report',
@@ -26,6 +27,7 @@ const CLUSTER_FLAGS = {
 const ENDPOINTS_FLAG = {
   endpoints: {
     value: 'URLS',
+    isList: true,
     env: 'GRAFT_ENDPOINTS',
     help: 'instead of --peers: URLs of some replicas, which name the others',
   },
@@ -65,7 +67,12 @@ async function createInquirer({ flags, env }: CommandCall): Promise<Inquirer> {
 }
 
 export const HTTP_FLAGS = {
-  peers: { value: 'ID=URL,...', env: 'GRAFT_PEERS', help: 'URLs of all nodes: http://, https://, grpc:// or grpcs://' },
+  peers: {
+    value: 'ID=URL,...',
+    isList: true,
+    env: 'GRAFT_PEERS',
+    help: 'URLs of all nodes: http://, https://, grpc:// or grpcs://',
+  },
   prefix: { value: 'PATH', help: 'path prefix of the routes over HTTP', default: '/cluster' },
   'secret-file': { value: 'FILE', help: 'file with the secret that all nodes share' },
 } as const satisfies Flags;

@@ -23,6 +23,10 @@ export interface Flag {
   readonly default?: string;
   /** Whether an empty value, as from an unset variable, is an error. For a flag whose absence removes a protection. */
   readonly rejectsEmpty?: boolean;
+  /** Whether the value is a comma-separated list. */
+  readonly isList?: boolean;
+  /** Whether repeating it with another value is an error. For a flag whose last value alone could delete data. */
+  readonly rejectsRepeat?: boolean;
 }
 
 export type Flags = Readonly<Record<string, Flag>>;
@@ -165,8 +169,7 @@ export function parseFlags(flags: Flags, args: readonly string[], env: NodeJS.Pr
     const given = [typed[name] ?? []].flat();
     const value = given.at(-1) ?? (flag.env === undefined ? undefined : env[flag.env]);
     if (value !== undefined) values.set(name, { value, isTyped: given.length > 0 });
-    if (new Set(given).size > 1)
-      warn(new GraftError('INVALID_OPTION', `--${name} is given more than once: the last value is used`));
+    if (new Set(given).size > 1) reportRepeat(name, flag);
     if (given.at(-1) === '' && flag.rejectsEmpty) throw new UsageError(`--${name} is empty: give ${flag.value}`);
     // An unset variable, as in `--token-file "$TOKENS"`, would otherwise turn authentication off silently.
     if (given.at(-1) === '')
@@ -179,6 +182,18 @@ export function parseFlags(flags: Flags, args: readonly string[], env: NodeJS.Pr
     if (value !== undefined) values.set(name, { value, isTyped: parsed.typed(name) !== undefined });
   }
   return parsed;
+}
+
+/**
+ * Repeated lists are not merged, because scripts override an earlier flag with a later one. Merging would change a
+ * node's quorum (`--voters`), reach another cluster (`--server`) or admit more peers (`--tls-members`).
+ * The values are not shown, since they may be secrets.
+ */
+function reportRepeat(name: string, { isList, rejectsRepeat }: Flag): void {
+  const problem = `--${name} is given more than once`;
+  const advice = isList ? 'give it once, with commas between the values' : 'give it once';
+  if (rejectsRepeat) throw new UsageError(`${problem}: ${advice}`);
+  warn(new GraftError('INVALID_OPTION', `${problem}: the last value is used; ${advice}`));
 }
 
 interface Argument {

@@ -21,6 +21,7 @@ export const NATS_FLAGS = {
   server: {
     short: 's',
     value: 'URL',
+    isList: true,
     env: 'NATS_URL',
     help: 'comma-separated server URLs',
     default: '127.0.0.1:4222',

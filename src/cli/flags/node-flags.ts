@@ -13,7 +13,12 @@ import { chooseProtocol, parseListenFlag } from './peer-protocol.js';
 
 export const NODE_FLAGS = {
   cluster: { short: 'c', value: 'NAME', env: 'GRAFT_CLUSTER', help: 'name of the cluster' },
-  voters: { value: 'IDS', env: 'GRAFT_VOTERS', help: 'comma-separated ids of all voters, the same on every node' },
+  voters: {
+    value: 'IDS',
+    isList: true,
+    env: 'GRAFT_VOTERS',
+    help: 'comma-separated ids of all voters, the same on every node',
+  },
   size: { value: 'N', help: 'number of voters, instead of --voters' },
   id: { value: 'ID', help: 'id of this node, one of the voters' },
   log: { value: 'FILE', help: 'file for its term and vote; must survive restarts' },

@@ -13,6 +13,7 @@ import { suggestDoubleDash } from './stray-arguments.js';
 const CONNECTION_FLAGS = {
   endpoints: {
     value: 'URLS',
+    isList: true,
     env: 'GRAFT_KV_ENDPOINTS',
     help: "the nodes' --serve addresses, comma-separated: URLs, or HOST:PORT",
   },
@@ -142,7 +143,7 @@ export const kvListCommand: Command = clientCommand({
   async run(client, { flags, terminal, signal }) {
     for await (const { entries } of client.pages({ prefix: flags.words[0], signal })) {
       for (const entry of entries) terminal.result(entry, [`${entry.key}=${entry.value}`]);
-      await terminal.resultsDelivered(signal);
+      await terminal.resultsRead(signal);
     }
     return EXIT.done;
   },
@@ -164,7 +165,7 @@ export const kvWatchCommand: Command = clientCommand({
         value === undefined ? `${version} ${expired ? 'expired' : 'del'} ${key}` : `${version} put ${key}=${value}`,
       );
       terminal.result(batch, lines);
-      await terminal.resultsDelivered(signal);
+      await terminal.resultsRead(signal);
     }
     return EXIT.done;
   },
@@ -173,7 +174,6 @@ export const kvWatchCommand: Command = clientCommand({
 function clientCommand({ words, flags, exits = [], isEndless = false, run, ...help }: ClientCommand): Command {
   return {
     ...help,
-    details: [...help.details, `It exits with ${EXIT.log} if its output cannot be written, as on a full disk.`],
     usage: `${words.join(' ')} --endpoints URLS [options]`,
     flags: [{ title: 'Options', flags: { ...flags, ...CONNECTION_FLAGS } }],
     exits: ['noLeader', 'refused', 'unreachable', ...(isEndless ? [] : ['unanswered' as const]), ...exits],
@@ -185,7 +185,7 @@ function clientCommand({ words, flags, exits = [], isEndless = false, run, ...he
       if (length > words.length)
         throw new UsageError(`there are ${length} arguments: give ${words.join(' ')}, and quote blanks`);
       if (words[length] === 'KEY') throw new UsageError('KEY is missing');
-      // `call.signal` also aborts when the reader has gone, which is no failure.
+      // `call.signal` also aborts when the output is lost, which is no interruption.
       let isInterrupted = false;
       const stopListening = call.onExitRequest(() => {
         isInterrupted = !isEndless;
@@ -193,7 +193,7 @@ function clientCommand({ words, flags, exits = [], isEndless = false, run, ...he
       try {
         await using client = await openKvClient(call);
         const code = await run(client, call);
-        await call.terminal.resultsDelivered(call.signal);
+        await call.terminal.resultsRead(call.signal);
         call.signal.throwIfAborted();
         return code;
       } catch (cause) {

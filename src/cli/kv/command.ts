@@ -23,7 +23,11 @@ const REPLICA_FLAGS = {
   cluster: NODE_FLAGS.cluster,
   voters: { ...NODE_FLAGS.voters, help: 'comma-separated ids of the voters that found the cluster' },
   id: { value: 'ID', help: 'id of this node' },
-  join: { value: 'URLS', help: 'join a running cluster through any of these members; over NATS, give nats' },
+  join: {
+    value: 'URLS',
+    isList: true,
+    help: 'join a running cluster through any of these members; over NATS, give nats',
+  },
   ...INITIAL_STATE_FLAG,
   learner: { help: 'join as a learner, which serves clients and does not vote' },
   rejoin: { help: 'come back at a start, even after graft members remove' },
@@ -45,7 +49,11 @@ const ADDRESS_FLAGS = {
     value: 'URL',
     help: 'URL at which the others reach this node; selects HTTP or gRPC; --peers is then optional',
   },
-  'tls-members': { value: 'PATTERNS', help: "ids whose certificates may join, besides those in --peers: 'kv-*'" },
+  'tls-members': {
+    value: 'PATTERNS',
+    isList: true,
+    help: "ids whose certificates may join, besides those in --peers: 'kv-*'",
+  },
   listen: { value: 'HOST:PORT', help: 'listen address, if different from its own URL' },
 } as const satisfies Flags;
 

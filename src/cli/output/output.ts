@@ -18,15 +18,13 @@ type OutputStream = Writable & { readonly isTTY?: boolean; readonly columns?: nu
  */
 export class Output {
   readonly #stream: OutputStream;
-  readonly #gone = new AbortController();
+  readonly #lost = new AbortController();
   #failure: unknown;
 
   constructor(stream: OutputStream) {
     this.#stream = stream;
     // Without a listener, the error would end the process.
-    stream.on('error', ({ code = '' }: NodeJS.ErrnoException) => {
-      if (READER_GONE.has(code)) this.#gone.abort();
-    });
+    stream.on('error', (error) => this.#streamFailed(error));
   }
 
   get isTerminal(): boolean {
@@ -37,9 +35,9 @@ export class Output {
     return this.#stream.columns;
   }
 
-  /** Aborts when the reader has closed its end. */
-  get readerGone(): AbortSignal {
-    return this.#gone.signal;
+  /** Aborts when the reader has closed its end, or a write has failed. */
+  get lost(): AbortSignal {
+    return this.#lost.signal;
   }
 
   /** The number of bytes that were written and not read yet. */
@@ -47,7 +45,7 @@ export class Output {
     return this.#stream.writableLength;
   }
 
-  /** The first error of a write to a file, which is incomplete from then on. */
+  /** The first error of a write. A reader that leaves early, as `head` does, is not a failure. */
   get failure(): unknown {
     return this.#failure;
   }
@@ -56,6 +54,8 @@ export class Output {
     const { fd } = this.#stream;
     if (fd === undefined || this.#stream instanceof Socket) {
       this.#stream.write(text);
+      // The event comes in a later tick, when the exit code may have been chosen.
+      if (this.#stream.errored) this.#streamFailed(this.#stream.errored);
       return;
     }
     // Node's stream for a file is synchronous too, but takes the short write that fills a disk for a success.
@@ -63,7 +63,13 @@ export class Output {
       writeFileSync(fd, text);
     } catch (error) {
       this.#failure ??= error;
+      this.#lost.abort();
     }
+  }
+
+  #streamFailed(error: NodeJS.ErrnoException): void {
+    if (!this.lost.aborted && !READER_GONE.has(error.code ?? '')) this.#failure = error;
+    this.#lost.abort();
   }
 
   /**

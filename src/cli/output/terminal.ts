@@ -1,5 +1,4 @@
 import { stripVTControlCharacters } from 'node:util';
-import { causeText, GraftError } from '../../base/errors.js';
 import { printable } from '../../base/printable.js';
 import type { Output } from './output.js';
 
@@ -83,18 +82,6 @@ export class Terminal {
    */
   async resultsRead(asked: AbortSignal): Promise<void> {
     await this.#out.flushed(asked);
-  }
-
-  /**
-   * Like {@link resultsRead}, for results that are data.
-   * @throws GraftError `LOG_WRITE_FAILED` if a part of them could not be written.
-   */
-  async resultsDelivered(asked: AbortSignal): Promise<void> {
-    await this.resultsRead(asked);
-    const cause = this.#out.failure;
-    if (cause === undefined) return;
-    const text = `the request succeeded, but its output is incomplete (${causeText(cause)})`;
-    throw new GraftError('LOG_WRITE_FAILED', `${text}: free some space, or redirect it elsewhere`, { cause });
   }
 
   /** Replaces everything on the screen. Does nothing where that is impossible. */

@@ -21,6 +21,7 @@ const VOTER_FLAGS = {
   id: { value: 'ID', help: 'id of this voter, one of the voters' },
   voters: {
     value: 'IDS',
+    isList: true,
     env: 'GRAFT_VOTERS',
     help: 'comma-separated ids of all voters, the same on each; read at the first start only',
   },

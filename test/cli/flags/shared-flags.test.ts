@@ -1,7 +1,9 @@
 // Every command treats a flag that it shares with others in the same way.
 import { expect, test } from 'vitest';
+import { allFlags } from '../../../src/cli/command.js';
 import { HTTP_FLAGS, readHttpFlags } from '../../../src/cli/flags/cluster-flags.js';
 import { parseFlags } from '../../../src/cli/flags/flags.js';
+import { COMMANDS, KV_COMMANDS, POOL_COMMANDS, SNAPSHOT_COMMANDS } from '../../../src/cli/program.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { graftHere } from '../graft-here.js';
 
@@ -60,4 +62,25 @@ test('a timeout of zero, which the pool commands of release 03c27d7 accepted, is
   expect(await warnings()).toMatchObject([
     { message: expect.stringContaining('--timeout is "0s": give at least 1ms') },
   ]);
+});
+
+test('a repeated --hosts is refused, since its last value alone would delete the other copies', async () => {
+  const line = 'groups move g -c shop --hosts a --hosts b --hosts c --server=:::x';
+  expect(await graftHere(line.split(' '))).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('--hosts is given more than once: give it once, with commas between the values'),
+  });
+});
+
+test('every other repeated list keeps its last value, as in release 0.4, and the warning says what to write', async () => {
+  const lists = ['voters', 'peers', 'endpoints', 'server', 'join', 'tls-members', 'allow-host'];
+  const commands = [...COMMANDS, ...POOL_COMMANDS, ...KV_COMMANDS, ...SNAPSHOT_COMMANDS];
+  const warnings = recordWarnings();
+  for (const [command, load] of commands) {
+    const flags = allFlags(await load());
+    for (const name of lists.filter((each) => each in flags)) {
+      expect(parseFlags(flags, [`--${name}=a`, `--${name}=b,c`], {}).list(name)).toEqual(['b', 'c']);
+      expect((await warnings()).at(-1)?.message, command).toMatch(new RegExp(`^--${name} .* with commas`));
+    }
+  }
 });
