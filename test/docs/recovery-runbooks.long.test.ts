@@ -18,8 +18,8 @@ const VOTERS = ['a', 'b', 'c'];
 const LEARNER = 'd';
 const IDS = [...VOTERS, LEARNER];
 
-const page = await readPage('docs/operations/recovery.md');
-const blocks = codeBlocks(page.path, page.text.replace(/^ +/gm, ''));
+const pages = await Promise.all([readPage('docs/operations/backups.md'), readPage('docs/operations/recovery.md')]);
+const blocks = pages.flatMap(({ path, text }) => codeBlocks(path, text.replace(/^ +/gm, '')));
 
 let nats: NatsServer;
 beforeAll(async () => {

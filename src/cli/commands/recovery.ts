@@ -40,7 +40,7 @@ export const snapshotCommand: Command = {
     '  graft snapshot restore FILE   makes a new cluster from it, in an empty directory',
     '',
     'For all groups of a cluster of hosts, call host.backup() and host.restoreAll() in your program.',
-    'Each has its own --help. See docs/operations/recovery.md.',
+    'Each has its own --help. See docs/operations/backups.md and docs/operations/recovery.md.',
   ],
   examples: ['graft snapshot save flags.snapshot -c flags', 'graft snapshot restore flags.snapshot --dir ./a --id a'],
   flags: [],

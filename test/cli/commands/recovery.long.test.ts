@@ -24,7 +24,8 @@ test('a backup is saved, two of three disks are lost and recovered, and the back
       running.set(id, await GraftProcess.start(args, options));
     }
   };
-  const { text: page } = await readPage('docs/operations/recovery.md');
+  const pages = await Promise.all([readPage('docs/operations/backups.md'), readPage('docs/operations/recovery.md')]);
+  const page = pages.map(({ text }) => text).join('\n');
   const asShown = async (mark: string) => {
     const [, block = ''] = new RegExp(`<!-- runs: ${mark} -->\\s*\`\`\`sh([^\`]*)`).exec(page) ?? [];
     for (const line of block.trim().split('\n')) {
