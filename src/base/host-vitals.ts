@@ -29,9 +29,9 @@ export interface HostVitals {
   /** What the host can take besides the copies that the catalogue had given it at `catalogueIndex`. */
   readonly room: Footprint;
   readonly catalogueIndex: number;
-  /** Its largest copies, and an upper bound for each of the others. */
+  /** Its largest copies, and an upper bound for each of the others, which is unknown until the host is ready. */
   readonly largest: readonly SizedGroup[];
-  readonly others: Footprint;
+  readonly others?: Footprint | undefined;
   /** Its copies that make no progress toward voting, in ascending order. A full list also stands for all higher numbers. */
   readonly stuck: readonly { readonly group: GroupNumber }[];
 }

@@ -181,7 +181,7 @@ export interface GroupsStatus {
   readonly maxListed?: number | undefined;
   /** The listed groups that are not at their target. This and the next two are absent until all hosts run release 0.4. */
   readonly moving?: number | undefined;
-  /** The listed groups that have fewer voters than they should, not counting those on hosts that are down. */
+  /** The listed groups that have fewer voters than they should, not counting failed copies and hosts that are down. */
   readonly underReplicated?: number | undefined;
   /** All hosts, including silent ones, with the number of groups that each is a member of. Zones are known once `copies` is used. */
   readonly hosts?:

@@ -95,6 +95,10 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     return (this.phase ?? 'deleting') === 'deleting';
   }
 
+  get hasDiverged(): boolean {
+    return retryAfter(this.failure) === 'never';
+  }
+
   /** The user's object, while the replica serves. */
   get handle(): Group | undefined {
     return this.replica?.isOpen === true ? this.#handle : undefined;

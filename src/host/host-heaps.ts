@@ -41,7 +41,8 @@ export class HostHeaps implements Heaps {
   #baseUsage = 0;
   #reading: HeapReading | undefined;
   /** The last reading, or the one at the start, with the estimate for the groups at that time. */
-  #reference: (HeapReading & { readonly groupBytes: number }) | undefined;
+  #reference: (HeapReading & { readonly all: number; readonly machines: number }) | undefined;
+  #lowestUsage = 1;
   #gauge: HeapGauge | undefined;
 
   constructor(clock: Clock, groups: Pick<CacheSweeper, 'heapBytes' | 'refineEstimate'>) {
@@ -71,8 +72,9 @@ export class HostHeaps implements Heaps {
     };
     const isHigh = (reading: HeapReading): boolean => this.#levelOf(reading) > HEAP_SHORTAGE.none;
     this.#gauge = new HeapGauge({ clock: this.#clock, isHigh, onUsage });
-    this.#reference = { ...this.#gauge.read(), groupBytes: 0 };
-    this.#baseUsage = this.#reference.usage;
+    const reading = this.#gauge.read();
+    this.#baseUsage = reading.usage;
+    this.#setReference(reading);
   }
 
   close(): void {
@@ -82,7 +84,7 @@ export class HostHeaps implements Heaps {
   /** Records the live part of this host's own heap. */
   measured(host: NodeId, reading: HeapReading): void {
     this.#reading = reading;
-    this.#reference = { ...reading, groupBytes: this.#groups.heapBytes.all };
+    this.#setReference(reading);
     this.#updateBase();
     const level = this.#levelOf(reading);
     this.#own = level === HEAP_SHORTAGE.none ? undefined : { host, level };
@@ -118,23 +120,37 @@ export class HostHeaps implements Heaps {
   }
 
   /**
-   * Returns how much further copies may take without causing a shortage, and a factor that corrects the groups' estimates if
-   * they exceed the whole heap. Collections can be minutes apart, so the growth since the last one is estimated too.
+   * Returns how much further copies may take without causing a shortage, and the factor by which the heap's growth corrects
+   * the estimates of machines. Collections can be minutes apart, so the growth since the last one is estimated too.
    */
-  capacity(): { readonly roomBytes: number; readonly estimateScale: number } {
-    if (this.#reference === undefined) return { roomBytes: UNLIMITED_BYTES, estimateScale: 1 };
-    const { usage, limitBytes, groupBytes } = this.#reference;
+  capacity(): { readonly roomBytes: number; readonly machineScale: number } {
+    const before = this.#reference;
+    if (before === undefined) return { roomBytes: UNLIMITED_BYTES, machineScale: 1 };
+    const { limitBytes } = before;
     const groups = this.#groups.heapBytes;
-    const estimateScale = Math.min(1, (usage * limitBytes) / Math.max(1, groupBytes));
-    const grownBytes = estimateScale * (groups.all - groupBytes);
+    const scaleAt = (usage: number, { all, machines }: Pick<typeof before, 'all' | 'machines'>): number => {
+      const scale =
+        machines > 0 ? ((usage - this.#lowestUsage) * limitBytes - (all - machines)) / machines : MAX_UNDERESTIMATE;
+      return Math.min(MAX_UNDERESTIMATE, Math.max(1 / MAX_UNDERESTIMATE, scale));
+    };
+    const grownBytes =
+      groups.all - before.all + (scaleAt(before.usage, before) - 1) * (groups.machines - before.machines);
+    // The live part is at most what is in use now, garbage included.
+    const usage = Math.min(before.usage + grownBytes / limitBytes, this.#gauge?.read().usage ?? 1);
+    const machineScale = scaleAt(usage, groups);
     let roomBytes = 0;
     for (let step = Math.floor(limitBytes / 2); step >= 1_024; step = Math.floor(step / 2)) {
       const bytes = roomBytes + step;
-      const reading = { usage: usage + HEADROOM + (grownBytes + bytes) / limitBytes, limitBytes };
+      const reading = { usage: usage + HEADROOM + bytes / limitBytes, limitBytes };
       const after = { ...groups, all: groups.all + bytes, defaultMaps: groups.defaultMaps + bytes };
       if (this.#levelOf(reading, after) === HEAP_SHORTAGE.none) roomBytes = bytes;
     }
-    return { roomBytes, estimateScale };
+    return { roomBytes, machineScale };
+  }
+
+  #setReference(reading: HeapReading): void {
+    this.#reference = { ...reading, ...this.#groups.heapBytes };
+    this.#lowestUsage = Math.min(this.#lowestUsage, reading.usage);
   }
 
   /** Records the shortage in a beat of another host. */

@@ -8,8 +8,10 @@ import {
 import type { Incarnation } from '../base/messages.js';
 import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import type { Beat } from '../core/covers/messages.js';
-import { DISK_TIMEOUT_MS, faultOf, type Symptoms } from '../core/host/condition.js';
-import { NO_FOOTPRINT, sizeOf, subtract, summarizeSizes } from '../core/host/room.js';
+import { DISK_TIMEOUT_MS, faultOf, isBrokenGroup, type Symptoms } from '../core/host/condition.js';
+import { reportedVoters } from '../core/host/placement-stalls.js';
+import type { Readiness } from '../core/host/readiness.js';
+import { NO_FOOTPRINT, roomAfter, sizeOf, subtract, summarizeSizes } from '../core/host/room.js';
 import { SHORTAGE } from '../core/replication/disk-budget.js';
 import type { SpaceDemand } from '../replica/persistent/database-space.js';
 import { warn } from '../runtime/warnings.js';
@@ -21,14 +23,27 @@ import type { HostParts } from './host-parts.js';
 interface MonitoredHost extends HostParts<unknown> {
   readonly log: SharedLog;
   readonly limits: HostLimits;
+  readonly readiness: Readiness;
   /** The fault of this host or of a peer has changed. */
   allChanged(): void;
+}
+
+interface WriteWatch {
+  /** The number of completed writes. */
+  writes: number;
+  /** When the log was first seen waiting for the next one, and when it was last seen waiting. */
+  sinceMs: number | undefined;
+  waitedAtMs: number;
+  /** How long the last completed write took. */
+  previousMs: number;
 }
 
 /** A measurement passes over all copies, so a host with thousands of them measures less often. */
 const MEASURE = { minIntervalMs: 1_000, intervalMsPerCopy: 1 } as const;
 /** A copy that neither votes nor has found a leader for this long after its start is stuck. */
 const STUCK_AFTER_MS = 10_000;
+/** A `start` that has opened no replica for this long counts as failed. */
+const START_TIMEOUT_MS = 60_000;
 /** Moves leave this share of a disk for the groups to grow into. */
 const DISK_HEADROOM = 0.05;
 
@@ -46,9 +61,9 @@ export class HostMonitor {
   readonly #informed = new Set<NodeId>();
   #own: HostVitals | undefined;
   #measureAtMs = Number.NEGATIVE_INFINITY;
-  /** When the log was first and last seen waiting, with this many completed writes. */
-  #blocked: { readonly writes: number; readonly sinceMs: number; lastMs: number } | undefined;
+  readonly #log: WriteWatch = { writes: 0, sinceMs: undefined, waitedAtMs: 0, previousMs: 0 };
   #hasFoundGroups: boolean | undefined;
+  #hasBeenReady = false;
   #hasWarnedOfZone = false;
 
   constructor(host: MonitoredHost) {
@@ -71,7 +86,7 @@ export class HostMonitor {
     if (known?.incarnation === incarnation && (vitals === undefined || number < known.number)) return;
     if (vitals === undefined) this.#ofPeers.delete(from);
     else this.#ofPeers.set(from, { vitals, incarnation, number });
-    if (vitals?.fault !== known?.vitals.fault) this.#host.allChanged();
+    this.#announce(known?.vitals, vitals);
   }
 
   forget(id: NodeId): void {
@@ -84,14 +99,19 @@ export class HostMonitor {
     const { clock, groups } = this.#host;
     const nowMs = clock.nowMs();
     const fault = faultOf(this.#symptoms(nowMs));
-    const hasChanged = fault !== this.#own?.fault;
-    if (!hasChanged && nowMs < this.#measureAtMs) return false;
+    const before = this.#own;
+    if (fault === before?.fault && nowMs < this.#measureAtMs) return false;
     this.#measureAtMs = nowMs + Math.max(MEASURE.minIntervalMs, MEASURE.intervalMsPerCopy * groups.copies.size);
     this.#own = { fault, stuck: this.#stuckCopies(nowMs), ...this.#capacity() };
     this.#informed.clear();
     this.#checkZone();
-    if (hasChanged) this.#host.allChanged();
+    this.#announce(before, this.#own);
     return true;
+  }
+
+  #announce(before: HostVitals | undefined, after: HostVitals | undefined): void {
+    if (before?.fault !== after?.fault) this.#host.allChanged();
+    else if (JSON.stringify(before?.stuck) !== JSON.stringify(after?.stuck)) this.#host.reconciler.changed(undefined);
   }
 
   #symptoms(nowMs: number): Symptoms {
@@ -100,22 +120,44 @@ export class HostMonitor {
     return {
       blockedForMs: this.#blockedForMs(nowMs),
       isDiskExhausted: disk.budget?.shortage === SHORTAGE.exhausted,
-      copies: stateOfCopies(groups.copies.values()),
+      copies: this.#stateOfCopies(nowMs),
       failedStarts: groups.failedStarts.size,
       isNewcomer: !groups.hasStartedCopy && (this.#hasFoundGroups ?? catalogue.machine.listings.size > 0),
     };
   }
 
-  /** A failing log is idle between its attempts, so only a completed write or a long pause ends the count. */
+  #stateOfCopies(nowMs: number): Symptoms['copies'] {
+    const { facts, groups } = this.#host;
+    let state: Symptoms['copies'] = 'none';
+    for (const { name, number, handle, failure, hasDiverged, run } of groups.copies.values()) {
+      // A replica also votes while `start` is waiting for it.
+      if (handle !== undefined || (failure === undefined && run?.replica?.isOpen)) return 'running';
+      const hangs = run !== undefined && run.replica === undefined && nowMs - run.startedAtMs >= START_TIMEOUT_MS;
+      if (state === 'failed' || (failure === undefined && !hangs)) continue;
+      const listing = facts.catalogue.listings.get(name);
+      // Without its diverged copies the host would look healthy, take others, and spoil those too.
+      state = hasDiverged || (listing && isBrokenGroup(facts, number, reportedVoters(listing))) ? 'excused' : 'failed';
+    }
+    return state;
+  }
+
+  /**
+   * Returns how long the current write has been tried, or the previous one if that took longer. A failing log is idle between
+   * its attempts, so only a timely write or a long pause clears the result.
+   */
   #blockedForMs(nowMs: number): number {
     const { writes = 0, isWaiting = false } = this.#host.log.progress ?? {};
-    if (this.#blocked?.writes !== writes || (!isWaiting && nowMs - this.#blocked.lastMs > DISK_TIMEOUT_MS))
-      this.#blocked = undefined;
-    if (isWaiting) {
-      this.#blocked ??= { writes, sinceMs: nowMs, lastMs: nowMs };
-      this.#blocked.lastMs = nowMs;
+    const log = this.#log;
+    if (writes !== log.writes || (!isWaiting && nowMs - log.waitedAtMs > DISK_TIMEOUT_MS)) {
+      log.previousMs = writes === log.writes + 1 ? log.waitedAtMs - (log.sinceMs ?? log.waitedAtMs) : 0;
+      log.writes = writes;
+      log.sinceMs = undefined;
     }
-    return this.#blocked === undefined ? 0 : this.#blocked.lastMs - this.#blocked.sinceMs;
+    if (isWaiting) {
+      log.sinceMs ??= nowMs;
+      log.waitedAtMs = nowMs;
+    }
+    return Math.max(log.previousMs, log.waitedAtMs - (log.sinceMs ?? log.waitedAtMs));
   }
 
   #stuckCopies(nowMs: number): HostVitals['stuck'] {
@@ -126,8 +168,8 @@ export class HostMonitor {
   }
 
   #capacity(): Omit<HostVitals, 'fault' | 'stuck'> {
-    const { catalogue, disk, facts, groups, limits } = this.#host;
-    const { roomBytes, estimateScale } = limits.heaps.capacity();
+    const { catalogue, disk, facts, groups, limits, readiness } = this.#host;
+    const { roomBytes, machineScale } = limits.heaps.capacity();
     let room: Footprint = {
       heap: roomBytes,
       log: roomIn(disk.budget),
@@ -135,17 +177,22 @@ export class HostMonitor {
     };
     const sizes: SizedGroup[] = [];
     for (const { name, number, run } of groups.copies.values()) {
-      const { heap, log, database } = run?.replica?.footprint ?? NO_FOOTPRINT;
+      const { heap, log, database } = run?.replica?.footprint(machineScale) ?? NO_FOOTPRINT;
       // A disk also needs space for the next snapshot, or for a backup of the database.
-      const size = { heap: Math.ceil(estimateScale * heap), log: 2 * log, database: 2 * database };
+      const size = { heap, log: 2 * log, database: limits.databases.open.size > 0 ? 2 * database : 0 };
       if (run?.replica?.isFilled) {
         sizes.push({ group: number, size });
         continue;
       }
       const listing = catalogue.machine.listings.get(name);
-      if (listing?.number === number) room = subtract(room, subtract(sizeOf(facts, listing), size));
+      if (listing?.number === number) room = roomAfter(room, subtract(sizeOf(facts, listing), size));
     }
-    return { room, catalogueIndex: catalogue.isCurrent ? catalogue.machine.index : 0, ...summarizeSizes(sizes) };
+    const { largest, others } = summarizeSizes(sizes);
+    // A copy votes before it has applied its log, so the bound waits for one more measurement.
+    const isLoaded = this.#hasBeenReady;
+    this.#hasBeenReady ||= readiness.isReady();
+    const catalogueIndex = catalogue.isCurrent ? catalogue.machine.index : 0;
+    return { room, catalogueIndex, largest, others: isLoaded || this.#hasFoundGroups === false ? others : undefined };
   }
 
   /** Merging such zones would move copies, and the catalogue of an older release would choose differently. */
@@ -163,16 +210,6 @@ export class HostMonitor {
     const message = `${found}. They count as different zones: if these hosts may fail together, spell their zones alike`;
     warn({ code: 'INVALID_OPTION', message });
   }
-}
-
-function stateOfCopies(copies: Iterable<GroupCopy<unknown>>): Symptoms['copies'] {
-  let state: Symptoms['copies'] = 'none';
-  for (const { handle, failure, run } of copies) {
-    // A replica also votes while `start` is waiting for it.
-    if (handle !== undefined || (failure === undefined && run?.replica?.isOpen)) return 'running';
-    if (failure !== undefined) state = 'failed';
-  }
-  return state;
 }
 
 function isStuck({ failure, handle, run }: GroupCopy<unknown>, nowMs: number): boolean {

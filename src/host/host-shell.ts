@@ -80,6 +80,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   readonly groups: LocalGroups<Group>;
   readonly facts: LiveFacts;
   readonly reconciler: Reconciler;
+  readonly readiness: Readiness;
   readonly requests: HostRequests;
   readonly server: CallServer<Group>;
   readonly router: CallRouter<Group>;
@@ -90,7 +91,6 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   readonly backups = new GroupBackups<Group>(this);
   readonly restores = new GroupRestores<Group>(this);
   readonly #monitor: HostMonitor = new HostMonitor(this);
-  readonly #readiness: Readiness;
   readonly #links: HostLinks;
   readonly #strangers: StrangerWatch;
   readonly #elections: RationedQueue<GroupRun>;
@@ -209,7 +209,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     const placement = { zone, limit, repairAfterMs, usesCopies: settings.copies !== undefined };
     const reconciler = new Reconciler(this.facts, { clock, balance, placement, abandonAfterMs: turnMs }, this);
     this.reconciler = reconciler;
-    this.#readiness = new Readiness(this.facts, reconciler.core.names);
+    this.readiness = new Readiness(this.facts);
     this.#elections = new RationedQueue(clock, {
       ...{ pace: links.pace, turnMs },
       begin: (run) => run.beginTurn(),
@@ -274,7 +274,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
 
   /** Without a leader, a probe fails anyway, and `graft status` needs to know who could vote for one. */
   get #isReady(): boolean {
-    return !this.catalogue.control.hasLeader || this.#readiness.isReady();
+    return !this.catalogue.control.hasLeader || this.readiness.isReady();
   }
 
   status(): GroupsStatus {
@@ -313,7 +313,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.#monitor.check();
     this.#links.setPeers(hosts.map(({ id }) => id).filter((id) => id !== this.id));
     this.facts.noteConditions();
-    this.#readiness.update();
+    this.readiness.update();
     // Each recovered group is a cluster of one, and would take writes beside its working original (rule G19).
     for (const { run } of this.groups.copies.values())
       if (run?.replica?.hasJoined) run.replica.setYielding(control.isYielding);
@@ -382,7 +382,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     );
     for (const queue of queues) queue.resume();
     this.#strangers.check();
-    if (this.#monitor.check()) this.#readiness.update();
+    if (this.#monitor.check()) this.readiness.update();
   }
 
   onAnswer(): void {

@@ -1,7 +1,7 @@
 import type { NodeId } from '../base/names.js';
 import type { GroupsStatus, HostProblem } from '../base/states.js';
 import { type Listing, MAX_LISTED_GROUPS } from '../core/host/catalogue-records.js';
-import { conditionOf, isDown } from '../core/host/condition.js';
+import { conditionOf, isDown, isStuck } from '../core/host/condition.js';
 import type { HostFacts } from '../core/host/host-io.js';
 import { type Target, targetOf, targetVoters } from '../core/host/target.js';
 
@@ -20,7 +20,10 @@ export class PlacementCensus {
   get counts(): Counts {
     const facts = this.#facts;
     if (!facts.isUpgraded) return {};
-    const conditions = facts.hosts.map(({ id }) => conditionOf(facts, id));
+    const conditions = facts.hosts.map(({ id }) => [
+      conditionOf(facts, id),
+      facts.vitalsOf(id)?.stuck.map(({ group }) => group),
+    ]);
     const key = `${facts.catalogue.index} ${facts.hostsVersion} ${conditions.join()}`;
     if (this.#last?.key !== key) this.#last = { key, counts: this.#count() };
     return this.#last.counts;
@@ -45,7 +48,7 @@ export class PlacementCensus {
       for (const { id, role } of report.members) {
         const host = hosts.get(id);
         if (host !== undefined) host.copies += 1;
-        if (role === 'voter' && working.has(id)) answering += 1;
+        if (role === 'voter' && working.has(id) && !isStuck(facts, id, listing.number)) answering += 1;
       }
       if (answering < (copies ?? (policy ?? voters ?? allVoters).length)) underReplicated += 1;
     }

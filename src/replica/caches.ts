@@ -52,10 +52,14 @@ export class ReplicaCaches implements Reclaimable {
     return REPLICA_BYTES + HEAP_PER_BYTE.snapshot * (log.snapshot?.bytes ?? 0) + recentBytes;
   }
 
-  get footprint(): Footprint {
+  get isMap(): boolean {
+    return this.#deps.guard.sizedState !== undefined;
+  }
+
+  footprint(machineScale: number): Footprint {
     const { log, persistence } = this.#deps;
     return {
-      heap: this.heapBytes,
+      heap: Math.ceil((this.isMap ? 1 : machineScale) * this.heapBytes),
       log: (log.snapshot?.bytes ?? 0) + log.diskBytes,
       database: persistence?.stateBytes ?? 0,
     };

@@ -22,7 +22,7 @@ interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
   readonly proposals: { beforeHandOver(): void; finish(): Promise<void> };
   readonly queue: { readonly applied: LogIndex };
   readonly compactor: { readonly snapshots: { readonly savedCommandIndex: number } };
-  readonly caches: { readonly footprint: Footprint };
+  readonly caches: { footprint(machineScale: number): Footprint };
   readonly machineVersion: number;
   readonly hasJoined: boolean;
   readonly hasCallers: boolean;
@@ -172,9 +172,9 @@ export class ReplicaControl {
     return this.shell.queue.applied >= this.#filledUpTo;
   }
 
-  /** An estimate of the heap and disk space that it takes. */
-  get footprint(): Footprint {
-    return this.shell.caches.footprint;
+  /** Estimates the heap and disk space that it takes. @param machineScale corrects the heap of a machine that is no map. */
+  footprint(machineScale: number): Footprint {
+    return this.shell.caches.footprint(machineScale);
   }
 
   /** The voters, if it is one of them. */

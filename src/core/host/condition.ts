@@ -1,5 +1,5 @@
-import { HOST_FAULT } from '../../base/host-vitals.js';
-import type { NodeId } from '../../base/names.js';
+import { HOST_FAULT, MAX_STUCK_GROUPS } from '../../base/host-vitals.js';
+import type { GroupNumber, NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import type { HostProblem } from '../../base/states.js';
 import type { HostFacts } from './host-io.js';
@@ -16,8 +16,8 @@ export interface Symptoms {
   readonly blockedForMs: number;
   /** Whether its disk is so full that it has stopped storing the entries of its groups. */
   readonly isDiskExhausted: boolean;
-  /** `failed` if none is running and at least one has failed. */
-  readonly copies: 'running' | 'failed' | 'none';
+  /** `failed` if none is running and at least one has failed, or `excused` if replacing the host would cure none of those. */
+  readonly copies: 'running' | 'failed' | 'excused' | 'none';
   /** How many different groups have failed to start since the last one succeeded. */
   readonly failedStarts: number;
   /** Whether the process has found groups in the cluster, and not started one yet. */
@@ -34,7 +34,7 @@ export function faultOf({ blockedForMs, isDiskExhausted, copies, failedStarts, i
   if (blockedForMs >= DISK_TIMEOUT_MS) return HOST_FAULT.diskFailed;
   if (copies === 'failed') return HOST_FAULT.copiesFailed;
   if (isDiskExhausted) return HOST_FAULT.diskExhausted;
-  const isSuspicious = failedStarts >= (copies === 'running' ? SUSPICIOUS_STARTS : 1);
+  const isSuspicious = copies === 'excused' || failedStarts >= (copies === 'running' ? SUSPICIOUS_STARTS : 1);
   return isNewcomer || isSuspicious ? HOST_FAULT.untried : HOST_FAULT.none;
 }
 
@@ -62,6 +62,17 @@ export function isDown(facts: HostFacts, id: NodeId): boolean {
 /** Whether this host can be part of a quorum. One with an exhausted disk still stores entries if its group depends on it. */
 export function canVote(facts: HostFacts, id: NodeId): boolean {
   return !isDown(facts, id) || conditionOf(facts, id) === 'diskExhausted';
+}
+
+/** Whether that host has last reported that its copy of this group makes no progress toward voting. */
+export function isStuck(facts: HostFacts, id: NodeId, number: GroupNumber): boolean {
+  const stuck = facts.vitalsOf(id)?.stuck ?? [];
+  return (stuck[MAX_STUCK_GROUPS - 1]?.group ?? number) < number || stuck.some(({ group }) => group === number);
+}
+
+/** Whether so many copies are stuck that the fault lies with the group. A silent host is assumed to return as it was. */
+export function isBrokenGroup(facts: HostFacts, number: GroupNumber, voters: readonly NodeId[]): boolean {
+  return voters.length > 0 && voters.filter((id) => !isStuck(facts, id, number)).length < quorumSize(voters.length);
 }
 
 export function hasWorkingQuorum(facts: HostFacts, voters: readonly NodeId[]): boolean {

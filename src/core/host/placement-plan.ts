@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/names.js';
 import type { Listing, PlannedChange } from './catalogue-records.js';
 import { chooseLeader, rankHosts } from './choosing.js';
-import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum } from './condition.js';
+import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum, isBrokenGroup } from './condition.js';
 import type { HostFacts, Stalls } from './host-io.js';
 import type { HostLoads } from './host-loads.js';
 import { LeaderBalance } from './leader-balance.js';
@@ -280,7 +280,8 @@ export class PlacementPlan {
 
   /** Rule G25: a group without a quorum cannot move, and would leave its hosts needlessly when they return. */
   protected hasQuorum(group: Listing): boolean {
-    return hasWorkingQuorum(this.facts, reportedVoters(group));
+    const voters = reportedVoters(group);
+    return hasWorkingQuorum(this.facts, voters) && !isBrokenGroup(this.facts, group.number, voters);
   }
 
   /** Rule G23: one host with a full heap stops the growth of all its groups, which is worse than a missing copy. */

@@ -1,4 +1,10 @@
-import { type Footprint, type HostVitals, MAX_SIZED_GROUPS, type SizedGroup } from '../../base/host-vitals.js';
+import {
+  type Footprint,
+  type HostVitals,
+  MAX_SIZED_GROUPS,
+  type SizedGroup,
+  UNLIMITED_BYTES,
+} from '../../base/host-vitals.js';
 import type { NodeId } from '../../base/names.js';
 import type { Listing } from './catalogue-records.js';
 import type { HostFacts } from './host-io.js';
@@ -6,6 +12,7 @@ import type { HostFacts } from './host-io.js';
 // Decides whether a copy fits a host before it is sent (docs/internals/groups.md, rule G23, planned moves).
 
 export const NO_FOOTPRINT: Footprint = Object.freeze({ heap: 0, log: 0, database: 0 });
+const UNKNOWN_SIZE: Footprint = Object.freeze({ heap: UNLIMITED_BYTES, log: UNLIMITED_BYTES, database: 0 });
 
 /** The room of the hosts at one instant, less the moves that they do not know of yet. */
 export class HostRoom {
@@ -28,7 +35,7 @@ export class HostRoom {
 
   reserve(group: Listing, id: NodeId): void {
     const left = this.#leftOn(id);
-    this.#left.set(id, left && subtract(left, sizeOf(this.#facts, group)));
+    this.#left.set(id, left && roomAfter(left, sizeOf(this.#facts, group)));
   }
 
   #leftOn(id: NodeId): Footprint | undefined {
@@ -49,7 +56,9 @@ export class HostRoom {
 export function sizeOf(facts: HostFacts, { number, report }: Listing): Footprint {
   const all = (report?.members ?? []).flatMap(({ id }) => facts.vitalsOf(id) ?? []);
   const exact = all.flatMap(({ largest }) => largest.find(({ group }) => group === number)?.size ?? []);
-  return (exact.length > 0 ? exact : all.map(({ others }) => others)).reduce(larger, NO_FOOTPRINT);
+  const sizes = exact.length > 0 ? exact : all.flatMap(({ others }) => others ?? []);
+  // Hosts that are loading their copies will soon know. Those of an older release never tell, so their groups go unchecked.
+  return sizes.length === 0 && all.length > 0 ? UNKNOWN_SIZE : sizes.reduce(larger, NO_FOOTPRINT);
 }
 
 /** Reduces the sizes of any number of copies to what fits in a beat. */
@@ -58,6 +67,12 @@ export function summarizeSizes(groups: readonly SizedGroup[]): Pick<HostVitals, 
   const sorted = groups.toSorted((one, other) => total(other) - total(one));
   const others = sorted.slice(MAX_SIZED_GROUPS).reduce((bound, { size }) => larger(bound, size), NO_FOOTPRINT);
   return { largest: sorted.slice(0, MAX_SIZED_GROUPS), others };
+}
+
+/** A host learns on which disk its databases are from the first one, so it takes no second before it has measured that. */
+export function roomAfter(room: Footprint, size: Footprint): Footprint {
+  const left = subtract(room, size);
+  return room.database === UNLIMITED_BYTES && size.database > 0 ? { ...left, database: 0 } : left;
 }
 
 /** Stops at zero. */

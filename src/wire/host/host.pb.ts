@@ -106,8 +106,8 @@ export function checkBeat(what: string, m: RawBeat) {
 }
 
 export interface HostVitals {
-  fault: number; room: Footprint; catalogueIndex: number; largest: readonly SizedGroup[]; others: Footprint;
-  stuck: readonly StuckGroup[];
+  fault: number; room: Footprint; catalogueIndex: number; largest: readonly SizedGroup[];
+  others?: Footprint | undefined; stuck: readonly StuckGroup[];
 }
 export interface RawHostVitals {
   fault: number; room: RawFootprint | undefined; catalogueIndex: WireInteger; largest: RawSizedGroup[];
@@ -141,7 +141,7 @@ export function checkHostVitals(what: string, m: RawHostVitals) {
     fault: m.fault, room: checkFootprint(what, m.room ?? refuse(what, 'Room', undefined, 'a Footprint')),
     catalogueIndex: readInteger(what, 'CatalogueIndex', m.catalogueIndex),
     largest: m.largest.map((each) => checkSizedGroup(what, each)),
-    others: checkFootprint(what, m.others ?? refuse(what, 'Others', undefined, 'a Footprint')),
+    others: m.others ? checkFootprint(what, m.others) : undefined,
     stuck: m.stuck.map((each) => checkStuckGroup(what, each)),
   };
 }

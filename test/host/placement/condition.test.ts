@@ -1,6 +1,8 @@
 // Hosts that answer beats but do not work (docs/internals/groups.md, rules G33 and G34).
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { GraftError } from '../../../src/base/errors.js';
 import { Readiness } from '../../../src/core/host/readiness.js';
+import { HostMonitor } from '../../../src/host/host-monitor.js';
 import { ReplicatedMap } from '../../../src/host/index.js';
 import { verdictOf } from '../../support/verdict.js';
 import { eventually } from '../operations/scenarios.js';
@@ -9,6 +11,7 @@ import { REPAIR_AFTER_MS, ZonedHosts } from './clusters.js';
 afterEach(() => void vi.restoreAllMocks());
 
 const broken = () => Promise.reject(new Error('DATABASE_URL is not set'));
+const rejecting = (code) => () => Promise.reject(new GraftError(code, 'cannot run'));
 const never = () => new Promise(() => undefined);
 const failing = () => Promise.reject(Object.assign(new Error('EIO'), { code: 'EIO' }));
 const brokenFor = (tenant) => (options, name) => (name === tenant ? broken() : ReplicatedMap.start(options));
@@ -69,6 +72,50 @@ describe('repair', () => {
       if (id >= 'c') expect(await targets(hosts)).toEqual(before);
     }
     expect(verdict(hosts)).not.toContain('disk');
+  });
+
+  test('a host on which every start() hangs is replaced', async () => {
+    const hosts = await settled('a b c d', 2);
+    hosts.kill('d');
+    await hosts.start('d', { start: never });
+    await hosts.clock.advance(15_000);
+    expect(hosts.any.status().underReplicated).toBeGreaterThan(0);
+    await hosts.clock.advance(60_000);
+    expect(hosts.layout.map((members) => members.join(''))).toEqual(['abc', 'abc']);
+  });
+
+  test('a spare host takes over although its only copy is of a group that starts nowhere', async () => {
+    const hosts = await settled('a b c', 1, { start: brokenFor('bad') });
+    await hosts.join('d');
+    await expect(hosts.settle(hosts.place('bad', { voters: ['a', 'c', 'd'] }))).rejects.toThrow('DATABASE_URL');
+    hosts.kill('b');
+    await hosts.clock.advance(REPAIR_AFTER_MS + 5_000);
+    expect(hosts.layout).toEqual([['a', 'c', 'd']]);
+  });
+
+  test('diverged copies are left to the operator, since their replacements could diverge again', async () => {
+    const hosts = await settled('a b c d', 4);
+    hosts.kill('d');
+    await hosts.start('d', { start: rejecting('REPLICA_DIVERGED') });
+    await hosts.clock.advance(REPAIR_AFTER_MS + 5_000);
+    expect(hosts.any.status()).toMatchObject({ underReplicated: 3, moving: 0 });
+  });
+
+  test('a disk stays failed while each of its writes takes too long', async () => {
+    const hosts = await settled('a b c', 1);
+    await hosts.handTo('a', 'g0');
+    hosts.beforeWrite.set(
+      'c',
+      (step) => step.startsWith('sync') && new Promise((done) => hosts.clock.setTimer(8_000, done)),
+    );
+    for (let second = 0; second < 20; second++) {
+      void hosts.any
+        .peek('g0')
+        .set('k', second)
+        .catch(() => undefined);
+      await hosts.clock.advance(1_000);
+      if (second > 6) expect(hosts.any.status().hosts[2]).toMatchObject({ id: 'c', problem: 'diskFailed' });
+    }
   });
 
   test('new leaders of the catalogue do not delay it', async () => {
@@ -177,6 +224,48 @@ describe('readiness', () => {
     await Promise.all(hosts.voters.map((id) => hosts.start(id, { start })));
     await hosts.clock.advance(16_000);
     expect(hosts.ids.filter((id) => isReady(hosts, id))).toEqual(hosts.voters);
+  });
+
+  test.each([
+    [
+      'the other hosts send no vitals, like release 0.4',
+      broken,
+      () => vi.spyOn(HostMonitor.prototype, 'vitalsFor').mockReturnValue(undefined),
+    ],
+    ['its code is too old', rejecting('MACHINE_TOO_OLD'), () => undefined],
+  ])('a host that starts no copy halts a rollout if %s', async (_, start, prepare) => {
+    prepare();
+    const hosts = await settled('a b c', 1);
+    hosts.kill('c');
+    await hosts.start('c', { start });
+    await hosts.clock.advance(5_000);
+    expect(isReady(hosts, 'c')).toBe(false);
+  });
+
+  test('the source of a stalled move is not ready without its copy', async () => {
+    const hosts = await settled('a b c', 1);
+    await hosts.start('d', { start: broken });
+    await hosts.clock.advance(3_000);
+    await hosts.settle(hosts.any.move('g0', { voters: ['a', 'b', 'd'] }));
+    hosts.loseDisk('c');
+    await hosts.start('c');
+    await hosts.clock.advance(5_000);
+    expect(isReady(hosts, 'c')).toBe(false);
+    hosts.kill('d');
+    await hosts.start('d');
+    await eventually(hosts, () => isReady(hosts, 'c'));
+  });
+
+  test('stopping one of the two hosts on which a group is broken leaves the other ready', async () => {
+    const hosts = await settled('a b c', 2);
+    for (const id of 'ab') {
+      hosts.kill(id);
+      await hosts.start(id, { start: brokenFor('g0') });
+    }
+    await hosts.clock.advance(5_000);
+    hosts.kill('b');
+    await hosts.clock.advance(5_000);
+    expect(isReady(hosts, 'a')).toBe(true);
   });
 
   test('a host stays ready while groups are created and moved to it', async () => {

@@ -14,7 +14,7 @@ function movesToSmallHost(resource, begin) {
   const planner = new Planner('a b c').create(40).join('d');
   const amount = (bytes) => ({ ...NO_FOOTPRINT, [resource]: bytes });
   const sizes = summarizeSizes(planner.listings.map(({ number }) => ({ group: number, size: amount(10) })));
-  const vitals = { fault: 0, room: amount(35), catalogueIndex: planner.catalogue.index, ...sizes };
+  const vitals = { fault: 0, stuck: [], room: amount(35), catalogueIndex: planner.catalogue.index, ...sizes };
   planner.vitalsOf = () => vitals;
   begin(planner);
   return planner.run(REPAIR_AFTER_MS + 20_000).moves;
@@ -59,7 +59,29 @@ test('a repair takes what fits the heap, and continues when there is more room',
 });
 
 test('a program whose own data fills most of the heap still has room for small groups', () => {
-  const heaps = new HostHeaps({}, { heapBytes: { all: 1e6, defaultMaps: 1e6, largestGrowing: 0 } });
+  const heaps = new HostHeaps({}, { heapBytes: { all: 1e6, machines: 0, defaultMaps: 1e6, largestGrowing: 0 } });
   heaps.measured('a', { usage: 0.75, limitBytes: 1e9 });
   expect(heaps.capacity().roomBytes).toBeGreaterThan(30e6);
+});
+
+test.each([
+  [300e6, 3],
+  [50e6, 0.5],
+])('machines that are estimated at 100 MB and have grown the heap by %d bytes count %d times', (grown, scale) => {
+  const groups = { heapBytes: { all: 0, machines: 0, defaultMaps: 0, largestGrowing: 0 } };
+  const heaps = new HostHeaps({}, groups);
+  heaps.measured('a', { usage: 0.2, limitBytes: 1e9 });
+  groups.heapBytes = { ...groups.heapBytes, all: 100e6, machines: 100e6 };
+  heaps.measured('a', { usage: 0.2 + grown / 1e9, limitBytes: 1e9 });
+  expect(heaps.capacity().machineScale).toBeCloseTo(scale);
+});
+
+test('nothing moves while the hosts are loading their copies, and do not know their sizes', () => {
+  const loading = (planner) => Object.assign(planner.vitalsOf(), { largest: [], others: undefined });
+  expect(movesToSmallHost('log', loading)).toBe(0);
+});
+
+test('a host gets one database, and then has to measure its disk', () => {
+  const unmeasured = (planner) => Object.assign(planner.vitalsOf().room, { database: Number.MAX_SAFE_INTEGER });
+  expect(movesToSmallHost('database', unmeasured)).toBe(1);
 });
