@@ -4,12 +4,12 @@ import { preferenceOrder } from '../base/preference-order.js';
 import type { Listing } from '../core/host/catalogue-records.js';
 import { unknownGroup } from '../core/host/catalogue-state.js';
 import { targetVoters, votersAmong } from '../core/host/target.js';
-import { type Waiting, within } from '../runtime/timeouts.js';
+import { onAbort, type Waiting, within } from '../runtime/timeouts.js';
 import { CallBudget } from './call-budget.js';
 import { CALL_KIND, CallCodec } from './call-codec.js';
-import type { CallParts, CallServer } from './call-server.js';
+import { type CallParts, type CallServer, IS_FOLLOWER } from './call-server.js';
 import type { GroupCalls } from './group-calls.js';
-import { settlingMs } from './host-parts.js';
+import { optionalWaitMs, settlingMs } from './host-parts.js';
 import { type OpenOptions, parsePlacement } from './options.js';
 import type { RequestOutcome } from './request-sessions.js';
 
@@ -34,6 +34,10 @@ interface RefusedGroup {
   readonly isProbed: boolean;
 }
 
+interface Served {
+  readonly response: unknown;
+}
+
 /** The pause after all hosts have refused a call. It doubles. */
 const BACKOFF = { firstMs: 5, maxMs: 250 } as const;
 /** How many hosts an error names. */
@@ -47,7 +51,7 @@ export class CallRouter<Group> {
   readonly #host: RouterParts<Group>;
   readonly #codec: CallCodec;
   readonly #waiting = new CallBudget();
-  /** Where groups were found that the catalogue does not show there. At most `maxGroups`. */
+  /** The host that last served each group, unless the catalogue lists it first. At most `maxGroups`, oldest first. */
   readonly #foundOn = new Map<string, NodeId>();
   /** Only groups with waiting calls. */
   readonly #refused = new Map<string, RefusedGroup>();
@@ -113,9 +117,13 @@ export class CallRouter<Group> {
     const sinceMs = clock.nowMs();
     let reasons: readonly string[] = [];
     for (let pauseMs: number = BACKOFF.firstMs; ; pauseMs = Math.min(2 * pauseMs, BACKOFF.maxMs)) {
-      if (!catalogue.machine.listings.has(name) && catalogue.control.hasLeader) await this.#lookUp(name, options);
+      if (!catalogue.machine.listings.has(name) && !this.#foundOn.has(name) && catalogue.control.hasLeader) {
+        const served = await this.#lookUpOrAsk(name, payload, options);
+        if (served !== undefined) return served.response;
+      }
       if (this.#mayAsk(name)) {
-        const result = await this.#askHosts(name, payload, { signal, sinceMs });
+        const isOverdue = clock.nowMs() - sinceMs >= optionalWaitMs(settings);
+        const result = await this.#askHosts(name, payload, { signal, isOverdue });
         if ('response' in result) return result.response;
         this.#refused.set(name, { reasons: result.reasons, untilMs: clock.nowMs() + pauseMs, isProbed: false });
       }
@@ -139,35 +147,73 @@ export class CallRouter<Group> {
     return true;
   }
 
-  /** Offers the call to one host after another. @throws GraftError `CALL_FAILED`, `OUTCOME_UNKNOWN`. */
+  /**
+   * Looks for the leader among the hosts, and then falls back on the followers: the leader may be cut off from this host only,
+   * or be unable to run `serve`.
+   * @throws GraftError `CALL_FAILED`, `OUTCOME_UNKNOWN`.
+   */
   async #askHosts(
     name: string,
     payload: Uint8Array,
-    { signal, sinceMs }: Waiting & { readonly sinceMs: number },
-  ): Promise<{ readonly response: unknown } | Pick<RefusedGroup, 'reasons'>> {
+    { signal, isOverdue }: Waiting & { readonly isOverdue: boolean },
+  ): Promise<Served | Pick<RefusedGroup, 'reasons'>> {
     const { requests, settings } = this.#host;
-    const request = { kind: CALL_KIND, group: this.#leastNumberOf(name), payload };
+    const group = this.#leastNumberOf(name);
     const listed = this.#listedHosts(name);
+    const attempts = this.#candidates(name, listed, { isOverdue }).map((host) => ({ host, leaderOnly: true }));
     const reasons: string[] = [];
-    for (const host of this.#candidates(name, listed, sinceMs)) {
+    for (const { host, leaderOnly } of attempts) {
       signal?.throwIfAborted();
+      const request = { kind: CALL_KIND, group, payload, leaderOnly };
       const outcome = await requests.send(host, request, { signal, timeoutMs: settings.catalogue.timeoutMs });
       if (outcome.kind === 'answer') {
         this.#refused.delete(name);
-        if (!listed.includes(host) && this.#foundOn.size < settings.maxGroups) this.#foundOn.set(name, host);
+        this.#foundOn.delete(name);
+        if (host !== listed[0]) this.#remember(name, host);
         return { response: this.#codec.decodeResponse(outcome.payload, { name, host }) };
       }
-      this.#foundOn.delete(name);
       const reason = `host ${host} ${outcome.reason}`;
-      if (!this.mayTryElsewhere(outcome)) throw mayHaveRun(name, reason, signal);
-      reasons.push(reason);
+      if (!this.mayTryElsewhere(outcome)) {
+        this.#foundOn.delete(name);
+        throw mayHaveRun(name, reason, signal);
+      }
+      if (leaderOnly && outcome.reason === IS_FOLLOWER) attempts.push({ host, leaderOnly: false });
+      else reasons.push(reason);
     }
+    this.#foundOn.delete(name);
     return { reasons };
+  }
+
+  #remember(name: string, host: NodeId): void {
+    if (this.#foundOn.set(name, host).size <= this.#host.settings.maxGroups) return;
+    const [oldest = name] = this.#foundOn.keys();
+    this.#foundOn.delete(oldest);
   }
 
   /** A silent host may have run the call. */
   protected mayTryElsewhere({ kind }: RequestOutcome): boolean {
     return kind === 'notRun';
+  }
+
+  /** A host whose disk hangs never learns of a new group, so the call is offered to all hosts if the lookup takes long. */
+  async #lookUpOrAsk(name: string, payload: Uint8Array, options: OpenOptions): Promise<Served | undefined> {
+    const { clock, settings } = this.#host;
+    const { signal } = options;
+    signal?.throwIfAborted();
+    const cancellation = new AbortController();
+    const stopListening = onAbort(signal, () => cancellation.abort(signal?.reason));
+    const lookup = this.#lookUp(name, { ...options, signal: cancellation.signal });
+    try {
+      if (!(await within(clock, optionalWaitMs(settings), Promise.allSettled([lookup])))) {
+        const result = await this.#askHosts(name, payload, { signal, isOverdue: true });
+        if ('response' in result) return result;
+      }
+      await lookup;
+      return undefined;
+    } finally {
+      stopListening();
+      cancellation.abort('cancelled');
+    }
   }
 
   /** Asks the catalogue's leader for a group that is not listed here, or creates it. */
@@ -195,13 +241,17 @@ export class CallRouter<Group> {
   }
 
   /** If the catalogue may be far behind, as after a restart without its quorum, any host may have the group. */
-  #candidates(name: string, listed: readonly NodeId[], sinceMs: number): Iterable<NodeId> {
-    const { catalogue, clock, server, settings } = this.#host;
+  #candidates(
+    name: string,
+    listed: readonly NodeId[],
+    { isOverdue }: { readonly isOverdue: boolean },
+  ): readonly NodeId[] {
+    const { catalogue, server } = this.#host;
     if (!server.isSettled) return [];
-    if (catalogue.isCurrent && catalogue.control.hasLeader && clock.nowMs() - sinceMs < settlingMs(settings))
-      return listed;
+    const mayBeStale = isOverdue || !catalogue.isCurrent || !catalogue.control.hasLeader;
     const found = this.#foundOn.get(name);
-    return new Set([...(found === undefined ? [] : [found]), ...listed, ...catalogue.hosts.map(({ id }) => id)]);
+    const others = mayBeStale ? catalogue.hosts.map(({ id }) => id) : [];
+    return [...new Set([...(found === undefined ? [] : [found]), ...listed, ...others])];
   }
 
   /** A host of the target may vote before the report says so. */

@@ -1,6 +1,7 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { GroupNumber } from '../base/names.js';
 import type { MemberStep } from '../core/membership/membership-view.js';
+import type { ReplicaControl } from '../replica/replica-control.js';
 import { CallBudget } from './call-budget.js';
 import { CALL_KIND, CallCodec } from './call-codec.js';
 import type { GroupCopy } from './group-copy.js';
@@ -12,6 +13,9 @@ import type { RequestOutcome, SessionRequest } from './request-sessions.js';
 
 /** Asks a host to finish the calls on its copy. The payload is the version of the configuration, in decimal digits. */
 const DRAIN_KIND = 'drain';
+
+/** A follower's refusal of a call for the leader. Callers recognize it by this text, so it must not change. */
+export const IS_FOLLOWER = 'is a follower';
 
 export interface CallParts<Group> extends HostParts<Group> {
   readonly requests: HostRequests;
@@ -76,7 +80,7 @@ export class CallServer<Group> {
     return { kind: 'answer', payload: new Uint8Array() };
   }
 
-  async #onCall({ group, payload }: SessionRequest): Promise<RequestOutcome> {
+  async #onCall({ group, payload, leaderOnly }: SessionRequest): Promise<RequestOutcome> {
     const { groups, reconciler } = this.#host;
     const { serve } = this;
     if (serve === undefined) return notRun('was started without the option serve');
@@ -85,13 +89,13 @@ export class CallServer<Group> {
     if (name === undefined) return notRun('has received a malformed call');
     const copy = groups.get(name);
     if (copy === undefined || !this.isMeant(copy, group)) return notRun('has no copy');
-    const { handle, failure } = copy;
-    if (handle === undefined) {
+    const { handle, replica, failure } = copy;
+    if (handle === undefined || replica === undefined) {
       if (failure !== undefined) return notRun(`has a copy that has failed (${causeText(failure)})`);
       copy.prioritize(RANK.awaited);
       return notRun('has a copy that is not running');
     }
-    const obstacle = this.obstacleOf(copy);
+    const obstacle = this.obstacleOf(copy, { leaderOnly });
     if (obstacle !== undefined) {
       copy.run?.called();
       return notRun(obstacle);
@@ -101,6 +105,9 @@ export class CallServer<Group> {
       return notRun('has too many running calls');
     }
     try {
+      const refusal =
+        replica.isLeader && replica.migrations?.isOpen !== false ? undefined : await this.tryRead(replica);
+      if (refusal !== undefined) return notRun(refusal);
       return { kind: 'answer', payload: this.#codec.encodeResponse(await serve(handle, request, name)) };
     } catch (error) {
       return { kind: 'answer', payload: this.#codec.encodeError(error, { hasReturned: false }) };
@@ -110,12 +117,32 @@ export class CallServer<Group> {
     }
   }
 
+  /**
+   * A linearizable read shows that a copy is up to date and migrated. A follower that is behind must leave the caller time to
+   * try another, whereas a leader only waits for its migrations, which would be no faster elsewhere.
+   * @returns the reason to refuse the call, if the read fails.
+   */
+  protected async tryRead(replica: ReplicaControl): Promise<string | undefined> {
+    const { clock, settings } = this.#host;
+    const { electionTimeoutMinMs } = settings.catalogue.settings.timings;
+    const timeout = new AbortController();
+    const timer = replica.isLeader ? undefined : clock.setTimer(electionTimeoutMinMs, () => timeout.abort());
+    try {
+      await replica.reader?.read(() => undefined, { signal: timeout.signal });
+      return undefined;
+    } catch (error) {
+      return timeout.signal.aborted ? 'has a copy that is behind' : `cannot read its copy (${causeText(error)})`;
+    } finally {
+      timer?.cancel();
+    }
+  }
+
   /** A lower number is that of a group which the caller knows to be removed. A higher one is news to the caller. */
   protected isMeant({ number }: GroupCopy<Group>, least: GroupNumber): boolean {
     return number === least || (number > least && this.isSettled);
   }
 
-  protected obstacleOf(copy: GroupCopy<Group>): string | undefined {
+  protected obstacleOf(copy: GroupCopy<Group>, { leaderOnly }: Pick<SessionRequest, 'leaderOnly'>): string | undefined {
     const { clock, settings } = this.#host;
     const { replica } = copy;
     if (replica === undefined || replica.isFilling) return 'has a copy that is joining or has left';
@@ -123,6 +150,8 @@ export class CallServer<Group> {
     if (leaving !== undefined && clock.nowMs() < leaving.untilMs && replica.view().version <= leaving.version)
       return 'is leaving the group';
     if (!replica.hasLeader) return 'knows no leader of the group';
-    return settings.forGroups.forward === false && !replica.isLeader ? 'does not lead the group' : undefined;
+    if (replica.isLeader) return undefined;
+    if (settings.forGroups.forward === false) return 'does not lead the group';
+    return leaderOnly ? IS_FOLLOWER : undefined;
   }
 }

@@ -40,6 +40,11 @@ export function settlingMs({ catalogue }: HostSettings): number {
   return 2 * catalogue.settings.timings.electionTimeoutMaxMs;
 }
 
+/** How long a call waits for something that it can do without. With relaxed timings, {@link settlingMs} exceeds its timeout. */
+export function optionalWaitMs(settings: HostSettings): number {
+  return Math.min(settlingMs(settings), settings.catalogue.timeoutMs / 2);
+}
+
 /** Waits until a host that was stopped just before this call no longer counts as reachable. */
 export async function confirmReachability<Group>(host: HostParts<Group>, { signal }: Waiting = {}): Promise<void> {
   const sinceMs = host.clock.nowMs();

@@ -114,7 +114,6 @@ export class HostRequests {
     if (refusal !== undefined) return Promise.resolve(notRun(refusal));
     return new Promise((resolve) => {
       const { incarnation, session, pending, freeSlots } = receiver;
-      const { kind, group, payload } = request;
       const slot = freeSlots.pop() ?? pending.size;
       const sinceMs = this.#options.clock.nowMs();
       const finish = (outcome: RequestOutcome): void => {
@@ -126,7 +125,7 @@ export class HostRequests {
         resolve(outcome);
       };
       const serial = ++this.#serial;
-      const message: SessionMessage = { incarnation, session, step: 'request', slot, serial, kind, group, payload };
+      const message: SessionMessage = { incarnation, session, step: 'request', slot, serial, ...request };
       const sent: SentRequest = { message, sentAtMs: sinceMs, sinceMs, timeoutMs, finish };
       const stopListening = onAbort(signal, () => finish(unknown('had not responded when the caller aborted')));
       pending.set(slot, sent);

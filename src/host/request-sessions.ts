@@ -11,6 +11,8 @@ export interface SessionRequest {
   readonly group: GroupNumber;
   /** Nothing may change it. The handler may keep it. */
   readonly payload: Uint8Array;
+  /** Whether the group's followers should refuse a call. */
+  readonly leaderOnly?: boolean | undefined;
 }
 
 /** A `reason` continues a sentence that begins with the receiver, as in `host b` + `is closing`. */

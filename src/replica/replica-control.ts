@@ -10,6 +10,7 @@ import type { LogIndex } from '../core/replication/log.js';
 import type { Shell } from '../node/shell.js';
 import { type Clock, instantOf } from '../runtime/clock.js';
 import type { Reporter } from '../runtime/reporter.js';
+import type { Waiting } from '../runtime/timeouts.js';
 import type { Backups } from './backups.js';
 import type { MemberRequests } from './members.js';
 
@@ -33,6 +34,10 @@ interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
  * the public API, it shows the election of a withheld replica as it is.
  */
 export class ReplicaControl {
+  /** The public replica, once it has started. Its reads wait for this instance's migrations. */
+  reader: { read(query: () => void, options?: Waiting): Promise<void> } | undefined;
+  /** Set if the state machine has migrations. The gate is open once they are applied. */
+  migrations: { readonly isOpen: boolean } | undefined;
   // Not a `#` field, so that simulations can check the state of the replica.
   private readonly shell: ControlledShell;
   readonly #clock: Clock;

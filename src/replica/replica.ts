@@ -145,12 +145,14 @@ export class Replica<
     this.#machine = machine;
     this.#shell = shell;
     this.#election = Node.over(shell);
+    shell.control.reader = this;
     const database = managedDatabaseOf(machine);
     if (!database?.hasMigrations) return;
     this.#migrations = new MigrationGate({
       readMissing: () => this.#read(() => database.missingMigrations(), undefined),
       propose: (bytes) => this.#proposeLate(bytes, undefined),
     });
+    shell.control.migrations = this.#migrations;
   }
 
   /**

@@ -255,8 +255,9 @@ describe.each([
     await hosts.until(() => hosts.host(first).peek('g') !== undefined);
     await hosts.clock.advance(500);
     mutate(CallServer, 'obstacleOf', undefined);
-    expect((await hosts.host('e').locate('g')).hosts[0]).toBe(first);
-    expect([await call('e').catch(() => 'failed'), runs.length]).toEqual([isMutant ? 'failed' : 2, 1]);
+    mutate(CallServer, 'tryRead', undefined);
+    expect((await hosts.host('d').locate('g')).hosts[0]).toBe(first);
+    expect([await call('d').catch(() => 'failed'), runs.length]).toEqual([isMutant ? 'failed' : 2, 1]);
   });
 
   test('a call does not reach a group that its caller knows to be removed', async () => {

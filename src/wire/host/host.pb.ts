@@ -219,11 +219,11 @@ export function checkCoverNotice(what: string, m: RawCoverNotice) {
 
 export interface SessionMessage {
   incarnation: number; session: number; step: (typeof SESSION_STEPS)[number]; slot: number; serial: number;
-  kind: string; group: number; payload: Uint8Array;
+  kind: string; group: number; payload: Uint8Array; leaderOnly?: boolean | undefined;
 }
 export interface RawSessionMessage {
   incarnation: WireInteger; session: WireInteger; step: number; slot: number; serial: WireInteger; kind: string;
-  group: WireInteger; payload: Uint8Array | undefined;
+  group: WireInteger; payload: Uint8Array | undefined; leaderOnly: boolean;
 }
 export function writeSessionMessage(w: WireWriter, m: SessionMessage): WireWriter {
   if (m.incarnation) w.tag(8).integer(m.incarnation);
@@ -234,10 +234,13 @@ export function writeSessionMessage(w: WireWriter, m: SessionMessage): WireWrite
   if (m.kind) w.tag(50).string(m.kind);
   if (m.group) w.tag(56).integer(m.group);
   if (m.payload?.length) w.tag(66).bytes(m.payload);
+  if (m.leaderOnly) w.tag(72).bool(m.leaderOnly);
   return w;
 }
 export function readSessionMessage(r: WireReader, m?: RawSessionMessage): RawSessionMessage {
-  m ??= { incarnation: 0, session: 0, step: 0, slot: 0, serial: 0, kind: '', group: 0, payload: undefined };
+  m ??= {
+    incarnation: 0, session: 0, step: 0, slot: 0, serial: 0, kind: '', group: 0, payload: undefined, leaderOnly: false,
+  };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.incarnation = r.integer();
@@ -248,6 +251,7 @@ export function readSessionMessage(r: WireReader, m?: RawSessionMessage): RawSes
     else if (tag === 50) m.kind = r.text();
     else if (tag === 56) m.group = r.integer();
     else if (tag === 66) m.payload = r.bytes();
+    else if (tag === 72) m.leaderOnly = r.bool();
     else r.skipField(tag);
   }
   return m;
@@ -257,6 +261,6 @@ export function checkSessionMessage(what: string, m: RawSessionMessage) {
     incarnation: readPositive(what, 'Incarnation', m.incarnation), session: readPositive(what, 'Session', m.session),
     step: readEnum(what, 'SessionStep', m.step, SESSION_STEPS), slot: m.slot,
     serial: readInteger(what, 'Serial', m.serial), kind: m.kind, group: readInteger(what, 'Group', m.group),
-    payload: m.payload ?? new Uint8Array(),
+    payload: m.payload ?? new Uint8Array(), ...(m.leaderOnly ? { leaderOnly: m.leaderOnly } : undefined),
   };
 }

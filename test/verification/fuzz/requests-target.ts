@@ -39,7 +39,7 @@ async function feed(source: Source): Promise<string> {
 /** The parts of a host that the handlers use. It has one group, which is ready to serve. */
 function mockHost(send = undefined) {
   const handlers = new Map();
-  const copy = { ...GROUP, handle: {}, replica: { hasLeader: true, view: () => ({ version: 3 }) } };
+  const copy = { ...GROUP, handle: {}, replica: { hasLeader: true, isLeader: true, view: () => ({ version: 3 }) } };
   const catalogue = { timeoutMs: 1_000, rng: { next: () => 0.5 }, settings: { timings: { electionTimeoutMaxMs: 0 } } };
   return {
     id: 'a',
