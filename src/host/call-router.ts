@@ -114,12 +114,14 @@ export class CallRouter<Group> {
     const { id, catalogue, clock, reconciler, settings } = this.#host;
     const { timeoutMs } = settings.catalogue;
     const { signal } = options;
-    const sinceMs = clock.nowMs();
+    let sinceMs = clock.nowMs();
     let reasons: readonly string[] = [];
     for (let pauseMs: number = BACKOFF.firstMs; ; pauseMs = Math.min(2 * pauseMs, BACKOFF.maxMs)) {
       if (!catalogue.machine.listings.has(name) && !this.#foundOn.has(name) && catalogue.control.hasLeader) {
         const served = await this.#lookUpOrAsk(name, payload, options);
         if (served !== undefined) return served.response;
+        // The creation has its own timeouts, and must not use up the time in which the new group elects a leader.
+        if (catalogue.machine.listings.has(name)) sinceMs = clock.nowMs();
       }
       if (this.#mayAsk(name)) {
         const isOverdue = clock.nowMs() - sinceMs >= optionalWaitMs(settings);

@@ -14,6 +14,7 @@ import {
   confirmReachability,
   type HostParts,
   lastingRefusal,
+  optionalWaitMs,
   settlingMs,
 } from './host-parts.js';
 import { notHere } from './local-groups.js';
@@ -57,15 +58,22 @@ export class GroupCalls<Group> {
   /** The first groups would otherwise all go to the hosts that happen to register or answer first, and then have to move. */
   async untilRegistered(signal: AbortSignal | undefined): Promise<void> {
     if (this.#hasAwaitedHosts) return;
-    const { catalogue, facts, id, reconciler, settings } = this.#host;
+    const { catalogue, clock, facts, id, reconciler, settings } = this.#host;
     const { machine } = catalogue;
     const limits = { signal, timeoutMs: settlingMs(settings) };
     if (!(await reconciler.until(undefined, () => facts.isUpgraded, limits))) return;
     // The first registration asks all hosts for theirs.
     const own = { id, zone: settings.zone, limit: settings.maxGroups, seenIndex: machine.index };
     if (machine.profiles.size === 0) await catalogue.propose({ op: 'register', ...own }, { signal });
-    const isReady = (host: NodeId): boolean => machine.profiles.has(host) && facts.isReachable(host);
-    await reconciler.until(undefined, () => [...catalogue.placementOf({}).keys()].every(isReady), limits);
+    const timeoutMs = optionalWaitMs(settings);
+    const isAwaited = (host: NodeId): boolean => {
+      const silentSinceMs = facts.silentSinceMs(host);
+      return silentSinceMs === undefined ? !machine.profiles.has(host) : clock.nowMs() - silentSinceMs < timeoutMs;
+    };
+    await reconciler.until(undefined, () => ![...catalogue.placementOf({}).keys()].some(isAwaited), {
+      signal,
+      timeoutMs,
+    });
     this.#hasAwaitedHosts = true;
   }
 

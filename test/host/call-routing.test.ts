@@ -72,3 +72,14 @@ test('a host whose migration fails is passed over, and the error names the failu
   broken.delete(follower);
   for (const id of hosts.ids) expect(await call(id)).toBe(follower);
 });
+
+test("with relaxed timings, a host that is down does not fail a process's first new group", async () => {
+  const { hosts, call } = await start({ timings: 'relaxed' });
+  await call('a', 'first', { copies: 3 });
+  await hosts.settle(hosts.host('d').close());
+  await hosts.clock.advance(3_500);
+  await call('b', 'second', { copies: 3 });
+  const sinceMs = hosts.clock.nowMs();
+  await call('c', 'third', { copies: 3 });
+  expect(hosts.clock.nowMs() - sinceMs).toBeLessThan(1_000);
+});
