@@ -159,7 +159,9 @@ export class CallRouter<Group> {
     payload: Uint8Array,
     { signal, isOverdue }: Waiting & { readonly isOverdue: boolean },
   ): Promise<Served | Pick<RefusedGroup, 'reasons'>> {
-    const { requests, settings } = this.#host;
+    const { clock, requests, settings } = this.#host;
+    const { timeoutMs } = settings.catalogue;
+    const endsAtMs = clock.nowMs() + timeoutMs;
     const group = this.#leastNumberOf(name);
     const listed = this.#listedHosts(name);
     const attempts = this.#candidates(name, listed, { isOverdue }).map((host) => ({ host, leaderOnly: true }));
@@ -167,7 +169,7 @@ export class CallRouter<Group> {
     for (const { host, leaderOnly } of attempts) {
       signal?.throwIfAborted();
       const request = { kind: CALL_KIND, group, payload, leaderOnly };
-      const outcome = await requests.send(host, request, { signal, timeoutMs: settings.catalogue.timeoutMs });
+      const outcome = await requests.send(host, request, { signal, timeoutMs });
       if (outcome.kind === 'answer') {
         this.#refused.delete(name);
         this.#foundOn.delete(name);
@@ -181,6 +183,7 @@ export class CallRouter<Group> {
       }
       if (leaderOnly && outcome.reason === IS_FOLLOWER) attempts.push({ host, leaderOnly: false });
       else reasons.push(reason);
+      if (clock.nowMs() >= endsAtMs) break;
     }
     this.#foundOn.delete(name);
     return { reasons };

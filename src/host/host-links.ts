@@ -64,6 +64,8 @@ export class HostLinks {
     this.lanes = { beats: lane('beats'), groups: lane('groups') };
     this.requests = new HostRequests({
       ...{ id, incarnation, clock, lane: this.lanes.groups },
+      electionTimeoutMinMs: timings.electionTimeoutMinMs,
+      roundTrips: this.pace,
       silenceMs: 2 * timings.electionTimeoutMaxMs,
       isReachable: (peer) => beats.isReachable(peer),
     });

@@ -1,6 +1,7 @@
 import { causeText } from '../base/errors.js';
 import type { Incarnation } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
+import { type BeatRoundTrips, LinkWindow } from '../replica/link-window.js';
 import type { Clock } from '../runtime/clock.js';
 import { onAbort, type Waiting } from '../runtime/timeouts.js';
 import {
@@ -14,7 +15,9 @@ import {
   type SessionMessage,
 } from '../wire/host/codec.js';
 import type { BundleLane } from './bundles.js';
+import { RequestAdmission } from './request-admission.js';
 import { type RequestOutcome, RequestSessions, type SessionRequest } from './request-sessions.js';
+import { type OutboxMessage, SessionOutbox } from './session-outbox.js';
 
 /** It has to bound the work that it accepts. If it throws, or its answer is too large, the outcome is `unknown`. */
 export type SessionRequestHandler = (request: SessionRequest, from: NodeId) => RequestOutcome | Promise<RequestOutcome>;
@@ -22,7 +25,9 @@ export type SessionRequestHandler = (request: SessionRequest, from: NodeId) => R
 export interface HostRequestsOptions {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
-  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
+  readonly electionTimeoutMinMs: number;
+  readonly roundTrips: BeatRoundTrips;
   readonly lane: Pick<BundleLane, 'send' | 'longestPayload'>;
   /** A host that answers no beats for this long is not waited for. */
   readonly silenceMs: number;
@@ -30,8 +35,13 @@ export interface HostRequestsOptions {
 }
 
 export interface RequestLimits extends Waiting {
-  /** Checked once in every heartbeat interval. */
+  /** Applies to the wait for the link, and again to the wait for the response. Checked once in every heartbeat interval. */
   readonly timeoutMs: number;
+}
+
+interface HandlerOptions {
+  /** If set, requests of this kind pass the {@link RequestAdmission}, and are refused after waiting there for this long. */
+  readonly maxWaitMs?: number;
 }
 
 /** A process to which this one sends requests. */
@@ -44,6 +54,9 @@ interface Receiver {
   readonly pending: Map<number, SentRequest>;
   /** The slot that was freed last is used first, which lets the receiver discard its response. */
   readonly freeSlots: number[];
+  readonly outbox: SessionOutbox;
+  /** For the requests that this process sends here. */
+  readonly admission: RequestAdmission;
   beatNumber: number;
   heardAtMs: number;
   isClosing: boolean;
@@ -51,8 +64,11 @@ interface Receiver {
 
 interface SentRequest {
   message: SessionMessage;
-  sentAtMs: number;
-  readonly sinceMs: number;
+  /** Its latest transmission through the outbox. */
+  outgoing: OutboxMessage | undefined;
+  /** Undefined until it has left this host. */
+  sentAtMs: number | undefined;
+  sinceMs: number;
   readonly timeoutMs: number;
   finish(outcome: RequestOutcome): void;
 }
@@ -60,6 +76,8 @@ interface SentRequest {
 /** Callers recognize a host of an earlier release by this reason, so it must not change. */
 export const UNKNOWN_KIND = 'does not know this kind of request';
 
+/** No host has a handler for this kind, so every release that knows requests refuses it at once. */
+const PROBE = { step: 'request', kind: 'probe', slot: SESSION_SLOTS - 1 } as const;
 const RETRY_AFTER_MS = 500;
 const MAX_PAYLOAD_BYTES = 1_000_000;
 
@@ -71,7 +89,7 @@ const MAX_PAYLOAD_BYTES = 1_000_000;
 export class HostRequests {
   readonly sessions: RequestSessions;
   readonly #options: HostRequestsOptions;
-  readonly #handlers = new Map<string, SessionRequestHandler>();
+  readonly #handlers = new Map<string, HandlerOptions & { readonly handler: SessionRequestHandler }>();
   /** Includes this host. */
   readonly #receivers = new Map<NodeId, Receiver>();
   #serial = 0;
@@ -83,6 +101,10 @@ export class HostRequests {
       ...options,
       transmit: (to, message) => this.#transmit(to, message),
       run: (request, from) => this.#run(request, from),
+      outboxOf: (id) => this.#windowed(id)?.outbox,
+      responded: ({ kind }, to) => {
+        if (this.#handlers.get(kind)?.maxWaitMs !== undefined) this.#windowed(to)?.admission.finished();
+      },
     });
     this.#addReceiver(options.id, { incarnation: options.incarnation, session: 1 });
   }
@@ -99,8 +121,8 @@ export class HostRequests {
     return isAlive && (this.#receivers.get(id)?.session ?? 0) !== 0;
   }
 
-  handle(kind: string, handler: SessionRequestHandler): void {
-    this.#handlers.set(kind, handler);
+  handle(kind: string, handler: SessionRequestHandler, options: HandlerOptions = {}): void {
+    this.#handlers.set(kind, { handler, ...options });
   }
 
   /** Sends a request to a host, which may be this one. Never rejects: an abort ends the wait with an outcome too. */
@@ -121,23 +143,41 @@ export class HostRequests {
         stopListening();
         pending.delete(slot);
         freeSlots.push(slot);
+        receiver.outbox.cancel(sent.outgoing);
         this.#releaseIfDone(receiver);
-        resolve(outcome);
+        const isUnsent = !isLocal && sent.sentAtMs === undefined;
+        resolve(isUnsent && outcome.kind === 'unknown' ? notRun('was not asked: the link is congested') : outcome);
       };
       const serial = ++this.#serial;
       const message: SessionMessage = { incarnation, session, step: 'request', slot, serial, ...request };
-      const sent: SentRequest = { message, sentAtMs: sinceMs, sinceMs, timeoutMs, finish };
+      const sent: SentRequest = { message, outgoing: undefined, sentAtMs: undefined, sinceMs, timeoutMs, finish };
       const stopListening = onAbort(signal, () => finish(unknown('had not responded when the caller aborted')));
       pending.set(slot, sent);
       if (isLocal) void this.#run(request, to).then(finish);
-      else this.#transmit(to, message);
+      else this.#enqueue(receiver, sent);
     });
+  }
+
+  #enqueue({ id, outbox }: Receiver, sent: SentRequest): void {
+    const isFirst = sent.sentAtMs === undefined;
+    const send = (): void => {
+      sent.sentAtMs = this.#options.clock.nowMs();
+      if (isFirst) sent.sinceMs = sent.sentAtMs;
+      this.#transmit(id, sent.message);
+    };
+    const { length } = sent.message.payload;
+    if (length === 0) send();
+    else {
+      const queue = isFirst ? 'requests' : 'retries';
+      sent.outgoing = { queue, bytes: length + SESSION_OVERHEAD_BYTES, send, drop: () => undefined };
+      outbox.add(sent.outgoing);
+    }
   }
 
   #refusal({ session, isClosing, pending }: Receiver, { payload }: SessionRequest): string | undefined {
     if (session === 0) return 'takes no requests: it runs release 0.3, or is closing';
     if (isClosing) return 'is closing';
-    if (pending.size >= SESSION_SLOTS) return `has ${SESSION_SLOTS} requests of this host in flight`;
+    if (pending.size >= PROBE.slot) return `has ${pending.size} requests of this host in flight`;
     return payload.length > this.maxPayloadBytes ? `cannot be sent ${payload.length} bytes in one message` : undefined;
   }
 
@@ -195,10 +235,15 @@ export class HostRequests {
       this.#releaseIfDone(receiver);
       return;
     }
+    if (message.slot === PROBE.slot) receiver.outbox.onProbeResponse(message.serial);
     const sent = receiver.pending.get(message.slot);
     if (sent === undefined || !this.isResponseTo(sent.message, message)) return;
-    if (step === 'running') sent.message = { ...sent.message, payload: EMPTY_SESSION_MESSAGE.payload };
-    else if (step === 'answer') sent.finish({ kind: step, payload });
+    if (step === 'running') {
+      sent.message = { ...sent.message, payload: EMPTY_SESSION_MESSAGE.payload };
+      receiver.outbox.cancel(sent.outgoing);
+      // The response exists and waits for the link, so giving up would only lose a known outcome.
+      if (payload.length > 0) sent.sinceMs = this.#options.clock.nowMs();
+    } else if (step === 'answer') sent.finish({ kind: step, payload });
     else sent.finish({ kind: step, reason: Buffer.from(payload).toString() });
   }
 
@@ -215,20 +260,38 @@ export class HostRequests {
     for (const receiver of this.#receivers.values()) {
       const isRemote = receiver.id !== id;
       if (isRemote && nowMs - receiver.heardAtMs >= silenceMs) giveUp(receiver, 'has become unreachable');
+      const isAnswering = isRemote && isReachable(receiver.id);
+      if (isAnswering) receiver.outbox.tick();
       for (const sent of receiver.pending.values()) {
-        if (nowMs - sent.sinceMs >= sent.timeoutMs) sent.finish(unknown(`has not responded for ${sent.timeoutMs} ms`));
-        else if (isRemote && nowMs - sent.sentAtMs >= RETRY_AFTER_MS && isReachable(receiver.id)) {
-          sent.sentAtMs = nowMs;
-          this.#transmit(receiver.id, sent.message);
-        }
+        const { sinceMs, timeoutMs, sentAtMs = nowMs, outgoing } = sent;
+        if (nowMs - sinceMs >= timeoutMs) sent.finish(unknown(`has not responded for ${timeoutMs} ms`));
+        else if (isRemote && !isAnswering && sent.sentAtMs === undefined) sent.finish(notRun('is unreachable'));
+        else if (isAnswering && nowMs - sentAtMs >= RETRY_AFTER_MS && !receiver.outbox.isUnderway(outgoing))
+          this.#enqueue(receiver, sent);
       }
     }
   }
 
   #addReceiver(id: NodeId, name: Pick<Receiver, 'incarnation' | 'session'>): Receiver {
-    const receiver = { id, ...name, pending: new Map(), freeSlots: [], beatNumber: 0, heardAtMs: 0, isClosing: false };
+    const { clock, electionTimeoutMinMs, roundTrips } = this.#options;
+    const load = { appliedBytes: 0, beats: roundTrips };
+    const outbox: SessionOutbox = new SessionOutbox(new LinkWindow([id], { clock, electionTimeoutMinMs, load }), {
+      nextSerial: () => ++this.#serial,
+      sendProbe: (serial) => this.#transmit(id, { ...EMPTY_SESSION_MESSAGE, ...name, ...PROBE, serial }),
+      onProgress: () => admission.resume(),
+    });
+    const admission = new RequestAdmission(clock, outbox);
+    const initial = { pending: new Map(), freeSlots: [], beatNumber: 0, heardAtMs: 0, isClosing: false };
+    const receiver = { id, ...name, ...initial, outbox, admission };
     this.#receivers.set(id, receiver);
     return receiver;
+  }
+
+  /** A window needs probes, and so a session. A host that has just started or joined may call before it has offered one. */
+  #windowed(id: NodeId): Receiver | undefined {
+    return id !== this.#options.id && !this.#isClosed && this.#receivers.get(id)?.session
+      ? this.#receivers.get(id)
+      : undefined;
   }
 
   #releaseIfDone({ id, incarnation, session, isClosing, pending }: Receiver): void {
@@ -241,8 +304,11 @@ export class HostRequests {
   }
 
   async #run(request: SessionRequest, from: NodeId): Promise<RequestOutcome> {
-    const handler = this.#handlers.get(request.kind);
+    const { handler, maxWaitMs } = this.#handlers.get(request.kind) ?? {};
     if (handler === undefined) return notRun(UNKNOWN_KIND);
+    const isAdmitted =
+      maxWaitMs === undefined || (this.#windowed(from)?.admission.admit(request.payload, maxWaitMs) ?? true);
+    if (isAdmitted !== true && !(await isAdmitted)) return notRun('has too many responses waiting for the link');
     try {
       const outcome = await handler(request, from);
       if (outcome.kind !== 'answer' || outcome.payload.length <= this.maxPayloadBytes) return outcome;
@@ -261,6 +327,8 @@ function unknown(reason: string): RequestOutcome {
   return { kind: 'unknown', reason };
 }
 
-function giveUp({ pending }: Receiver, reason: string): void {
+function giveUp({ pending, outbox, admission }: Receiver, reason: string): void {
   for (const sent of pending.values()) sent.finish(unknown(reason));
+  admission.refuseAll();
+  outbox.clear();
 }

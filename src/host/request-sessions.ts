@@ -2,7 +2,8 @@ import type { Incarnation } from '../base/messages.js';
 import type { GroupNumber, NodeId } from '../base/names.js';
 import { MAX_MEMBERS } from '../core/membership/roster.js';
 import type { Clock } from '../runtime/clock.js';
-import { EMPTY_SESSION_MESSAGE, type SessionMessage } from '../wire/host/codec.js';
+import { EMPTY_SESSION_MESSAGE, SESSION_OVERHEAD_BYTES, type SessionMessage } from '../wire/host/codec.js';
+import type { OutboxMessage, SessionOutbox } from './session-outbox.js';
 
 /** What one host asks of another. */
 export interface SessionRequest {
@@ -31,6 +32,9 @@ export interface RequestSessionsOptions {
   transmit(to: NodeId, message: SessionMessage): void;
   /** Never rejects. */
   run(request: SessionRequest, from: NodeId): Promise<RequestOutcome>;
+  outboxOf(id: NodeId): SessionOutbox | undefined;
+  /** A request has ended, and its response has been sent or queued. */
+  responded(request: SessionRequest, to: NodeId): void;
 }
 
 interface Session {
@@ -46,11 +50,19 @@ interface SlotEntry {
   readonly serial: number;
   step: RequestOutcome['kind'] | 'running';
   payload: Uint8Array;
+  /** The latest transmission of the response through the outbox. */
+  outgoing?: OutboxMessage;
 }
 
 const MAX_SESSIONS = 2 * MAX_MEMBERS;
 /** The limits for responses that are kept in case they get lost. */
 const KEPT = { bytes: 32 * 1_048_576, overheadBytes: 256, ms: 30_000 } as const;
+/** The limit for responses that wait for their links. Only requests that began before the congestion can reach it. */
+const MAX_QUEUED_BYTES = 256 * 1_048_576;
+/** Shorter responses skip the outbox. That includes those to probes, without which two full windows would wait for each other. */
+const MIN_WINDOWED_BYTES = 64;
+/** A request of this size is acknowledged on arrival, so that its payload is not repeated if it runs for long. */
+const MIN_ACKNOWLEDGED_BYTES = 4_096;
 const MAX_REASON_LENGTH = 1_000;
 
 /**
@@ -68,6 +80,8 @@ export class RequestSessions {
   /** When each kept response expires, oldest first. */
   readonly #kept = new Map<SlotEntry, number>();
   readonly #discarded = Buffer.from('has responded, but the response was lost');
+  readonly #queuedNotice = Buffer.from('queued');
+  #queuedBytes = 0;
   #keptBytes = 0;
   #count = 0;
   #onReleased: (() => void) | undefined;
@@ -138,22 +152,54 @@ export class RequestSessions {
     const { slot, serial } = request;
     const entry: SlotEntry = { serial, step: 'running', payload: EMPTY_SESSION_MESSAGE.payload };
     const previous = slots.get(slot);
+    this.#options.outboxOf(from)?.cancel(previous?.outgoing);
     if (previous !== undefined) this.#discard(previous);
     slots.set(slot, entry);
+    if (request.payload.length >= MIN_ACKNOWLEDGED_BYTES) this.#respond(from, request, entry);
     const outcome = await this.#options.run(request, from);
     // The sender has given up, and reused the slot.
     if (slots.get(slot) !== entry) return;
     entry.step = outcome.kind;
     entry.payload = 'payload' in outcome ? outcome.payload : Buffer.from(outcome.reason.slice(0, MAX_REASON_LENGTH));
     this.#respond(from, request, entry);
+    this.#options.responded(request, from);
+  }
+
+  #respond(to: NodeId, { incarnation, session, slot, serial, group }: SessionMessage, entry: SlotEntry): void {
+    const transmit = ({ step, payload }: Pick<SlotEntry, 'step' | 'payload'>): void =>
+      this.#options.transmit(to, { incarnation, session, step, slot, serial, kind: '', group, payload });
+    const outbox = this.#options.outboxOf(to);
+    if (outbox === undefined || entry.payload.length < MIN_WINDOWED_BYTES) {
+      transmit(entry);
+      this.#keep(entry);
+      return;
+    }
+    if (!outbox.isUnderway(entry.outgoing)) this.#enqueue(outbox, entry, () => transmit(entry));
+    if (outbox.isQueued(entry.outgoing)) transmit({ step: 'running', payload: this.#queuedNotice });
+  }
+
+  /** A response for which the queues have no room is treated like one that was lost on its way. */
+  #enqueue(outbox: SessionOutbox, entry: SlotEntry, transmit: () => void): void {
+    const bytes = entry.payload.length + SESSION_OVERHEAD_BYTES;
+    const drop = (): void => {
+      this.#queuedBytes -= bytes;
+      this.#keep(entry);
+    };
+    const send = (): void => {
+      transmit();
+      drop();
+    };
+    this.#queuedBytes += bytes;
+    entry.outgoing = { queue: 'responses', bytes, send, drop };
+    outbox.add(entry.outgoing);
+    if (this.#queuedBytes > MAX_QUEUED_BYTES) outbox.cancel(entry.outgoing);
+  }
+
+  #keep(entry: SlotEntry): void {
+    if (entry.step === 'running' || this.#kept.has(entry)) return;
     this.#kept.set(entry, this.#options.clock.nowMs() + KEPT.ms);
     this.#keptBytes += entry.payload.length + KEPT.overheadBytes;
     if (this.#keptBytes > KEPT.bytes) this.#trim();
-  }
-
-  #respond(to: NodeId, { incarnation, session, slot, group }: SessionMessage, entry: SlotEntry): void {
-    const { step, serial, payload } = entry;
-    this.#options.transmit(to, { incarnation, session, step, slot, serial, kind: '', group, payload });
   }
 
   #trim(): void {

@@ -12,7 +12,6 @@ interface LinkDeps {
   readonly electionTimeoutMinMs: number;
   readonly load: {
     readonly appliedBytes: number;
-    readonly links: Map<string, LinkWindow>;
     readonly beats: BeatRoundTrips | undefined;
   };
 }
@@ -49,7 +48,10 @@ const MAX_GROWTH = 8;
 const MAX_ROUTES = 4_096;
 
 /** Returns this process's window for the route to these peers: a follower's leader, or a leader's other voters. */
-export function linkWindowOf(peers: readonly NodeId[], deps: LinkDeps): LinkWindow {
+export function linkWindowOf(
+  peers: readonly NodeId[],
+  deps: LinkDeps & { readonly load: { readonly links: Map<string, LinkWindow> } },
+): LinkWindow {
   const { links } = deps.load;
   const route = [...peers].sort().join(' ');
   const link = links.get(route) ?? new LinkWindow(peers, deps);

@@ -2,6 +2,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { HostRequests, notRun } from '../../src/host/host-requests.js';
 import { RequestSessions } from '../../src/host/request-sessions.js';
+import { SessionOutbox } from '../../src/host/session-outbox.js';
 import { seededRng } from '../../src/testing/index.js';
 import { decodeSessionMessage, encodeSessionMessage, SESSION_SLOTS } from '../../src/wire/host/codec.js';
 
@@ -28,9 +29,10 @@ class Pair {
   start(id) {
     const incarnation = ++this.#count;
     const lane = { send: (to, _group, frame) => this.inFlight.push({ from: id, to, frame }) };
-    const clock = { nowMs: () => this.nowMs };
+    const clock = { nowMs: () => this.nowMs, setTimer: () => ({ cancel: () => undefined }) };
     this.#incarnations[id] = incarnation;
-    this[id] = new HostRequests({ id, incarnation, clock, lane, silenceMs: 2_000, isReachable: () => true });
+    const timing = { silenceMs: 2_000, electionTimeoutMinMs: 500, roundTrips: { shortestMs: () => 0 } };
+    this[id] = new HostRequests({ id, incarnation, clock, lane, ...timing, isReachable: () => true });
     this[id].handle('echo', async ({ payload }) => {
       if (this.refuses) return notRun('refuses');
       this.runs.push(textOf(payload.subarray(0, 10)));
@@ -49,6 +51,13 @@ class Pair {
       session,
       ...fields,
     });
+  }
+
+  /** Gives b a session with a, so that its responses pass a window. */
+  beatBack() {
+    const { a, b } = this.#incarnations;
+    const session = this.a.sessions.offer('b', b);
+    this.b.onAnswer('a', { beatIncarnation: b, beatNumber: ++this.#count, epoch: { incarnation: a }, session });
   }
 
   pass(ms) {
@@ -161,11 +170,11 @@ test('a request is not run without a handler, room in a message, a free slot or 
   const pair = new Pair();
   expect((await pair.exchange('x', { kind: 'later' })).outcome).toMatch(/^notRun: does not know/);
   expect(await pair.send('x'.repeat(1_000_001))).toMatch(/^notRun: cannot be sent 1000001 bytes/);
-  for (let slot = 0; slot < SESSION_SLOTS; slot++) void pair.send('x');
-  expect(await pair.send('x')).toMatch(/^notRun: has 4096 requests/);
+  for (let slot = 1; slot < SESSION_SLOTS; slot++) void pair.send('');
+  expect(await pair.send('x')).toMatch(/^notRun: has 4095 requests/);
   pair.beat({ session: undefined });
   expect(await pair.send('x')).toMatch(/^notRun: .*release 0.3/);
-  expect(pair.inFlight).toHaveLength(SESSION_SLOTS);
+  expect(pair.inFlight).toHaveLength(SESSION_SLOTS - 1);
   const beyond = encodeSessionMessage({ ...decodeSessionMessage(pair.inFlight[0].frame), slot: SESSION_SLOTS });
   expect(() => pair.b.receive('a', beyond)).toThrow('malformed session message: Slot');
 });
@@ -192,6 +201,58 @@ test('beyond 32 MiB the oldest response is discarded, and its request does not r
   await pair.deliver();
   expect(await first).toBe('unknown: has responded, but the response was lost');
   expect(handler).toHaveBeenCalledTimes(34);
+});
+
+const LARGE = 'x'.repeat(40_000);
+
+test.each([
+  ['with the rule', 1],
+  ['in the mutant', 2],
+])('a request that is given up while it waits for the link does not run: %s, %i run', async (_which, runs) => {
+  if (runs === 2) vi.spyOn(SessionOutbox.prototype, 'cancel').mockReturnValue(undefined);
+  const [pair, aborts] = [new Pair(), new AbortController()];
+  const outcomes = [LARGE, 'queued'].map((text) => pair.send(text, { signal: aborts.signal }));
+  aborts.abort();
+  while (pair.inFlight.length > 0) await pair.deliver();
+  expect((await Promise.all(outcomes)).map((text) => text.split(':')[0])).toEqual(['unknown', 'notRun']);
+  expect(pair.runs).toHaveLength(runs);
+});
+
+test('full windows open again although requests, responses and probes are lost and reordered', async () => {
+  const [pair, rng] = [new Pair(), seededRng(1)];
+  const texts = Array.from({ length: 20 }, (_, at) => `${at}${LARGE}`);
+  const outcomes = texts.map((text) => pair.send(text));
+  for (let round = 0; round < 400; round++) {
+    pair.beatBack();
+    const arriving = pair.inFlight.splice(0).filter(() => rng.next() < 0.7);
+    await pair.deliver(arriving.reverse());
+    pair.pass(100);
+  }
+  expect([await Promise.all(outcomes), pair.runs.length, pair.inFlight]).toEqual([texts, texts.length, []]);
+});
+
+function requestMegabytes(length) {
+  const [pair, payload] = [new Pair(), new Uint8Array(1_000_000)];
+  pair.beatBack();
+  pair.b.handle('echo', () => ({ kind: 'answer', payload }));
+  return { pair, outcomes: Array.from({ length }, () => pair.send('x')) };
+}
+
+test("the responses in flight fit into a transport's queue of 8 MiB, however fast the link is", async () => {
+  const { pair, outcomes } = requestMegabytes(16);
+  while (pair.inFlight.length > 0) {
+    expect(pair.inFlight.reduce((sum, { frame }) => sum + frame.length, 0)).toBeLessThan(8 * 1_048_576);
+    await pair.deliver();
+  }
+  for (const { length } of await Promise.all(outcomes)) expect(length).toBe(1_000_000);
+});
+
+test('beyond 256 MiB a response is not queued', async () => {
+  const { pair } = requestMegabytes(310);
+  const requests = (await pair.deliver()).filter(({ frame }) => decodeSessionMessage(frame).kind === 'echo');
+  pair.inFlight = requests.slice(268, 270);
+  await pair.deliver();
+  expect(pair.inFlight.map(({ frame }) => decodeSessionMessage(frame).step)).toEqual(['running', 'unknown']);
 });
 
 test('a host that drains waits for a request that was lost on its way, and gets no new one', async () => {
