@@ -1,8 +1,11 @@
 import type { Clock, Timer } from '../runtime/clock.js';
 import type { SessionOutbox } from './session-outbox.js';
 
-/** In each period, `initial` requests may start, and `growth` more for each of the last period and for each that finishes. */
-const RAMP = { periodMs: 50, initial: 8, growth: 2 } as const;
+/**
+ * In each period, `initial` requests may start, and `growth` more for each that finishes and for each of the busiest recent period.
+ * That peak decays with `halfLifeMs`, so callers that work in batches do not ramp up again for each.
+ */
+const RAMP = { periodMs: 50, initial: 8, growth: 2, halfLifeMs: 500 } as const;
 const MAX_WAITING_BYTES = 32 * 1_048_576;
 
 interface WaitingRequest {
@@ -22,7 +25,7 @@ export class RequestAdmission {
   readonly #outbox: Pick<SessionOutbox, 'hasQueuedResponses'>;
   readonly #waiting = new Set<WaitingRequest>();
   #waitingBytes = 0;
-  #period = { endsAtMs: Number.NEGATIVE_INFINITY, allowed: 0, started: 0, finished: 0 };
+  #period = { endsAtMs: Number.NEGATIVE_INFINITY, peak: 0, started: 0, finished: 0 };
   /** Set while requests wait. */
   #timer: Timer | undefined;
 
@@ -78,20 +81,22 @@ export class RequestAdmission {
 
   #tryStart(): boolean {
     this.#advancePeriod();
-    const { allowed, started, finished } = this.#period;
-    if (this.#outbox.hasQueuedResponses || started >= allowed + RAMP.growth * finished) return false;
+    const { peak, started, finished } = this.#period;
+    if (this.#outbox.hasQueuedResponses || started >= RAMP.initial + RAMP.growth * (peak + finished)) return false;
     this.#period.started++;
     return true;
   }
 
   #advancePeriod(): void {
     const nowMs = this.#clock.nowMs();
-    const { endsAtMs, started, finished } = this.#period;
+    const { endsAtMs, peak, started, finished } = this.#period;
     if (nowMs < endsAtMs) return;
-    // A busy event loop also skips periods, and must not keep a burst at its initial rate.
-    const wasIdle = this.#waiting.size === 0 && nowMs >= endsAtMs + RAMP.periodMs;
-    const recent = wasIdle ? 0 : Math.max(started, finished);
-    const allowed = RAMP.initial + RAMP.growth * recent;
-    this.#period = { endsAtMs: nowMs + RAMP.periodMs, allowed, started: 0, finished: 0 };
+    const decay = this.#outbox.hasQueuedResponses ? 0 : 2 ** ((endsAtMs - RAMP.periodMs - nowMs) / RAMP.halfLifeMs);
+    this.#period = {
+      endsAtMs: nowMs + RAMP.periodMs,
+      peak: decay * Math.max(peak, started, finished),
+      started: 0,
+      finished: 0,
+    };
   }
 }

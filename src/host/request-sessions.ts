@@ -33,7 +33,7 @@ export interface RequestSessionsOptions {
   /** Never rejects. */
   run(request: SessionRequest, from: NodeId): Promise<RequestOutcome>;
   outboxOf(id: NodeId): SessionOutbox | undefined;
-  /** A request has ended, and its response has been sent or queued. */
+  /** A request has run, and its response has been sent or queued. It is not called for refusals. */
   responded(request: SessionRequest, to: NodeId): void;
 }
 
@@ -162,7 +162,7 @@ export class RequestSessions {
     entry.step = outcome.kind;
     entry.payload = 'payload' in outcome ? outcome.payload : Buffer.from(outcome.reason.slice(0, MAX_REASON_LENGTH));
     this.#respond(from, request, entry);
-    this.#options.responded(request, from);
+    if (outcome.kind === 'answer') this.#options.responded(request, from);
   }
 
   #respond(to: NodeId, { incarnation, session, slot, serial, group }: SessionMessage, entry: SlotEntry): void {
