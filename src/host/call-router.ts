@@ -3,6 +3,7 @@ import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import { preferenceOrder } from '../base/preference-order.js';
 import type { Listing } from '../core/host/catalogue-records.js';
 import { unknownGroup } from '../core/host/catalogue-state.js';
+import { isDown } from '../core/host/condition.js';
 import { targetVoters, votersAmong } from '../core/host/target.js';
 import { onAbort, type Waiting, within } from '../runtime/timeouts.js';
 import { CallBudget } from './call-budget.js';
@@ -32,6 +33,11 @@ interface RefusedGroup {
   /** No call is sent before then. */
   readonly untilMs: number;
   readonly isProbed: boolean;
+}
+
+interface Attempt {
+  readonly host: NodeId;
+  readonly leaderOnly: boolean;
 }
 
 interface Served {
@@ -151,7 +157,7 @@ export class CallRouter<Group> {
 
   /**
    * Looks for the leader among the hosts, and then falls back on the followers: the leader may be cut off from this host only,
-   * or be unable to run `serve`.
+   * or be unable to run `serve`. Hosts that are down come last, even if they lead (rule G33, condition).
    * @throws GraftError `CALL_FAILED`, `OUTCOME_UNKNOWN`.
    */
   async #askHosts(
@@ -159,14 +165,20 @@ export class CallRouter<Group> {
     payload: Uint8Array,
     { signal, isOverdue }: Waiting & { readonly isOverdue: boolean },
   ): Promise<Served | Pick<RefusedGroup, 'reasons'>> {
-    const { clock, requests, settings } = this.#host;
+    const { clock, facts, requests, settings } = this.#host;
     const { timeoutMs } = settings.catalogue;
     const endsAtMs = clock.nowMs() + timeoutMs;
     const group = this.#leastNumberOf(name);
     const listed = this.#listedHosts(name);
-    const attempts = this.#candidates(name, listed, { isOverdue }).map((host) => ({ host, leaderOnly: true }));
+    const attempts: Attempt[] = [];
+    const lastResorts: Attempt[] = [];
+    for (const host of this.#candidates(name, listed, { isOverdue })) {
+      (isDown(facts, host) ? lastResorts : attempts).push({ host, leaderOnly: true });
+    }
+    const next = (): Attempt | undefined => attempts.shift() ?? lastResorts.shift();
     const reasons: string[] = [];
-    for (const { host, leaderOnly } of attempts) {
+    for (let attempt = next(); attempt !== undefined; attempt = next()) {
+      const { host, leaderOnly } = attempt;
       signal?.throwIfAborted();
       const request = { kind: CALL_KIND, group, payload, leaderOnly };
       const outcome = await requests.send(host, request, { signal, timeoutMs });

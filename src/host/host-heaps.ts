@@ -24,6 +24,8 @@ const MAX_UNDERESTIMATE = 4;
 const SNAPSHOT_SHARE = 1 / 2;
 /** Moves leave this share of the heap below the first shortage, for growth and for errors of the estimates. */
 const HEADROOM = 0.05;
+/** The bounds for correcting a machine's estimate before a move. Too high a guess only delays it, but too low a one stops writes. */
+const MACHINE_SCALE = { min: 1 / 4, max: 16 } as const;
 /** A host with a full heap may pause for several beats, but a dead one must not block growth for good. */
 const FORGET_AFTER_MS = 10_000;
 
@@ -130,8 +132,8 @@ export class HostHeaps implements Heaps {
     const groups = this.#groups.heapBytes;
     const scaleAt = (usage: number, { all, machines }: Pick<typeof before, 'all' | 'machines'>): number => {
       const scale =
-        machines > 0 ? ((usage - this.#lowestUsage) * limitBytes - (all - machines)) / machines : MAX_UNDERESTIMATE;
-      return Math.min(MAX_UNDERESTIMATE, Math.max(1 / MAX_UNDERESTIMATE, scale));
+        machines > 0 ? ((usage - this.#lowestUsage) * limitBytes - (all - machines)) / machines : MACHINE_SCALE.max;
+      return Math.min(MACHINE_SCALE.max, Math.max(MACHINE_SCALE.min, scale));
     };
     const grownBytes =
       groups.all - before.all + (scaleAt(before.usage, before) - 1) * (groups.machines - before.machines);

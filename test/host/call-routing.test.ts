@@ -83,3 +83,13 @@ test("with relaxed timings, a host that is down does not fail a process's first 
   await call('c', 'third', { copies: 3 });
   expect(hosts.clock.nowMs() - sinceMs).toBeLessThan(1_000);
 });
+
+test('a host whose disk is known to hang is asked last, although it still leads an idle group', async () => {
+  const { hosts, call, preferred } = await start();
+  await hosts.handTo('d');
+  hosts.beforeWrite.set(preferred, () => new Promise(() => undefined));
+  await call('d', 'other', { voters: ['d'] });
+  await hosts.clock.advance(6_000);
+  expect(hosts.leadersOf('g')).toEqual([preferred]);
+  expect(await call('d')).not.toBe(preferred);
+});
