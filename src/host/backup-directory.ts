@@ -62,9 +62,9 @@ export type IncompleteGroup = NonNullable<HostBackup['incomplete']>[number];
 /** What `ReplicaHost.restoreAll` has done, and what its backup lacked. */
 export interface HostRestore extends Pick<HostBackup, 'missing' | 'isStale' | 'incomplete'> {
   readonly restored: readonly string[];
-  /** The groups that were left alone, since they exist and `replace` was not given. */
+  /** The groups that were left alone, since they exist and `replace` was not given. They may lack the backup's data. */
   readonly existing: readonly string[];
-  /** The groups whose replica cannot start on the backup, that no majority of their hosts could take, or that a request created first. */
+  /** The groups whose replica cannot start on the backup, that no majority of their hosts could take, or that a request created during the call. */
   readonly failed: readonly GroupFailure[];
   /** The groups whose `voters` named a host that this cluster lacks. They are placed like new groups. */
   readonly unpinned: readonly string[];

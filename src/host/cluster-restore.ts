@@ -40,8 +40,10 @@ export class ClusterRestore<Group> {
   #unprotected: Set<string> | undefined;
   /** Set once names may have been marked in the catalogue. */
   #ticket: number | undefined;
-  /** The catalogue's index at the barrier. Undefined before the upgrade, when there is none. */
-  #barrierIndex: number | undefined;
+  /** The catalogue's index when the call began. A host that has just started knows it only after its first read. */
+  #startIndex = Number.POSITIVE_INFINITY;
+  /** Stays false before the upgrade. */
+  #hasBarrier = false;
 
   constructor(host: ClusterRestoreHost<Group>, path: string, options: RestoreAllOptions) {
     this.#host = host;
@@ -103,11 +105,12 @@ export class ClusterRestore<Group> {
     const { catalogue, facts, id, reconciler, settings } = this.#host;
     const { signal } = this.#options;
     if (!catalogue.isCurrent) await catalogue.read({ signal });
+    this.#startIndex = catalogue.machine.index;
     // A cluster that has just been founded needs a moment for its upgrade.
     if (!(await reconciler.until(undefined, () => facts.isUpgraded, { signal, timeoutMs: settlingMs(settings) })))
       return;
     const command = { op: 'reserve', name, by: id, replace: false, limit: Number.MAX_SAFE_INTEGER } as const;
-    this.#barrierIndex = (await catalogue.propose(command, { signal }))?.number;
+    this.#hasBarrier = (await catalogue.propose(command, { signal })) !== undefined;
   }
 
   /** Another backup may have the `missing` groups. Programs of release 0.3, which have no `copies`, may rely on creating them. */
@@ -123,10 +126,10 @@ export class ClusterRestore<Group> {
     const { signal } = this.#options;
     this.#unprotected = new Set(names);
     reconciler.wakeAll();
-    if (this.#barrierIndex === undefined) {
+    if (!this.#hasBarrier) {
       this.#checkRunning();
       const text = 'until all hosts are upgraded, a request to another host can create a group before it is restored';
-      warn(new GraftError('UPGRADE_NEEDED', `${text}: send no requests until restoreAll() has succeeded`));
+      warn(new GraftError('UPGRADE_NEEDED', `${text}: admit requests only after restoreAll() has resolved`));
       return;
     }
     const ticket = drawStorageId(settings.catalogue.rng);
@@ -177,7 +180,8 @@ export class ClusterRestore<Group> {
       } catch (error) {
         // Another call has restored or created it while this one waited for its slot.
         if (!(error instanceof GraftError && error.code === 'GROUP_EXISTS')) throw error;
-        existing.push(name);
+        if (this.#wasCreatedMeanwhile(name)) failed.push(failureOf(name, createdMeanwhile(name)));
+        else existing.push(name);
       }
       this.#checkRunning();
       onProgress?.({ name, groups: ++handled, totalGroups: groups.length });
@@ -196,10 +200,13 @@ export class ClusterRestore<Group> {
     return { restored, existing, failed: failed.sort(byName), unpinned };
   }
 
-  /** The barrier is cancelled if this host seems dead for a while, or is too slow. A group without a first configuration was restored. */
+  /**
+   * A creation can commit before the barrier, or after it was cancelled because this host seemed dead or was too slow.
+   * A group without a first configuration was restored.
+   */
   #wasCreatedMeanwhile(name: string): boolean {
     const listing = this.#host.catalogue.machine.listings.get(name);
-    return listing !== undefined && listing.seats.length > 0 && listing.number > (this.#barrierIndex ?? Infinity);
+    return listing !== undefined && listing.seats.length > 0 && listing.number > this.#startIndex;
   }
 
   #isSkipped({ name }: SavedGroup): boolean {
@@ -224,5 +231,6 @@ export class ClusterRestore<Group> {
 
 function createdMeanwhile(name: string): GraftError {
   const text = `group ${describe(name)} was created empty during this restore, and may have acknowledged writes since`;
-  return new GraftError('GROUP_EXISTS', `${text}: save those, and then call restore() with replace: true`);
+  const advice = 'save those, and then call restore() with replace: true';
+  return new GraftError('GROUP_EXISTS', `${text}: ${advice}. Admit requests only after restoreAll() has resolved`);
 }

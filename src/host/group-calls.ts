@@ -306,7 +306,7 @@ export class GroupCalls<Group> {
 
 function blockedByRestore(name: string): GraftError {
   const text = `group ${describe(name)} was not created: restoreAll() is running, and its backup may have that group`;
-  return new GraftError('BUSY', `${text}. Try again later`);
+  return new GraftError('BUSY', `${text}. Try again after restoreAll() has resolved`);
 }
 
 function refillCancelled(name: string): GraftError {

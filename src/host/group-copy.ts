@@ -169,6 +169,8 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     const run = new GroupRun(context, this, context.groups.lastStopMs(this.name));
     const aborts = new AbortController();
     run.isWithheld = effect.isWithheld;
+    // A restore that replaces a group keeps the wait of rule 43. With `force`, nothing else outlasts the old leader's lease.
+    run.hasNoPredecessor = effect.isWithheld && !context.catalogue.machine.listings.has(this.name);
     this.run = run;
     this.#catchUpEndsAtMs = context.clock.nowMs() + CATCH_UP_MS;
     this.#starting = { aborts, ended: this.#start(run, effect, aborts) };

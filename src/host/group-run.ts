@@ -81,6 +81,7 @@ export class GroupRun implements DriverOwner {
   /** False during the start, whose reads come from no caller. */
   isServing = false;
   isWithheld = false;
+  hasNoPredecessor = false;
   #slots: LeaderSlots | undefined;
   #isPreferenceQueued = false;
 

@@ -22,6 +22,8 @@ export interface ReplicaEnvironment extends ReplicaConditions {
   /** Set on a host, where it tells the databases of persistent machines apart. */
   readonly groupNumber: GroupNumber | undefined;
   readonly covers: CoverPort | undefined;
+  /** {@inheritDoc RaftGroupOptions.hasNoPredecessor} */
+  readonly hasNoPredecessor?: boolean;
   /** {@inheritDoc Recovered.stoppedAtMs} */
   readonly stoppedAtMs: number | undefined;
   /** Called before anything is opened. @throws GraftError `INVALID_OPTION`. */

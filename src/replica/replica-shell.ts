@@ -178,6 +178,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         ...options.membership,
       },
       covers: environment.covers,
+      hasNoPredecessor: environment.hasNoPredecessor,
       stoppedAtMs: environment.stoppedAtMs,
     });
     super(options, group.elector, {

@@ -71,7 +71,7 @@ export class RaftGroup {
 
   constructor(options: RaftGroupOptions, parts: RaftParts = RAFT_PARTS) {
     const state = parts.state(options, parts);
-    const succession = parts.succession(options.settings.timings.electionTimeoutMaxMs);
+    const succession = parts.succession(options.hasNoPredecessor ? 0 : options.settings.timings.electionTimeoutMaxMs);
     const leadership = parts.leadership(state, succession);
     this.elector = state.elector;
     this.#state = state;

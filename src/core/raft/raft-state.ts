@@ -21,6 +21,8 @@ export interface RaftGroupOptions extends Omit<ElectorOptions, 'recovered'> {
   readonly membership?: MembershipOptions | undefined;
   /** With `existing`, this replica neither proposes nor accepts a first configuration (rule 40, founding). */
   readonly initialClusterState?: 'new' | 'existing' | undefined;
+  /** True if no earlier cluster can be running, so a restored replica begins without asking for one (rule 43, recovery). */
+  readonly hasNoPredecessor?: boolean | undefined;
   /** {@inheritDoc Recovered.stoppedAtMs} */
   readonly stoppedAtMs?: number | undefined;
 }

@@ -9,7 +9,7 @@ import { LeaderRules } from '../../../src/core/host/leader-rules.js';
 import { BackupDirectory } from '../../../src/host/backup-directory.js';
 import { checkGaps } from '../../../src/host/force-new-cluster.js';
 import { recoverHost } from '../../../src/host/host-recovery.js';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap, type RestoreAllOptions } from '../../../src/host/index.js';
 import { LiveFacts } from '../../../src/host/live-facts.js';
 import { seededRng } from '../../../src/testing/index.js';
 import { UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
@@ -69,6 +69,30 @@ describe('placement', () => {
     expect((await restore()).restored).toHaveLength(3);
     expect(most).toBe(15);
     await hosts.expectData();
+  });
+});
+
+describe('the wait for a former cluster', () => {
+  const timings = { electionTimeoutMinMs: 3_000, electionTimeoutMaxMs: 6_000, heartbeatIntervalMs: 300 };
+
+  async function restoreMs(hosts: ZonedHosts, count: number, options: RestoreAllOptions): Promise<number> {
+    await hosts.clock.advance(timings.electionTimeoutMaxMs);
+    const [directory, begunMs] = [await backupOfGroups(count), hosts.clock.nowMs()];
+    expect((await restoreAll(hosts, 'a', directory, options)).restored).toHaveLength(count);
+    return hosts.clock.nowMs() - begunMs;
+  }
+
+  test('is skipped by groups that replace none', async () => {
+    const hosts = await ZonedHosts.start('a b c d', { timings });
+    expect(await restoreMs(hosts, 8, { copies: 3 })).toBeLessThan(timings.electionTimeoutMinMs);
+    await hosts.expectData();
+  });
+
+  test('outlasts the leases of a group on other hosts that is replaced by force', async () => {
+    const hosts = await ZonedHosts.start('a b c d e', { timings });
+    await hosts.handTo('a');
+    await hosts.fill(1, { voters: ['c', 'd', 'e'] });
+    expect(await restoreMs(hosts, 1, { replace: true, force: true })).toBeGreaterThan(timings.electionTimeoutMaxMs);
   });
 });
 
@@ -159,6 +183,23 @@ describe('a request does not create its group empty', () => {
     expect(await hosts.get('b', 'g1', 'name')).toBe('acknowledged');
   });
 
+  test.each([false, true])('unnoticed, between the call and its barrier (replace: %s)', async (replace) => {
+    const [hosts, directory] = [await ZonedHosts.start('a b c'), await backupOfGroups(2)];
+    await hosts.settle(hosts.place('other'));
+    await hosts.handTo('b');
+    hosts.network.isolate('a');
+    const restoring = hosts.host('a').restoreAll(directory, { replace });
+    const map = await hosts.settle(hosts.host('b').open('g1'));
+    await hosts.settle(map.set('name', 'acknowledged'));
+    hosts.network.heal();
+    expect(await withFiles(hosts, restoring)).toMatchObject({
+      restored: ['g0'],
+      existing: [],
+      failed: [{ name: 'g1', ...errorWith('GROUP_EXISTS', /only after restoreAll\(\) has resolved/) }],
+    });
+    expect(await hosts.get('b', 'g1', 'name')).toBe('acknowledged');
+  });
+
   test.each([
     ['if the backup lists it as missing', 1, 'BUSY'],
     ['except a missing one in a program without copies, as in release 0.3', undefined, undefined],
@@ -182,7 +223,7 @@ describe('a request does not create its group empty', () => {
     const [warn, add] = [vi.spyOn(process, 'emitWarning').mockReturnValue(), vi.spyOn(AwaitedGroups.prototype, 'add')];
     const [, value] = await withFiles(hosts, Promise.all([hosts.any.restoreAll(directory), read(hosts, 'a', 'g0')]));
     expect([value, add.mock.calls]).toEqual(['g0', []]);
-    expect(`${warn.mock.calls[0][0]}`).toMatch(/send no requests until/);
+    expect(`${warn.mock.calls[0][0]}`).toMatch(/admit requests only after/);
   });
 
   test('after the restoring host was lost while its groups were pending', async () => {
