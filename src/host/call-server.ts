@@ -100,6 +100,7 @@ export class CallServer<Group> {
       copy.run?.called();
       return notRun(obstacle);
     }
+    this.#host.limits.clientRequests += 1;
     if (!this.running.tryAdd(name, payload)) {
       this.#host.limits.load.refused();
       return notRun('has too many running calls');

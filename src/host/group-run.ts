@@ -215,6 +215,7 @@ export class GroupRun implements DriverOwner {
   }
 
   called(): void {
+    if (this.isServing) this.limits.clientRequests += 1;
     if (this.isWithheld) this.#listener.onChange();
     if (this.#state === 'quiet' || !this.isServing || this.#context.clock.nowMs() < this.#awaitedUntilMs) return;
     this.onAwaited();

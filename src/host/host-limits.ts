@@ -20,6 +20,8 @@ export class HostLimits implements ReplicaLimits {
   readonly pending = { bytes: 0 };
   /** The bytes that its leaders have appended and not yet applied. */
   readonly unapplied = { bytes: 0 };
+  /** Rises with the calls, proposals and waiting reads of its groups. Balancing slows down while it does (rule G23). */
+  clientRequests = 0;
   readonly load: ApplyLoad;
   readonly turns: ApplyTurns;
   readonly taking = new Permits(MAX_SNAPSHOTS);

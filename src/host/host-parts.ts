@@ -19,7 +19,7 @@ export interface HostParts<Group> {
   readonly facts: LiveFacts;
   readonly reconciler: Reconciler;
   readonly groups: LocalGroups<Group>;
-  readonly limits: Pick<HostLimits, 'heaps' | 'load'>;
+  readonly limits: Pick<HostLimits, 'clientRequests' | 'heaps' | 'load'>;
   readonly disk: HostDisk;
   readonly isOpen: boolean;
 }

@@ -187,6 +187,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.#strangers = new StrangerWatch(catalogue, links.beats, clock, electionTimeoutMaxMs);
     this.facts = new LiveFacts({
       id,
+      limits: this.limits,
       clock,
       log,
       catalogue,

@@ -11,6 +11,7 @@ export interface FactSources extends Pick<HostFacts, 'id' | 'log' | 'viewOf' | '
   readonly clock: Clock;
   readonly catalogue: Catalogue;
   readonly beats: Beats;
+  readonly limits: { readonly clientRequests: number };
 }
 
 /** The {@link HostFacts} of a running host. Each is read at the moment when the core asks for it. */
@@ -42,6 +43,10 @@ export class LiveFacts implements HostFacts {
 
   get leadsCatalogue(): boolean {
     return this.#sources.catalogue.control.isLeader;
+  }
+
+  get clientRequests(): number {
+    return this.#sources.limits.clientRequests;
   }
 
   get hosts(): HostFacts['hosts'] {

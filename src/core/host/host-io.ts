@@ -18,6 +18,8 @@ export interface HostFacts {
   /** Whether version 2 of the catalogue is in effect (rule G31, upgrade). */
   readonly isUpgraded: boolean;
   readonly leadsCatalogue: boolean;
+  /** Rises while clients use this host's groups. No `changed` input follows when it does. Default: 0. */
+  readonly clientRequests?: number;
   /** The committed configuration of the catalogue, and its version. */
   readonly hosts: readonly Omit<RosterMember, 'address'>[];
   readonly hostsVersion: number;
@@ -132,6 +134,8 @@ export interface PlannerState {
   isOutage?: boolean;
   stalls?: Stalls | undefined;
   planAtMs?: number | undefined;
+  /** The last `clientRequests` seen, until when balancing is paced because of them, and when its next change is due. */
+  pace?: { readonly requests: number; readonly untilMs: number; nextAtMs: number };
   /** Moves up to this revision should have been acknowledged by now, and those up to `awaited` will be next. */
   overdueRevision: number;
   awaited?: { readonly revision: number; readonly overdueAtMs: number } | undefined;

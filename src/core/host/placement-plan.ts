@@ -40,6 +40,7 @@ export class PlacementPlan {
   protected readonly loads: HostLoads;
   readonly #input: PlanInput;
   readonly #changes = new Map<string, PlannedChange>();
+  #maxChanges = MAX_CHANGES;
   /** The group that was moved longest ago comes first. */
   readonly #groups: readonly PlacedListing[];
   /** The hosts that may get further copies. */
@@ -59,13 +60,15 @@ export class PlacementPlan {
       .sort((one, other) => catalogue.revisionOf(one) - catalogue.revisionOf(other));
   }
 
-  make(): readonly PlannedChange[] {
+  /** @param allowance balancing stops when the plan has this many changes. */
+  make(allowance = MAX_CHANGES): readonly PlannedChange[] {
     for (const group of this.#groups) this.#countIncoming(group);
     const movable = this.#groups.filter((group) => group.copies !== undefined && this.hasQuorum(group));
     for (const group of this.#unchanged(movable)) this.#redirect(group);
     for (const group of this.#unchanged(movable)) this.#repair(group);
     for (const group of this.#unchanged(movable)) this.#drain(group);
-    if (this.#input.mayBalance) this.#balance(movable);
+    this.#maxChanges = Math.min(MAX_CHANGES, allowance);
+    if (this.#input.mayBalance && allowance > 0) this.#balance(movable);
     return [...this.#changes.values()];
   }
 
@@ -205,7 +208,7 @@ export class PlacementPlan {
       this.#record(group, { leader: chooseLeader(this.loads, group.voters, group.turn) });
     }
     const balance = new LeaderBalance(this.loads, settled);
-    while (this.#changes.size < MAX_CHANGES) {
+    while (this.#changes.size < this.#maxChanges) {
       const chain = balance.takeChain();
       if (chain === undefined) return;
       for (const { group, leader } of chain) this.#record(group, { leader });
@@ -216,7 +219,7 @@ export class PlacementPlan {
 
   *#unchanged(groups: readonly PlacedListing[]): Generator<PlacedListing> {
     for (const group of groups) {
-      if (this.#changes.size >= MAX_CHANGES) return;
+      if (this.#changes.size >= this.#maxChanges) return;
       if (!this.#changes.has(group.name)) yield group;
     }
   }

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../base/names.js';
+import { balanceAllowance, spendAllowance } from './balance-pace.js';
 import type {
   ClusterState,
   HostCoreOptions,
@@ -33,6 +34,10 @@ export class PlacementRules {
     this.#options = placement;
   }
 
+  get #planDelayMs(): number {
+    return PLAN_DELAY_MS + PLAN_DELAY_MS_PER_GROUP * this.facts.catalogue.listings.size;
+  }
+
   nextRequest(state: ClusterState, step: HostStep): HostRequest | undefined {
     const { catalogue, isUpgraded, leadsCatalogue } = this.facts;
     if (this.#options === undefined || !isUpgraded) return undefined;
@@ -55,7 +60,7 @@ export class PlacementRules {
     if (op === 'place' && isInFlight) return attempt.request;
     const hasFailed = command?.op === 'place' && command.seenIndex === catalogue.index;
     if (hasFailed && !step.isDue(attempt?.retryAtMs ?? 0)) return attempt?.request;
-    planner.planAtMs ??= step.nowMs + PLAN_DELAY_MS + PLAN_DELAY_MS_PER_GROUP * catalogue.listings.size;
+    planner.planAtMs ??= step.nowMs + this.#planDelayMs;
     if (!step.isDue(planner.planAtMs)) return undefined;
     planner.planAtMs = undefined;
     return this.#plan(planner, repairAfterMs, step);
@@ -78,7 +83,9 @@ export class PlacementRules {
     planner.stalls = this.watchMoves({ before: planner.stalls, lost, repairAfterMs }, step);
     const { overdueRevision, stalls } = planner;
     const plan = this.createPlan({ lost, overdueRevision, stalls, mayBalance: lost.length === silent.length });
-    const changes = plan.make();
+    const allowance = balanceAllowance(facts, planner, this.#planDelayMs, step);
+    const changes = plan.make(allowance);
+    spendAllowance(facts, planner, allowance, changes.length);
     if (plan.awaitsReports) {
       planner.awaited ??= { revision: seenIndex, overdueAtMs: step.nowMs + ACKNOWLEDGE_WITHIN_MS };
       step.isDue(planner.awaited.overdueAtMs);
