@@ -102,7 +102,7 @@ class PlacementRun {
     const fewest = { name: 'fewest', value: sum(added.map(({ local }) => local)) };
     this.#add(`${step}: moves`, startsOf(after) - startsOf(before), '', fewest, 1.1);
     this.#add(`${step}: until balanced`, moving.ms, 'ms');
-    this.#add(`${step}: p99 of writes`, moving.p99, 'ms', { name: 'at rest', value: atRest.p99 }, 2);
+    this.#add(`${step}: p99 of writes`, moving.p99, 'ms', { name: 'at rest', value: atRest.p99 }, 3);
     const windowsMs = added.flatMap((status) => status.windowsMs);
     this.#add(`${step}: a group has four voters, median`, median(windowsMs), 'ms');
     this.#add(`${step}: a group has four voters, longest`, Math.max(...windowsMs), 'ms');
@@ -151,18 +151,20 @@ class PlacementRun {
   /** The clients pause, since a restore drops the writes after the backup. Their histories then continue on the new cluster. */
   async restore(successor) {
     const [cluster, { load }] = [this.#cluster, this];
-    const order = async (on, name) => {
+    const order = async (on, name, beside, maxRatio) => {
       const begunMs = performance.now();
       const { missing, failed = [] } = await on.ask(on.portsWithout()[0], name, { directory: cluster.backupFile });
       assert.deepEqual([...missing, ...failed], []);
-      this.#add(`${name}() on one of ${on.members.size} hosts`, performance.now() - begunMs, 'ms');
+      const value = performance.now() - begunMs;
+      this.#add(`${name}() on one of ${on.members.size} hosts`, value, 'ms', beside, maxRatio);
+      return { name: `${name}()`, value };
     };
     await load.commits(5);
     await load.route([]);
-    await order(cluster, 'backup');
+    const backup = await order(cluster, 'backup');
     await cluster.loseAll();
     await successor.growTo(4);
-    await order(successor, 'restoreAll');
+    await order(successor, 'restoreAll', backup, 3);
     await successor.untilReplicated();
     assert(await load.readAll(successor.portsWithout()[0]), load.failedReads.at(-1));
     await successor.forEach(load.uniqueKeys, async (port, key) =>

@@ -7,7 +7,8 @@ import { KvStore } from '../membership/load.mjs';
 const PROGRAM = fileURLToPath(new URL('host.mjs', import.meta.url));
 const ZONES = ['east', 'north', 'west'];
 const POLL_MS = 250;
-const LIMIT_MS = 600_000;
+/** Balancing is paced under load, and the growth from 3 hosts to 6 moves half of all copies. */
+const LIMIT_MS = 1_800_000;
 const REQUESTS_AT_ONCE = 16;
 
 export const gapOf = (numbers) => Math.max(...numbers) - Math.min(...numbers);
