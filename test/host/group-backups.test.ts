@@ -130,7 +130,7 @@ describe('restore', () => {
   });
 
   test('a host whose beats are late begins only a few at once', async () => {
-    const hosts = await Hosts.start({}, ['a']);
+    const hosts = await Hosts.start();
     await hosts.create(1);
     const backup = await hosts.settle(hosts.host('a').snapshot('g0').then(buffer));
     const adjust = vi.spyOn(HostPace.prototype, 'adjust').mockImplementation(function () {
@@ -139,6 +139,7 @@ describe('restore', () => {
     onTestFinished(() => adjust.mockRestore());
     await hosts.clock.advance(200);
     const all = Promise.all(['x', 'y', 'z'].map((name) => hosts.host('a').restore(name, backup)));
+    await hosts.until(() => hosts.host('a').status().local > 1);
     await hosts.clock.advance(50);
     expect(hosts.host('a').status().local).toBe(3);
     await hosts.settle(all);
