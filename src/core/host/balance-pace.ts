@@ -2,8 +2,11 @@ import type { HostFacts, HostStep, PlannerState } from './host-io.js';
 
 /** Under load, balancing makes one change in this time for each host, so its cost per host is the same in any cluster. */
 const INTERVAL_PER_HOST_MS = 4_000;
-/** The cluster counts as loaded for this long after a plan has seen a new request. */
-const LOADED_FOR_MS = 2_000;
+/**
+ * The cluster counts as loaded for this long after a plan has seen a new request. Clients that wait for slow responses send
+ * few requests, and that must not pass for an idle cluster.
+ */
+const LOADED_FOR_MS = 10_000;
 
 /**
  * How many groups a plan may change for balance now (docs/internals/groups.md, rule G23). A limit on concurrent moves does not

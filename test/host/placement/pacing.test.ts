@@ -22,10 +22,11 @@ test('the rate grows with the number of hosts', () => {
   expect(new LoadedPlanner('a b c').create(40).join('d e f g h').run(9_750).moves).toBe(20);
 });
 
-test('balancing returns to full speed when the load ends', () => {
+test('balancing returns to full speed when the load ends, but not during a short gap', () => {
   const planner = new LoadedPlanner('a b c').create(40).join('d');
   planner.loadEndsAtMs = 1_000;
-  expect(planner.run(5_000).moves).toBe(30);
+  expect(planner.run(9_500).moves).toBe(10);
+  expect(planner.wait(4_000).moves).toBe(30);
 });
 
 test('a repair is as fast under load as without', () => {
