@@ -82,6 +82,7 @@ export class GroupRun implements DriverOwner {
   /** False during the start, whose reads come from no caller. */
   isServing = false;
   isWithheld = false;
+  hasNoPredecessor = false;
   #slots: LeaderSlots | undefined;
   #isPreferenceQueued = false;
 
@@ -216,6 +217,7 @@ export class GroupRun implements DriverOwner {
   }
 
   called(): void {
+    if (this.isServing) this.limits.clientRequests += 1;
     if (this.isWithheld) this.#listener.onChange();
     if (this.#state === 'quiet' || !this.isServing || this.#context.clock.nowMs() < this.#awaitedUntilMs) return;
     this.onAwaited();
