@@ -66,6 +66,10 @@ export class PlacementPlan {
       .sort((one, other) => catalogue.revisionOf(one) - catalogue.revisionOf(other));
   }
 
+  get mostMoving(): number {
+    return Math.max(0, ...this.#moving.values());
+  }
+
   /** @param allowance balancing stops when the plan has this many changes. */
   make(allowance = MAX_CHANGES): readonly PlannedChange[] {
     for (const group of this.#groups) this.#countIncoming(group);

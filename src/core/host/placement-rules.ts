@@ -89,7 +89,7 @@ export class PlacementRules {
     });
     const allowance = balanceAllowance(facts, planner, this.#planDelayMs, step);
     const changes = plan.make(allowance);
-    spendAllowance(facts, planner, allowance, changes.length);
+    spendAllowance(facts, planner, { allowance, changes: changes.length, mostMoving: plan.mostMoving });
     if (plan.awaitsReports) {
       planner.awaited ??= { revision: seenIndex, overdueAtMs: step.nowMs + ACKNOWLEDGE_WITHIN_MS };
       step.isDue(planner.awaited.overdueAtMs);

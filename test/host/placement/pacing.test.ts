@@ -29,6 +29,13 @@ test('balancing returns to full speed when the load ends, but not during a short
   expect(planner.wait(4_000).moves).toBe(30);
 });
 
+test('the rate falls while moves pile up, but not to zero', () => {
+  const planner = new LoadedPlanner('a b c').create(40).join('d e f g h');
+  for (const { name } of planner.listings) planner.stuck.add(name);
+  expect(planner.run(9_750).moves).toBe(7);
+  expect(planner.wait(10_000).moves).toBe(10);
+});
+
 test('a repair is as fast under load as without', () => {
   const moves = [Planner, LoadedPlanner].map(
     (Kind) =>
