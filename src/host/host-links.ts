@@ -1,16 +1,17 @@
 import type { GraftError } from '../base/errors.js';
+import type { HostVitals } from '../base/host-vitals.js';
 import type { Instant } from '../base/instants.js';
 import type { Incarnation } from '../base/messages.js';
 import type { GroupNumber, NodeId } from '../base/names.js';
 import type { Timings } from '../base/timings.js';
 import { Beats, type BeatsEffect, type BeatsInput } from '../core/covers/beats.js';
+import type { Beat } from '../core/covers/messages.js';
 import { toGraftError } from '../replica/replica-log.js';
 import { type Clock, instantOf } from '../runtime/clock.js';
 import { StepLoop } from '../runtime/step-loop.js';
 import { type Bundle, SESSION_FRAMES } from '../wire/host/codec.js';
 import { BundleLane, type BundleLaneOptions, type LaneName } from './bundles.js';
 import type { HostHeaps } from './host-heaps.js';
-import type { HostMonitor } from './host-monitor.js';
 import { HostRequests } from './host-requests.js';
 import { HostPace } from './pace.js';
 
@@ -26,13 +27,20 @@ export interface LinkListener {
   onTick(): void;
 }
 
+/** Supplies and receives the vitals that travel with the beats. */
+export interface VitalsExchange {
+  vitalsFor(to: NodeId, beat: Beat): HostVitals | undefined;
+  received(from: NodeId, beat: Beat): void;
+  forget(id: NodeId): void;
+}
+
 export interface HostLinksOptions extends Omit<BundleLaneOptions, 'name' | 'receive'> {
   readonly clock: Clock;
   readonly incarnation: Incarnation;
   readonly timings: Timings;
   readonly listener: LinkListener;
   readonly heaps: Pick<HostHeaps, 'ownLevel' | 'received'>;
-  readonly monitor: Pick<HostMonitor, 'vitalsFor' | 'received' | 'forget'>;
+  readonly monitor: VitalsExchange;
 }
 
 /** The limits for the messages that are kept for groups which do not run yet. */

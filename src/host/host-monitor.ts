@@ -18,6 +18,7 @@ import { warn } from '../runtime/warnings.js';
 import type { SharedLog } from '../storage/shared/host-storage.js';
 import type { GroupCopy } from './group-copy.js';
 import type { HostLimits } from './host-limits.js';
+import type { VitalsExchange } from './host-links.js';
 import type { HostParts } from './host-parts.js';
 
 interface MonitoredHost extends HostParts<unknown> {
@@ -51,7 +52,7 @@ const DISK_HEADROOM = 0.05;
  * Measures this host's vitals, and keeps those of its peers (docs/internals/groups.md, rule G33, condition). The core draws
  * the conclusions.
  */
-export class HostMonitor {
+export class HostMonitor implements VitalsExchange {
   readonly #host: MonitoredHost;
   readonly #ofPeers = new Map<
     NodeId,

@@ -64,11 +64,11 @@ export function checkGroupFrame(what: string, m: RawGroupFrame) {
 
 export interface Beat {
   incarnation: number; number: number; epoch?: EpochName | undefined; applied: number;
-  refusals: readonly CoverRefusal[]; heapShortage?: number | undefined; vitals?: HostVitals | undefined;
+  refusals: readonly CoverRefusal[]; vitals?: HostVitals | undefined; heapShortage?: number | undefined;
 }
 export interface RawBeat {
   incarnation: WireInteger; number: WireInteger; epoch: RawEpochName | undefined; applied: WireInteger;
-  refusals: RawCoverRefusal[]; heapShortage: number; vitals: RawHostVitals | undefined;
+  refusals: RawCoverRefusal[]; vitals: RawHostVitals | undefined; heapShortage: number;
 }
 export function writeBeat(w: WireWriter, m: Beat): WireWriter {
   if (m.incarnation) w.tag(8).integer(m.incarnation);
@@ -76,12 +76,12 @@ export function writeBeat(w: WireWriter, m: Beat): WireWriter {
   if (m.epoch) writeEpochName(w.begin(26), m.epoch).ldelim();
   if (m.applied) w.tag(32).integer(m.applied);
   for (const each of m.refusals) writeCoverRefusal(w.begin(42), each).ldelim();
-  if (m.heapShortage) w.tag(120).uint32(m.heapShortage);
   if (m.vitals) writeHostVitals(w.begin(50), m.vitals).ldelim();
+  if (m.heapShortage) w.tag(120).uint32(m.heapShortage);
   return w;
 }
 export function readBeat(r: WireReader, m?: RawBeat): RawBeat {
-  m ??= { incarnation: 0, number: 0, epoch: undefined, applied: 0, refusals: [], heapShortage: 0, vitals: undefined };
+  m ??= { incarnation: 0, number: 0, epoch: undefined, applied: 0, refusals: [], vitals: undefined, heapShortage: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.incarnation = r.integer();
@@ -89,8 +89,8 @@ export function readBeat(r: WireReader, m?: RawBeat): RawBeat {
     else if (tag === 26) m.epoch = r.nested(readEpochName, m.epoch);
     else if (tag === 32) m.applied = r.integer();
     else if (tag === 42) m.refusals.push(r.nested(readCoverRefusal, undefined));
-    else if (tag === 120) m.heapShortage = r.uint32();
     else if (tag === 50) m.vitals = r.nested(readHostVitals, m.vitals);
+    else if (tag === 120) m.heapShortage = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -100,8 +100,8 @@ export function checkBeat(what: string, m: RawBeat) {
     incarnation: readPositive(what, 'Incarnation', m.incarnation), number: readPositive(what, 'Number', m.number),
     epoch: m.epoch ? checkEpochName(what, m.epoch) : undefined, applied: readInteger(what, 'Applied', m.applied),
     refusals: m.refusals.map((each) => checkCoverRefusal(what, each)),
-    heapShortage: m.heapShortage ? m.heapShortage : undefined,
     ...(m.vitals ? { vitals: checkHostVitals(what, m.vitals) } : undefined),
+    heapShortage: m.heapShortage ? m.heapShortage : undefined,
   };
 }
 
