@@ -6,7 +6,7 @@ const LOG_FILE_MODE = 0o660;
 
 export interface Replacement {
   readonly file: string;
-  /** Must be in the same directory, so that the rename is atomic. Overwritten if it exists. */
+  /** Must be in the same directory, so that the rename is atomic. Replaced if it exists. */
   readonly temporaryFile: string;
   /** The directory of both files. The caller keeps it open, which saves an open and a close per write. */
   readonly directory: BasicFileHandle;
@@ -32,8 +32,13 @@ export async function replaceFile(fs: LogFileSystem, replacement: Replacement): 
   }
 }
 
-/** Creates an empty file, or empties an existing one. */
+/**
+ * Creates an empty file. An existing one is unlinked, never truncated: a power cut during a rename can leave a file under
+ * both its temporary and its final name, and truncating the leftover would then destroy the published file.
+ */
 export async function createFile(fs: LogFileSystem, path: string): Promise<BasicFileHandle> {
+  const mayExist = await unlessMissing(fs.stat(path, { bigint: true })).then(Boolean, () => true);
+  if (mayExist) await fs.rm(path, { force: true });
   const handle = await fs.open(path, 'w', LOG_FILE_MODE);
   try {
     // The mode passed to open is reduced by the umask.

@@ -221,7 +221,7 @@ function checksumOf(batch: Uint8Array, length: number, seed: number): number {
 export interface NewBatchFile {
   readonly fs: LogFileSystem;
   readonly path: string;
-  /** The file's name until it is durable. Overwritten if it exists. */
+  /** The file's name until it is durable. Replaced if it exists. */
   readonly temporaryFile: string;
   /** The open directory of the file. The caller keeps it open. */
   readonly directory: BasicFileHandle;

@@ -51,7 +51,7 @@ test.each(['power cut', 'failed write'] as const)(
 );
 
 /** Its first 40 changes free several segments, end one for an erasure, and remove a group that has a snapshot. */
-const SEED_WITH_ALL_STEPS = 9;
+const SEED_WITH_ALL_STEPS = 5;
 
 /** Alters the changes that reach the log. Undefined drops one, and reports it as durable. */
 function alterChanges(alter: (change: Change, log: OpenLog) => Change | undefined): void {
@@ -123,6 +123,7 @@ describe('the model finds the harm if', () => {
     const seek = async (): Promise<void> => {
       for (let seed = 1; seed <= 100; seed++) await runSeed(seed);
     };
-    await expect(seek()).rejects.toMatchObject({ code: expect.stringMatching(/^(ERR_ASSERTION|LOG_CORRUPT)$/) });
+    // INTERNAL is the log's own assertion, such as a read of a record whose segment is gone.
+    await expect(seek()).rejects.toMatchObject({ code: expect.stringMatching(/^(ERR_ASSERTION|LOG_CORRUPT|INTERNAL)$/) });
   });
 });

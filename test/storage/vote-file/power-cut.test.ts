@@ -189,7 +189,7 @@ function withoutSync(handle: LogFileHandle): LogFileHandle {
 
 describe('a power cut before any call of a save that makes a new file', () => {
   test('leaves the old state or the new, and after the save the new', async () => {
-    expect(await readAfterEveryCut(durably)).toEqual([...Array<unknown>(5).fill([old]), [old, next], [next]]);
+    expect(await readAfterEveryCut(durably)).toEqual([...Array<unknown>(6).fill([old]), [old, next], [next]]);
   });
 
   test('would leave a new node or a corrupt log, were the file not synced before the rename', async () => {
