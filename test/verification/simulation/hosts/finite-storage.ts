@@ -5,12 +5,18 @@ import { SimulatedHostStorage } from '../../../../src/testing/index.js';
 export class FiniteHostStorage extends SimulatedHostStorage {
   /** If this is undefined when the log is opened, the disk has no limit and cannot be measured. */
   capacityBytes: number | undefined;
+  /** Another program takes all free space but `keepsFreeBytes`, until the capacity has fallen to `toBytes`. */
+  shrinking: { readonly toBytes: number; readonly keepsFreeBytes: number } | undefined;
 
   protected override mount(): SegmentFileSystem {
     const fs = super.mount();
     if (this.capacityBytes === undefined) return fs;
     const freeBytes = async (): Promise<number> => {
       const usedBytes = (await fs.readdir('/')).reduce((sum, name) => sum + this.disk.read(`/${name}`).length, 0);
+      if (this.shrinking !== undefined) {
+        const { toBytes, keepsFreeBytes } = this.shrinking;
+        this.capacityBytes = Math.max(toBytes, Math.min(this.capacityBytes, usedBytes + keepsFreeBytes));
+      }
       return Math.max(0, this.capacityBytes - usedBytes);
     };
     const open: SegmentFileSystem['open'] = async (path, ...rest) => {

@@ -22,6 +22,8 @@ export const HOST_INVARIANTS = {
   'a call runs at most once': { kind: 'safety', source: 'rule G28' },
   'a call says whether it ran': { kind: 'safety', source: 'rule G28' },
   'a lost host is replaced': { kind: 'liveness', source: 'rule G25' },
+  'a working majority is served': { kind: 'liveness', source: 'rule G28' },
+  'automatic actions keep a group available': { kind: 'liveness', source: 'rules G22, G23 and G25' },
   'only beats at rest': { kind: 'liveness', source: 'rule G8' },
   'a working group keeps its quorum': { kind: 'liveness', source: 'rules G23, G24 and G26' },
   'all rest after healing': { kind: 'liveness', source: 'rules G8, G11, G13, G17 and G18' },

@@ -86,6 +86,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
   readonly #storage: FiniteHostStorage;
   #log: SharedLog | undefined;
   #passage: Passage | undefined;
+  #syncMs = 0;
   /** The groups that have had a copy with the storage id of the current disk, and no longer have it. */
   readonly #vacated = new Set<GroupNumber>();
 
@@ -139,7 +140,31 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
   }
 
   enlargeDisk(): void {
+    this.#storage.shrinking = undefined;
     if (this.#storage.capacityBytes !== undefined) this.#storage.capacityBytes = LARGE_DISK_BYTES;
+  }
+
+  /**
+   * Shrinks the disk until it has `roomBytes` left before it counts as full. A negative number takes from the reserve.
+   * @returns a function that ends the fault.
+   */
+  shrinkDisk({ groupBytes, roomBytes }: { readonly groupBytes: number; readonly roomBytes: number }): () => void {
+    const groups = this.storedGroups.filter((number) => number > 0).length;
+    // Two groups count twice, for their next snapshots. The log takes two segments, and the rest is the reserve.
+    const neededBytes = (groups + Math.min(groups, 2)) * groupBytes + 2 * SEGMENT_BYTES + roomBytes;
+    const toBytes = Math.round(Math.max(0, neededBytes + 2 * SEGMENT_BYTES, (8 / 7) * neededBytes));
+    // Taking the space before the log has freed its garbage would fail writes on a disk that is meant to have room.
+    const keepsFreeBytes = Math.max(0, Math.min(groupBytes, 2 * roomBytes + groupBytes) + 2 * SEGMENT_BYTES);
+    this.#storage.shrinking = { toBytes, keepsFreeBytes };
+    return () => this.enlargeDisk();
+  }
+
+  /** Delays each sync. @returns a function that ends the fault. */
+  slowDisk(syncMs: number): () => void {
+    this.#syncMs = syncMs;
+    return () => {
+      this.#syncMs = 0;
+    };
   }
 
   /** Switches the machine off for good. */
@@ -157,7 +182,11 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
     const isFounder = founders.includes(this.id);
     const numbers = new WeakMap<object, GroupNumber>();
     const clock = new ServiceClock(process.clock);
-    this.#passage = this.passageOf(process);
+    const passage = this.passageOf(process);
+    this.#passage = (step, apply) =>
+      this.#syncMs > 0 && step.startsWith('sync')
+        ? timePassed(process.clock, this.#syncMs).then(() => passage(step, apply))
+        : passage(step, apply);
     const { host, facts } = await startHost(this.#world, {
       ...{ id: this.id, rpc: process.driver, clock, rng: process.rng, reads, balance, snapshotAfterBytes },
       timings: timingsOf(this.deps.plan, this),

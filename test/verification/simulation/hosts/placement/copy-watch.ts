@@ -10,6 +10,7 @@ export class CopyWatch {
   readonly #actions: Action[] = [];
   /** The newest committed configuration of each group. */
   readonly #views = new Map<GroupNumber, MembershipView>();
+  readonly #numbers = new Map<string, GroupNumber>();
 
   constructor(world: HostReports) {
     this.#world = world;
@@ -19,11 +20,17 @@ export class CopyWatch {
     this.#actions.push(action);
   }
 
+  /** The committed members of the newest group of this name. */
+  membersOf(name: string): MembershipView['members'] {
+    return this.#views.get(this.#numbers.get(name))?.members ?? [];
+  }
+
   check(facts: HostFacts): void {
     for (const { name, number } of facts.catalogue.listings.values()) {
       const [before, view] = [this.#views.get(number), facts.viewOf(number)];
       if (view === undefined || view.version <= (before?.version ?? 0)) continue;
       this.#views.set(number, view);
+      this.#numbers.set(name, Math.max(number, this.#numbers.get(name) ?? 0));
       this.#world.note(`${name}#${number} has the members ${view.members.map(({ id, role }) => `${id} (${role})`)}`);
       const gone = before?.members.find(
         ({ id, role }) => role === 'voter' && view.members.every((each) => each.id !== id),

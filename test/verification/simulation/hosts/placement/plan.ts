@@ -6,8 +6,21 @@ import { type Action, describeOperatorFault, type OperatorFault } from '../opera
 import { action, storyPlan } from '../operator/stories.js';
 import { describeHostPlan, type HostPlan, MAX_CLOCK_DRIFT, SPARSE_TIMINGS } from '../plan.js';
 
+export type Defect = 'full' | 'nearly full' | 'slow' | 'hung' | 'failing' | 'misconfigured';
+
+/** The host keeps answering its peers, but its disk or its `start` function has a defect. */
+export interface Degradation {
+  readonly kind: 'degrade';
+  readonly whom: string;
+  readonly defect: Defect;
+  /** From 0 to 1: how full or slow the disk is, or how late a write or `start` fails. */
+  readonly severity: number;
+  readonly forMs: number;
+}
+
 export type PlacementFault =
   | OperatorFault
+  | Degradation
   /** The host stays down after the healing. */
   | { readonly kind: 'loseHost'; readonly whom: Whom }
   /** Clients read and write a group, through `call()`. */
@@ -22,6 +35,7 @@ export type PlacementFault =
 export interface PlacementWorldPlan extends HostPlan<PlacementFault> {
   /** Whether the lost hosts are removed after the repair. Otherwise they return with their old disks. */
   readonly removesLost: boolean;
+  readonly hasDegradedHosts?: boolean;
 }
 
 const OPERATIONS = { move: 10, refill: 6, refillAll: 3, restore: 6, recreate: 2, removeHost: 10, cancelRemoval: 5 };
@@ -148,6 +162,8 @@ export function drawLargePlan(seed: number): PlacementWorldPlan {
 }
 
 export function describePlacementFault(fault: PlacementFault, nameOf = (whom: Whom) => whom): string {
+  if (fault.kind === 'degrade')
+    return `${fault.whom} is ${fault.defect} (severity ${fault.severity.toFixed(2)}) for ${formatMs(fault.forMs)}`;
   if (fault.kind === 'work') return `${nameOf(fault.whom)} and others call ${fault.name} for ${formatMs(fault.forMs)}`;
   return fault.kind === 'loseHost' ? `${nameOf(fault.whom)} is lost` : describeOperatorFault(fault, nameOf);
 }

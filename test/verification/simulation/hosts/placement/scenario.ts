@@ -4,13 +4,9 @@ import type { HostEvent } from '../machine.js';
 import { failed } from '../operator/scenario.js';
 import { HOST_SCENARIO } from '../scenario.js';
 import type { HostView } from '../world.js';
-import {
-  describePlacementFault,
-  describePlacementPlan,
-  drawLargePlan,
-  drawPlacementPlan,
-  type PlacementWorldPlan,
-} from './plan.js';
+import { DEFECTS, drawAnyPlacementPlan } from './degraded-plan.js';
+import { DegradedWorld } from './degraded-world.js';
+import { describePlacementFault, describePlacementPlan, drawLargePlan, type PlacementWorldPlan } from './plan.js';
 import { CountingWorld, PlacementWorld } from './world.js';
 
 const COMMON_COVERAGE = [
@@ -35,13 +31,16 @@ export const PLACEMENT_SCENARIO: Scenario<PlacementWorldPlan, HostEvent, HostVie
     ...['NO_LEADER', 'OUTCOME_UNKNOWN', 'CALL_FAILED'].map((code) => failed('call', code, 'rule G28')),
     noted('a restore is abandoned', 'rule G27'),
     noted('a disk is lost', 'rule G3'),
+    ...DEFECTS.map((defect) => noted(`a host is ${defect}`)),
+    noted('a disk is full', 'rule 51'),
+    noted('a group is served after a fault', 'rule G28'),
   ],
-  drawPlan: drawPlacementPlan,
+  drawPlan: drawAnyPlacementPlan,
   describePlan: describePlacementPlan,
   describeFault: (fault) => describePlacementFault(fault),
   describeEvent: HOST_SCENARIO.describeEvent,
   start(plan, observers, untilStep) {
-    const world = new PlacementWorld(plan, observers);
+    const world = plan.hasDegradedHosts ? new DegradedWorld(plan, observers) : new PlacementWorld(plan, observers);
     return { world, done: world.play(untilStep) };
   },
 };

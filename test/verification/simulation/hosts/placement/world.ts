@@ -22,13 +22,13 @@ const COUNTED_MS = 4_000;
 /** The operator's world with zones, groups with `copies`, and hosts that stay away. */
 export class PlacementWorld extends OperatorWorld {
   declare readonly plan: PlacementWorldPlan;
-  readonly #copies = new CopyWatch(this);
+  protected readonly copies = new CopyWatch(this);
   readonly #calls = new RoutedCalls(this);
   readonly #lost: HostMachine[] = [];
 
   override onSync(machine: HostMachine): void {
     super.onSync();
-    if (machine.program !== undefined) this.#copies.check(machine.program.facts);
+    if (machine.program !== undefined) this.copies.check(machine.program.facts);
   }
 
   protected override describeFault(fault: PlacementFault, nameOf: (whom: string) => string): string {
@@ -36,7 +36,7 @@ export class PlacementWorld extends OperatorWorld {
   }
 
   protected override inject(fault: PlacementFault): EndOfFault {
-    if (isAction(fault)) this.#copies.onAction(fault);
+    if (isAction(fault)) this.copies.onAction(fault);
     if (fault.kind === 'loseHost') this.#lose(this.machine(fault.whom));
     else if (fault.kind === 'work') this.#work(fault);
     else return super.inject(fault);

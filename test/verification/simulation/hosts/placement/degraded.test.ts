@@ -1,0 +1,10 @@
+import { expect, test } from 'vitest';
+import { runScenario } from '../../../../../src/testing/engine/runner.js';
+import { PLACEMENT_SCENARIO } from './scenario.js';
+
+test.each([
+  [12, 'calls avoid a preferred leader whose disk hangs'],
+  [100, 'a repair does not fill the disk of a host that another group needs'],
+])('seed %i: %s', { timeout: 120_000 }, async (seed) => {
+  expect((await runScenario(PLACEMENT_SCENARIO, seed)).breach).toBeUndefined();
+});
