@@ -4,9 +4,12 @@ import { LARGE_DISK_BYTES, SPARSE_TIMINGS } from '../plan.js';
 import { type Defect, drawPlacementPlan, type PlacementWorldPlan, placementStory } from './plan.js';
 import type { ServiceLimits } from './service-watch.js';
 
-const { electionTimeoutMinMs: MIN_MS } = SPARSE_TIMINGS;
-/** A failover has time to detect a stalled disk, and for a split vote. An election takes longer than `transferMs`. */
-export const SERVICE_LIMITS: ServiceLimits = { failoverMs: 5 * MIN_MS, transferMs: MIN_MS / 2 };
+const { electionTimeoutMinMs: MIN_MS, heartbeatIntervalMs: HEARTBEAT_MS } = SPARSE_TIMINGS;
+/**
+ * A failover has time to detect a stalled disk, and for a split vote. A transfer may wait one heartbeat interval for its
+ * preferred successor (rule 25, transfer), and a refused call then has to be retried.
+ */
+export const SERVICE_LIMITS: ServiceLimits = { failoverMs: 5 * MIN_MS, transferMs: 1.5 * HEARTBEAT_MS };
 /** By this time, the first groups have been created and are serving. */
 export const FIRST_FAULT_MS = 8_000;
 export const DEFECTS: readonly Defect[] = ['full', 'nearly full', 'slow', 'hung', 'failing', 'misconfigured'];

@@ -41,6 +41,10 @@ export class DegradedWorld extends PlacementWorld implements ServiceFacts {
     return 2 * voters.filter(({ id }) => this.isWorking(id)).length > voters.length;
   }
 
+  hasWorkingLeader(name: string): boolean {
+    return this.serving.some(({ id, host }) => this.isWorking(id) && host.peek(name)?.map.replica.election.isLeader());
+  }
+
   override async serve({ map, name }: Handle, id: number): Promise<number> {
     // A new key, since a full group may still accept a write that does not grow its state.
     await map.set(`w${id}`, '');

@@ -9,11 +9,13 @@ class History {
   nowMs = 0;
   hasMajority = true;
   isCallerWorking = true;
+  isLeaderWorking = true;
   readonly violations: string[] = [];
   readonly watch = new ServiceWatch(this, { failoverMs: 100, transferMs: 10 });
 
   readonly isWorking = (): boolean => this.isCallerWorking;
   readonly hasWorkingMajority = (): boolean => this.hasMajority;
+  readonly hasWorkingLeader = (): boolean => this.isLeaderWorking;
   readonly note = (): void => undefined;
   readonly violate = (invariant: string): void => void this.violations.push(invariant);
 
@@ -48,6 +50,17 @@ test.each([
   const history = new History();
   history.write(0, 1);
   history.write(20, 20 + tookMs);
+  expect(history.violations).toEqual(violations);
+});
+
+test.each([
+  { how: 'kept', isLeaderWorking: false, violations: [] },
+  { how: 'been given', isLeaderWorking: true, violations: [INTERRUPTED] },
+])('the delay of a slow host that has $how the leadership violates $violations', ({ isLeaderWorking, violations }) => {
+  const history = Object.assign(new History(), { isLeaderWorking });
+  history.write(0, 1);
+  history.isLeaderWorking = false;
+  history.write(20, 40);
   expect(history.violations).toEqual(violations);
 });
 

@@ -4,6 +4,7 @@ import type { HostReports } from '../invariants.js';
 export interface ServiceFacts {
   isWorking(host: string): boolean;
   hasWorkingMajority(name: string): boolean;
+  hasWorkingLeader(name: string): boolean;
 }
 
 export interface ServiceLimits {
@@ -51,7 +52,9 @@ export class ServiceWatch {
       this.#checkWait(name, period);
       if (error === undefined) {
         period.waitingSinceMs = undefined;
-        period.isServing ||= isOwed && world.nowMs - calledAtMs <= this.#limits.transferMs;
+        // A slow leader keeps its group until its disk stalls (rule 25, transfer). No action causes the delays until then.
+        period.isServing ||=
+          isOwed && world.hasWorkingLeader(name) && world.nowMs - calledAtMs <= this.#limits.transferMs;
         if (isOwed && period.checkedFromMs > 0) world.note('a group is served after a fault');
       } else if (isOwed && world.isWorking(via)) {
         const text = `the write to ${name} through ${via} at ${Math.round(calledAtMs)} ms fails with ${error}`;
