@@ -7,6 +7,7 @@ import {
 } from '../../base/host-vitals.js';
 import type { NodeId } from '../../base/names.js';
 import type { Listing } from './catalogue-records.js';
+import { canVote } from './condition.js';
 import type { HostFacts } from './host-io.js';
 
 // Decides whether a copy fits a host before it is sent (docs/internals/groups.md, rule G23, planned moves).
@@ -58,7 +59,9 @@ export function sizeOf(facts: HostFacts, { number, report }: Listing): Footprint
   const exact = all.flatMap(({ largest }) => largest.find(({ group }) => group === number)?.size ?? []);
   const sizes = exact.length > 0 ? exact : all.flatMap(({ others }) => others ?? []);
   // Hosts that are loading their copies will soon know. Those of an older release never tell, so their groups go unchecked.
-  return sizes.length === 0 && all.length > 0 ? UNKNOWN_SIZE : sizes.reduce(larger, NO_FOOTPRINT);
+  // Nor does a host that is down. A copy that waits for it must not reserve all room, which would stop every other repair.
+  const willTell = ({ id }: { readonly id: NodeId }): boolean => facts.vitalsOf(id) !== undefined && canVote(facts, id);
+  return sizes.length === 0 && report?.members.some(willTell) ? UNKNOWN_SIZE : sizes.reduce(larger, NO_FOOTPRINT);
 }
 
 /** Reduces the sizes of any number of copies to what fits in a beat. */

@@ -84,7 +84,7 @@ export const SCENARIOS = {
     ciSeeds: [{ from: 1, count: 100 }],
     comparedSeeds: 3,
   },
-  placement: { ...entry('--placement', PLACEMENT_SCENARIO, 3), ciSeeds: [{ from: 1, count: 26 }], comparedSeeds: 1 },
+  placement: { ...entry('--placement', PLACEMENT_SCENARIO, 3), ciSeeds: [{ from: 1, count: 27 }], comparedSeeds: 1 },
   'many-hosts': { ...entry('--many-hosts', LARGE_SCENARIO, 1), ciSeeds: [{ from: 1, count: 1 }], comparedSeeds: 0 },
   jetstream: entry('--jetstream', jetStream, 20),
   'election-core': entry('--election-core', electionCore, 20),

@@ -4,6 +4,7 @@ import { PLACEMENT_SCENARIO } from './scenario.js';
 
 test.each([
   [12, 'calls avoid a preferred leader whose disk hangs'],
+  [87, 'a copy of unknown size that waits for a lost host leaves room for repairs'],
   [100, 'a repair does not fill the disk of a host that another group needs'],
 ])('seed %i: %s', { timeout: 120_000 }, async (seed) => {
   expect((await runScenario(PLACEMENT_SCENARIO, seed)).breach).toBeUndefined();
