@@ -124,6 +124,8 @@ describe('the model finds the harm if', () => {
       for (let seed = 1; seed <= 100; seed++) await runSeed(seed);
     };
     // INTERNAL is the log's own assertion, such as a read of a record whose segment is gone.
-    await expect(seek()).rejects.toMatchObject({ code: expect.stringMatching(/^(ERR_ASSERTION|LOG_CORRUPT|INTERNAL)$/) });
+    await expect(seek()).rejects.toMatchObject({
+      code: expect.stringMatching(/^(ERR_ASSERTION|LOG_CORRUPT|INTERNAL)$/),
+    });
   });
 });
