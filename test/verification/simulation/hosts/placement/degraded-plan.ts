@@ -57,7 +57,8 @@ function drawDegradedPlan(seed: number): PlacementWorldPlan {
     atMs += random.upTo(random.pick([1, 6]) * MIN_MS);
     const kind = random.weighted({ degrade: 2, loseHost: 2, addHost: 4 });
     const defect = random.pick([first, random.pick(DEFECTS)]);
-    if (kind === 'degrade') degrade(takeHost(), defect);
+    // The room on a disk is only known while it is empty or just compacted, so a later shortage has to count as a fault.
+    if (kind === 'degrade') degrade(takeHost(), defect === 'nearly full' ? 'full' : defect);
     else if (kind === 'loseHost') faults.push({ kind, whom: takeHost(), atMs });
     else {
       ids.push('abcdefg'[ids.length]);
