@@ -40,7 +40,7 @@ export class CallServer<Group> {
     this.serve = serve;
     this.#codec = new CallCodec(host.requests);
     this.#settledAtMs = host.clock.nowMs() + settlingMs(host.settings);
-    // The wait counts toward the caller's timeout, most of which belongs to `serve`.
+    // The caller needs time to try other hosts. On release 0.4, it also counts this wait toward the timeout of `serve`.
     const maxWaitMs = host.settings.catalogue.timeoutMs / 4;
     host.requests.handle(CALL_KIND, (request) => this.#onCall(request), { maxWaitMs });
     host.requests.handle(DRAIN_KIND, (request) => this.#onDrain(request));

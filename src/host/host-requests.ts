@@ -100,7 +100,7 @@ export class HostRequests {
     this.sessions = new RequestSessions({
       ...options,
       transmit: (to, message) => this.#transmit(to, message),
-      run: (request, from) => this.#run(request, from),
+      run: (request, from, restartTimeout) => this.#run(request, from, restartTimeout),
       outboxOf: (id) => this.#windowed(id)?.outbox,
       responded: ({ kind }, to) => {
         if (this.#handlers.get(kind)?.maxWaitMs !== undefined) this.#windowed(to)?.admission.finished();
@@ -241,7 +241,7 @@ export class HostRequests {
     if (step === 'running') {
       sent.message = { ...sent.message, payload: EMPTY_SESSION_MESSAGE.payload };
       receiver.outbox.cancel(sent.outgoing);
-      // The response exists and waits for the link, so giving up would only lose a known outcome.
+      // The request has only just been admitted, or its response waits for the link. Neither wait is the handler's.
       if (payload.length > 0) sent.sinceMs = this.#options.clock.nowMs();
     } else if (step === 'answer') sent.finish({ kind: step, payload });
     else sent.finish({ kind: step, reason: Buffer.from(payload).toString() });
@@ -303,12 +303,15 @@ export class HostRequests {
     this.#options.lane.send(to, SESSION_FRAMES, encodeSessionMessage(message), message.group);
   }
 
-  async #run(request: SessionRequest, from: NodeId): Promise<RequestOutcome> {
+  async #run(request: SessionRequest, from: NodeId, restartTimeout?: () => void): Promise<RequestOutcome> {
     const { handler, maxWaitMs } = this.#handlers.get(request.kind) ?? {};
     if (handler === undefined) return notRun(UNKNOWN_KIND);
     const isAdmitted =
       maxWaitMs === undefined || (this.#windowed(from)?.admission.admit(request.payload, maxWaitMs) ?? true);
-    if (isAdmitted !== true && !(await isAdmitted)) return notRun('has too many responses waiting for the link');
+    if (isAdmitted !== true) {
+      if (!(await isAdmitted)) return notRun('has too many responses waiting for the link');
+      restartTimeout?.();
+    }
     try {
       const outcome = await handler(request, from);
       if (outcome.kind !== 'answer' || outcome.payload.length <= this.maxPayloadBytes) return outcome;

@@ -30,8 +30,8 @@ export interface RequestSessionsOptions {
   /** A process counts as gone when it has been silent for this long. */
   readonly silenceMs: number;
   transmit(to: NodeId, message: SessionMessage): void;
-  /** Never rejects. */
-  run(request: SessionRequest, from: NodeId): Promise<RequestOutcome>;
+  /** Never rejects. `restartTimeout` tells the sender that the time so far was spent in a queue. */
+  run(request: SessionRequest, from: NodeId, restartTimeout: () => void): Promise<RequestOutcome>;
   outboxOf(id: NodeId): SessionOutbox | undefined;
   /** A request has run, and its response has been sent or queued. It is not called for refusals. */
   responded(request: SessionRequest, to: NodeId): void;
@@ -80,7 +80,7 @@ export class RequestSessions {
   /** When each kept response expires, oldest first. */
   readonly #kept = new Map<SlotEntry, number>();
   readonly #discarded = Buffer.from('has responded, but the response was lost');
-  readonly #queuedNotice = Buffer.from('queued');
+  readonly #queuedNotice = { step: 'running', payload: Buffer.from('queued') } as const;
   #queuedBytes = 0;
   #keptBytes = 0;
   #count = 0;
@@ -156,7 +156,7 @@ export class RequestSessions {
     if (previous !== undefined) this.#discard(previous);
     slots.set(slot, entry);
     if (request.payload.length >= MIN_ACKNOWLEDGED_BYTES) this.#respond(from, request, entry);
-    const outcome = await this.#options.run(request, from);
+    const outcome = await this.#options.run(request, from, () => this.#transmit(from, request, this.#queuedNotice));
     // The sender has given up, and reused the slot.
     if (slots.get(slot) !== entry) return;
     entry.step = outcome.kind;
@@ -165,17 +165,21 @@ export class RequestSessions {
     if (outcome.kind === 'answer') this.#options.responded(request, from);
   }
 
-  #respond(to: NodeId, { incarnation, session, slot, serial, group }: SessionMessage, entry: SlotEntry): void {
-    const transmit = ({ step, payload }: Pick<SlotEntry, 'step' | 'payload'>): void =>
-      this.#options.transmit(to, { incarnation, session, step, slot, serial, kind: '', group, payload });
+  #transmit(to: NodeId, request: SessionMessage, { step, payload }: Pick<SlotEntry, 'step' | 'payload'>): void {
+    const { incarnation, session, slot, serial, group } = request;
+    this.#options.transmit(to, { incarnation, session, step, slot, serial, kind: '', group, payload });
+  }
+
+  #respond(to: NodeId, request: SessionMessage, entry: SlotEntry): void {
+    const transmit = (): void => this.#transmit(to, request, entry);
     const outbox = this.#options.outboxOf(to);
     if (outbox === undefined || entry.payload.length < MIN_WINDOWED_BYTES) {
-      transmit(entry);
+      transmit();
       this.#keep(entry);
       return;
     }
-    if (!outbox.isUnderway(entry.outgoing)) this.#enqueue(outbox, entry, () => transmit(entry));
-    if (outbox.isQueued(entry.outgoing)) transmit({ step: 'running', payload: this.#queuedNotice });
+    if (!outbox.isUnderway(entry.outgoing)) this.#enqueue(outbox, entry, transmit);
+    if (outbox.isQueued(entry.outgoing)) this.#transmit(to, request, this.#queuedNotice);
   }
 
   /** A response for which the queues have no room is treated like one that was lost on its way. */

@@ -49,3 +49,8 @@ test('slow calls run concurrently, and the caller waits beyond the timeout for t
   const burst = await start((_request, clock) => timePassed(clock, 2_000).then(() => LARGE));
   expect(await burst(40, '')).toEqual({ done: 40 });
 });
+
+test('each call of a burst has the whole timeout for serve', async () => {
+  const burst = await start((_request, clock) => timePassed(clock, 2_950));
+  expect(await burst(200, '')).toEqual({ done: 200 });
+});
