@@ -102,9 +102,8 @@ export class HostRequests {
       transmit: (to, message) => this.#transmit(to, message),
       run: (request, from, restartTimeout) => this.#run(request, from, restartTimeout),
       outboxOf: (id) => this.#windowed(id)?.outbox,
-      responded: ({ kind }, to) => {
-        if (this.#handlers.get(kind)?.maxWaitMs !== undefined) this.#windowed(to)?.admission.finished();
-      },
+      isCall: ({ kind }) => this.#handlers.get(kind)?.maxWaitMs !== undefined,
+      responded: (to) => this.#windowed(to)?.admission.finished(),
     });
     this.#addReceiver(options.id, { incarnation: options.incarnation, session: 1 });
   }

@@ -17,19 +17,19 @@ interface WaitingRequest {
 /**
  * Starts one peer's requests only as fast as their responses leave (docs/internals/groups.md, rule G28, calls).
  *
- * None starts while responses are queued. But their size is unknown until they exist, so a burst is also ramped up, as in TCP
+ * None starts while responses are backed up. But their size is unknown until they exist, so a burst is also ramped up, as in TCP
  * slow start. A limit on concurrency would not do: calls may take long, or wait for each other.
  */
 export class RequestAdmission {
   readonly #clock: Pick<Clock, 'nowMs' | 'setTimer'>;
-  readonly #outbox: Pick<SessionOutbox, 'hasQueuedResponses'>;
+  readonly #outbox: Pick<SessionOutbox, 'hasResponseBacklog'>;
   readonly #waiting = new Set<WaitingRequest>();
   #waitingBytes = 0;
   #period = { endsAtMs: Number.NEGATIVE_INFINITY, peak: 0, started: 0, finished: 0 };
   /** Set while requests wait. */
   #timer: Timer | undefined;
 
-  constructor(clock: Pick<Clock, 'nowMs' | 'setTimer'>, outbox: Pick<SessionOutbox, 'hasQueuedResponses'>) {
+  constructor(clock: Pick<Clock, 'nowMs' | 'setTimer'>, outbox: Pick<SessionOutbox, 'hasResponseBacklog'>) {
     this.#clock = clock;
     this.#outbox = outbox;
   }
@@ -82,7 +82,7 @@ export class RequestAdmission {
   #tryStart(): boolean {
     this.#advancePeriod();
     const { peak, started, finished } = this.#period;
-    if (this.#outbox.hasQueuedResponses || started >= RAMP.initial + RAMP.growth * (peak + finished)) return false;
+    if (this.#outbox.hasResponseBacklog || started >= RAMP.initial + RAMP.growth * (peak + finished)) return false;
     this.#period.started++;
     return true;
   }
@@ -91,7 +91,7 @@ export class RequestAdmission {
     const nowMs = this.#clock.nowMs();
     const { endsAtMs, peak, started, finished } = this.#period;
     if (nowMs < endsAtMs) return;
-    const decay = this.#outbox.hasQueuedResponses ? 0 : 2 ** ((endsAtMs - RAMP.periodMs - nowMs) / RAMP.halfLifeMs);
+    const decay = this.#outbox.hasResponseBacklog ? 0 : 2 ** ((endsAtMs - RAMP.periodMs - nowMs) / RAMP.halfLifeMs);
     this.#period = {
       endsAtMs: nowMs + RAMP.periodMs,
       peak: decay * Math.max(peak, started, finished),

@@ -33,8 +33,10 @@ export interface RequestSessionsOptions {
   /** Never rejects. `restartTimeout` tells the sender that the time so far was spent in a queue. */
   run(request: SessionRequest, from: NodeId, restartTimeout: () => void): Promise<RequestOutcome>;
   outboxOf(id: NodeId): SessionOutbox | undefined;
-  /** A request has run, and its response has been sent or queued. It is not called for refusals. */
-  responded(request: SessionRequest, to: NodeId): void;
+  /** Whether the request has to pass the `RequestAdmission`. */
+  isCall(request: SessionRequest): boolean;
+  /** A call has run, and its response has been sent or queued. It is not called for refusals. */
+  responded(to: NodeId): void;
 }
 
 interface Session {
@@ -48,6 +50,7 @@ interface Session {
 
 interface SlotEntry {
   readonly serial: number;
+  readonly isCall: boolean;
   step: RequestOutcome['kind'] | 'running';
   payload: Uint8Array;
   /** The latest transmission of the response through the outbox. */
@@ -150,7 +153,8 @@ export class RequestSessions {
 
   async #run(from: NodeId, { slots }: Session, request: SessionMessage): Promise<void> {
     const { slot, serial } = request;
-    const entry: SlotEntry = { serial, step: 'running', payload: EMPTY_SESSION_MESSAGE.payload };
+    const isCall = this.#options.isCall(request);
+    const entry: SlotEntry = { serial, isCall, step: 'running', payload: EMPTY_SESSION_MESSAGE.payload };
     const previous = slots.get(slot);
     this.#options.outboxOf(from)?.cancel(previous?.outgoing);
     if (previous !== undefined) this.#discard(previous);
@@ -162,7 +166,7 @@ export class RequestSessions {
     entry.step = outcome.kind;
     entry.payload = 'payload' in outcome ? outcome.payload : Buffer.from(outcome.reason.slice(0, MAX_REASON_LENGTH));
     this.#respond(from, request, entry);
-    if (outcome.kind === 'answer') this.#options.responded(request, from);
+    if (isCall && outcome.kind === 'answer') this.#options.responded(from);
   }
 
   #transmit(to: NodeId, request: SessionMessage, { step, payload }: Pick<SlotEntry, 'step' | 'payload'>): void {
@@ -194,7 +198,7 @@ export class RequestSessions {
       drop();
     };
     this.#queuedBytes += bytes;
-    entry.outgoing = { queue: 'responses', bytes, send, drop };
+    entry.outgoing = { queue: entry.isCall ? 'callResponses' : 'otherResponses', bytes, send, drop };
     outbox.add(entry.outgoing);
     if (this.#queuedBytes > MAX_QUEUED_BYTES) outbox.cancel(entry.outgoing);
   }

@@ -3,7 +3,7 @@ import type { LinkSender, LinkWindow, ProbeKind } from '../replica/link-window.j
 
 /** A message that waits for room on the link. The outbox calls exactly one of its methods, once. */
 export interface OutboxMessage {
-  readonly queue: 'requests' | 'retries' | 'responses';
+  readonly queue: 'requests' | 'retries' | 'callResponses' | 'otherResponses';
   readonly bytes: number;
   /** Where it ends in the stream of all bytes. The outbox sets it when the message is sent. */
   offset?: number;
@@ -18,6 +18,16 @@ interface OutboxOwner {
   /** Messages have left the queues. */
   onProgress(): void;
 }
+
+class Queue {
+  readonly messages = new Set<OutboxMessage>();
+  bytes = 0;
+  /** Grows with the bytes that are sent. The queue with the lowest goes next, as in start-time fair queueing. */
+  virtualTime = 0;
+}
+
+/** Below this, responses merely wait for their turn behind another queue's message, and calls are not the cause. */
+const BACKLOG_BYTES = 32 * 1_024;
 
 interface Probe {
   readonly serial: number;
@@ -34,13 +44,14 @@ export class SessionOutbox implements LinkSender {
   readonly isForwarding = false;
   readonly #window: LinkWindow;
   readonly #owner: OutboxOwner;
-  readonly #queues: Readonly<Record<OutboxMessage['queue'], Set<OutboxMessage>>> = {
-    requests: new Set(),
-    retries: new Set(),
-    responses: new Set(),
+  readonly #queues: Readonly<Record<OutboxMessage['queue'], Queue>> = {
+    requests: new Queue(),
+    retries: new Queue(),
+    callResponses: new Queue(),
+    otherResponses: new Queue(),
   };
-  /** The queues that have messages, in round-robin order. */
-  readonly #active = new Set<Set<OutboxMessage>>();
+  /** When the latest message started. A queue that was idle resumes here, so it cannot save up its share. */
+  #virtualTime = 0;
   /** The unanswered probes, oldest first. */
   readonly #probes: Probe[] = [];
   #sentOffset = 0;
@@ -52,12 +63,12 @@ export class SessionOutbox implements LinkSender {
     this.#owner = owner;
   }
 
-  get hasQueuedResponses(): boolean {
-    return this.#queues.responses.size > 0;
+  get hasResponseBacklog(): boolean {
+    return this.#queues.callResponses.bytes >= BACKLOG_BYTES;
   }
 
   isQueued(message: OutboxMessage | undefined): boolean {
-    return message !== undefined && this.#queues[message.queue].has(message);
+    return message !== undefined && this.#queues[message.queue].messages.has(message);
   }
 
   /** Whether the message is queued or may still be on the link, so that repeating it would only add to the congestion. */
@@ -66,18 +77,21 @@ export class SessionOutbox implements LinkSender {
   }
 
   add(message: OutboxMessage): void {
-    this.#active.add(this.#queues[message.queue].add(message));
+    const queue = this.#queues[message.queue];
+    queue.messages.add(message);
+    queue.bytes += message.bytes;
+    queue.virtualTime = Math.max(queue.virtualTime, this.#virtualTime);
     this.onRoom();
   }
 
   /** Does nothing unless the message is queued. */
   cancel(message: OutboxMessage | undefined): void {
-    if (message !== undefined && this.#queues[message.queue].delete(message)) message.drop();
+    if (message !== undefined && this.#remove(message)) message.drop();
   }
 
   /** Drops everything, because the peer is gone. */
   clear(): void {
-    for (const queue of this.#active) for (const message of queue) this.cancel(message);
+    for (const { messages } of Object.values(this.#queues)) for (const message of messages) this.cancel(message);
     this.onProbeResponse(Number.POSITIVE_INFINITY);
   }
 
@@ -104,13 +118,9 @@ export class SessionOutbox implements LinkSender {
 
   onRoom(): void {
     const offsetBefore = this.#sentOffset;
-    for (const queue of this.#active) {
-      if (!this.#window.hasRoom || this.#isTransportFull) break;
-      const [message] = queue;
-      this.#active.delete(queue);
-      if (message === undefined) continue;
-      queue.delete(message);
-      if (queue.size > 0) this.#active.add(queue);
+    while (this.#window.hasRoom && !this.#isTransportFull) {
+      const message = this.#takeNext();
+      if (message === undefined) break;
       this.#sentOffset = this.#window.add(message.bytes, this);
       message.offset = this.#sentOffset;
       message.send();
@@ -120,6 +130,27 @@ export class SessionOutbox implements LinkSender {
     this.#window.flushed(this);
     if (this.#isTransportFull && this.#probes.at(-1)?.offset !== this.#sentOffset) this.#sendProbe(undefined);
     this.#owner.onProgress();
+  }
+
+  /** The queues share the link by bytes. If they took turns, each small response would wait for a whole part of a backup. */
+  #takeNext(): OutboxMessage | undefined {
+    let next: Queue | undefined;
+    for (const queue of Object.values(this.#queues)) {
+      if (queue.messages.size > 0 && (next === undefined || queue.virtualTime < next.virtualTime)) next = queue;
+    }
+    const [message] = next?.messages ?? [];
+    if (next === undefined || message === undefined) return undefined;
+    this.#remove(message);
+    this.#virtualTime = next.virtualTime;
+    next.virtualTime += message.bytes;
+    return message;
+  }
+
+  #remove(message: OutboxMessage): boolean {
+    const queue = this.#queues[message.queue];
+    if (!queue.messages.delete(message)) return false;
+    queue.bytes -= message.bytes;
+    return true;
   }
 
   /** On a fast link the window outgrows the transport's queue, which drops what does not fit. */

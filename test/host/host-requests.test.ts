@@ -231,6 +231,27 @@ test('full windows open again although requests, responses and probes are lost a
   expect([await Promise.all(outcomes), pair.runs.length, pair.inFlight]).toEqual([texts, texts.length, []]);
 });
 
+test.each([
+  ['responses of another kind, as in a backup', 'a', 'b', 1],
+  ['large requests in the other direction', 'b', 'a', 128_000],
+])('small calls do not wait for %s', async (_what, from, to, requestBytes) => {
+  const pair = new Pair();
+  pair.beatBack();
+  pair.b.handle('call', () => ({ kind: 'answer', payload: new Uint8Array(100) }), { maxWaitMs: 60_000 });
+  pair[to].handle('bulk', () => ({ kind: 'answer', payload: new Uint8Array(128_000 - requestBytes) }));
+  const done = { bulk: 0, calls: 0 };
+  const bulk = { kind: 'bulk', group: 1, payload: new Uint8Array(requestBytes) };
+  for (let at = 0; at < 20; at++) void pair[from].send(to, bulk, { timeoutMs: 60_000 }).then(() => done.bulk++);
+  await pair.deliver();
+  for (let at = 0; at < 100; at++) void pair.send('x', { kind: 'call' }).then(() => done.calls++);
+  while (done.bulk < 4) {
+    // Slow round trips keep the window at one large message.
+    pair.nowMs += 200;
+    await pair.deliver();
+  }
+  expect(done.calls).toBe(100);
+});
+
 function requestMegabytes(length) {
   const [pair, payload] = [new Pair(), new Uint8Array(1_000_000)];
   pair.beatBack();
