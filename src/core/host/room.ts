@@ -12,7 +12,7 @@ import type { HostFacts } from './host-io.js';
 // Decides whether a copy fits a host before it is sent (docs/internals/groups.md, rule G23, planned moves).
 
 export const NO_FOOTPRINT: Footprint = Object.freeze({ heap: 0, log: 0, database: 0 });
-const UNKNOWN_SIZE: Footprint = Object.freeze({ heap: UNLIMITED_BYTES, log: UNLIMITED_BYTES, database: 0 });
+export const UNKNOWN_SIZE: Footprint = Object.freeze({ heap: UNLIMITED_BYTES, log: UNLIMITED_BYTES, database: 0 });
 
 /** The room of the hosts at one instant, less the moves that they do not know of yet. */
 export class HostRoom {

@@ -3,6 +3,8 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { HostRoom, NO_FOOTPRINT, summarizeSizes } from '../../../src/core/host/room.js';
 import { HostHeaps } from '../../../src/host/host-heaps.js';
 import { ReplicatedMap } from '../../../src/host/index.js';
+import { timePassed } from '../../../src/runtime/timeouts.js';
+import { Hosts } from '../hosts.js';
 import { eventually } from '../operations/scenarios.js';
 import { ZonedHosts } from './clusters.js';
 import { Planner, REPAIR_AFTER_MS } from './planner.js';
@@ -84,4 +86,19 @@ test('nothing moves while the hosts are loading their copies, and do not know th
 test('a host gets one database, and then has to measure its disk', () => {
   const unmeasured = (planner) => Object.assign(planner.vitalsOf().room, { database: Number.MAX_SAFE_INTEGER });
   expect(movesToSmallHost('database', unmeasured)).toBe(1);
+});
+
+test('a move does not warn merely because the hosts have not measured the group yet', async () => {
+  vi.spyOn(HostHeaps.prototype, 'capacity').mockReturnValue({ roomBytes: 1e9, machineScale: 1 });
+  const hosts = await Hosts.start();
+  await hosts.settle(hosts.host('a').open('g', { voters: ['a'] }));
+  await hosts.clock.advance(1_000);
+  hosts.kill('a');
+  await hosts.start('a', {
+    start: (options) => timePassed(hosts.clock, 3_000).then(() => ReplicatedMap.start(options)),
+  });
+  await hosts.clock.advance(1_500);
+  const warn = vi.spyOn(process, 'emitWarning').mockClear().mockReturnValue(undefined);
+  await hosts.settle(hosts.host('a').move('g', { voters: ['b'] }));
+  expect(warn).not.toHaveBeenCalled();
 });
