@@ -26,6 +26,8 @@ export interface SizedGroup {
 export interface HostVitals {
   /** One of {@link HOST_FAULT}. */
   readonly fault: number;
+  /** How long its log currently takes for a write. 0 if it has been idle for a while. */
+  readonly writeMs: number;
   /** What the host can take besides the copies that the catalogue had given it at `catalogueIndex`. */
   readonly room: Footprint;
   readonly catalogueIndex: number;

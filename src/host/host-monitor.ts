@@ -32,11 +32,10 @@ interface MonitoredHost extends HostParts<unknown> {
 interface WriteWatch {
   /** The number of completed writes. */
   writes: number;
-  /** When the log was first seen waiting for the next one, and when it was last seen waiting. */
+  /** When the log was first seen waiting for the next one. */
   sinceMs: number | undefined;
-  waitedAtMs: number;
-  /** How long the last completed write took. */
-  previousMs: number;
+  /** When it was last seen waiting, or to have completed a write. */
+  activeAtMs: number;
 }
 
 /** A measurement passes over all copies, so a host with thousands of them measures less often. */
@@ -62,7 +61,7 @@ export class HostMonitor implements VitalsExchange {
   readonly #informed = new Set<NodeId>();
   #own: HostVitals | undefined;
   #measureAtMs = Number.NEGATIVE_INFINITY;
-  readonly #log: WriteWatch = { writes: 0, sinceMs: undefined, waitedAtMs: 0, previousMs: 0 };
+  readonly #log: WriteWatch = { writes: 0, sinceMs: undefined, activeAtMs: 0 };
   #hasFoundGroups: boolean | undefined;
   #hasBeenReady = false;
   #hasWarnedOfZone = false;
@@ -99,11 +98,12 @@ export class HostMonitor implements VitalsExchange {
   check(): boolean {
     const { clock, groups } = this.#host;
     const nowMs = clock.nowMs();
-    const fault = faultOf(this.#symptoms(nowMs));
+    const symptoms = this.#symptoms(nowMs);
+    const fault = faultOf(symptoms);
     const before = this.#own;
     if (fault === before?.fault && nowMs < this.#measureAtMs) return false;
     this.#measureAtMs = nowMs + Math.max(MEASURE.minIntervalMs, MEASURE.intervalMsPerCopy * groups.copies.size);
-    this.#own = { fault, stuck: this.#stuckCopies(nowMs), ...this.#capacity() };
+    this.#own = { fault, writeMs: Math.ceil(symptoms.writeMs), stuck: this.#stuckCopies(nowMs), ...this.#capacity() };
     this.#informed.clear();
     this.#checkZone();
     this.#announce(before, this.#own);
@@ -119,7 +119,7 @@ export class HostMonitor implements VitalsExchange {
     const { catalogue, disk, groups } = this.#host;
     if (catalogue.isCurrent) this.#hasFoundGroups ??= catalogue.machine.listings.size > 0;
     return {
-      blockedForMs: this.#blockedForMs(nowMs),
+      writeMs: this.#writeMs(nowMs),
       isDiskExhausted: disk.budget?.shortage === SHORTAGE.exhausted,
       copies: this.#stateOfCopies(nowMs),
       failedStarts: groups.failedStarts.size,
@@ -146,19 +146,16 @@ export class HostMonitor implements VitalsExchange {
    * Returns how long the current write has been tried, or the previous one if that took longer. A failing log is idle between
    * its attempts, so only a timely write or a long pause clears the result.
    */
-  #blockedForMs(nowMs: number): number {
-    const { writes = 0, isWaiting = false } = this.#host.log.progress ?? {};
+  #writeMs(nowMs: number): number {
+    const { writes = 0, lastWriteMs = 0, isWaiting = false } = this.#host.log.progress ?? {};
     const log = this.#log;
-    if (writes !== log.writes || (!isWaiting && nowMs - log.waitedAtMs > DISK_TIMEOUT_MS)) {
-      log.previousMs = writes === log.writes + 1 ? log.waitedAtMs - (log.sinceMs ?? log.waitedAtMs) : 0;
-      log.writes = writes;
-      log.sinceMs = undefined;
-    }
-    if (isWaiting) {
-      log.sinceMs ??= nowMs;
-      log.waitedAtMs = nowMs;
-    }
-    return Math.max(log.previousMs, log.waitedAtMs - (log.sinceMs ?? log.waitedAtMs));
+    const hasWritten = writes !== log.writes;
+    if (hasWritten || isWaiting) log.activeAtMs = nowMs;
+    const isIdle = nowMs - log.activeAtMs > DISK_TIMEOUT_MS;
+    if (hasWritten || isIdle) log.sinceMs = undefined;
+    if (isWaiting) log.sinceMs ??= nowMs;
+    log.writes = writes;
+    return isIdle ? 0 : Math.max(lastWriteMs, log.activeAtMs - (log.sinceMs ?? log.activeAtMs));
   }
 
   #stuckCopies(nowMs: number): HostVitals['stuck'] {
@@ -168,7 +165,7 @@ export class HostMonitor implements VitalsExchange {
     return stuck.slice(0, MAX_STUCK_GROUPS).map((group) => ({ group }));
   }
 
-  #capacity(): Omit<HostVitals, 'fault' | 'stuck'> {
+  #capacity(): Omit<HostVitals, 'fault' | 'writeMs' | 'stuck'> {
     const { catalogue, disk, facts, groups, limits, readiness } = this.#host;
     const { roomBytes, machineScale } = limits.heaps.capacity();
     let room: Footprint = {

@@ -2,6 +2,7 @@ import { GraftError, type GraftErrorCode } from '../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import type { GroupsStatus } from '../base/states.js';
 import { grantDurationMs } from '../core/election/grants.js';
+import { mayTakeLeadership } from '../core/host/condition.js';
 import type { HostRequest } from '../core/host/host-io.js';
 import { Readiness } from '../core/host/readiness.js';
 import { shortageStatus } from '../replica/backpressure.js';
@@ -117,6 +118,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     const log = await parsed.storage.open({
       createStorageId: () => drawStorageId(rng),
       timers: clock,
+      nowMs: () => clock.nowMs(),
       report: (error) => host?.report(error),
       corrupt: (error) => host?.fail(error),
       needsSnapshot: (group) => host?.disk.compact(group),
@@ -336,10 +338,11 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     if (request.kind === 'read') return await catalogue.read({ signal });
     if (request.kind === 'propose') return await catalogue.propose(request.command, { signal });
     const slots = groups.copies.get(request.number)?.run?.slots;
-    // A host whose disk is full would hand the group back. The core asks again after its backoff.
-    if (request.kind === 'transfer' && this.disk.shortageOf(request.to) > 0) return undefined;
-    if (request.kind === 'transfer')
+    if (request.kind === 'transfer') {
+      // A host whose disk is full would hand the group back. The core asks again after its backoff.
+      if (this.disk.shortageOf(request.to) > 0 || !mayTakeLeadership(this.facts, request.to)) return undefined;
       return await slots?.run(RANK.last, signal, (replica) => replica.transfer(request.to));
+    }
     if (request.number !== 0 && request.step.action === 'remove' && this.router.isInUse)
       await this.server.drainMember(request.number, request.step, signal);
     const change = (replica: ReplicaControl): Promise<void> => replica.changeMember(request.step, signal);

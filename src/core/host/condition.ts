@@ -12,8 +12,8 @@ export type HostCondition = 'working' | 'untried' | HostProblem;
 
 /** What a host observes about itself. */
 export interface Symptoms {
-  /** For how long its log has been trying to write without success. */
-  readonly blockedForMs: number;
+  /** How long its log took for the last write, or has been trying the current one. */
+  readonly writeMs: number;
   /** Whether its disk is so full that it has stopped storing the entries of its groups. */
   readonly isDiskExhausted: boolean;
   /** `failed` if none is running and at least one has failed, or `excused` if replacing the host would cure none of those. */
@@ -26,12 +26,13 @@ export interface Symptoms {
 
 /** A disk that completes no write for this long has failed. A shorter delay only moves leaderships (rule 25, transfer). */
 export const DISK_TIMEOUT_MS = 5_000;
+const SLOW_DISK = { minWriteMs: 150, ratio: 4 } as const;
 /** One failed start may be the fault of its group. */
 export const SUSPICIOUS_STARTS = 2;
 
 /** Returns one of {@link HOST_FAULT}. */
-export function faultOf({ blockedForMs, isDiskExhausted, copies, failedStarts, isNewcomer }: Symptoms): number {
-  if (blockedForMs >= DISK_TIMEOUT_MS) return HOST_FAULT.diskFailed;
+export function faultOf({ writeMs, isDiskExhausted, copies, failedStarts, isNewcomer }: Symptoms): number {
+  if (writeMs >= DISK_TIMEOUT_MS) return HOST_FAULT.diskFailed;
   if (copies === 'failed') return HOST_FAULT.copiesFailed;
   if (isDiskExhausted) return HOST_FAULT.diskExhausted;
   const isSuspicious = copies === 'excused' || failedStarts >= (copies === 'running' ? SUSPICIOUS_STARTS : 1);
@@ -57,6 +58,15 @@ export function acceptsMoves(facts: HostFacts, id: NodeId): boolean {
 /** Whether the copies on this host have stopped following their groups. If that lasts, they are replaced. */
 export function isDown(facts: HostFacts, id: NodeId): boolean {
   return conditionOf(facts, id) !== 'full' && !acceptsMoves(facts, id);
+}
+
+/**
+ * Whether balancing may offer a leadership to this host. An attempt holds the group's writes until the successor has stored
+ * them all. Disks are compared, so that a cluster of equally slow ones is still balanced.
+ */
+export function mayTakeLeadership(facts: HostFacts, id: NodeId): boolean {
+  const [own = 0, other = 0] = [facts.id, id].map((each) => facts.vitalsOf(each)?.writeMs);
+  return !isDown(facts, id) && other <= Math.max(SLOW_DISK.minWriteMs, SLOW_DISK.ratio * own);
 }
 
 /** Whether this host can be part of a quorum. One with an exhausted disk still stores entries if its group depends on it. */

@@ -40,6 +40,11 @@ export interface HostStoragePorts {
   /** A hint that the log is large, and a snapshot would free many old entries of this group. Cleaning never waits for one. */
   readonly needsSnapshot: (group: GroupNumber) => void;
   /**
+   * The host's clock, for {@link SharedLog.progress}.
+   * @internal
+   */
+  readonly nowMs?: () => number;
+  /**
    * Keeps older snapshots, and those that belong to no copy. An operator may need them during a recovery.
    * @internal
    */
@@ -71,10 +76,10 @@ export interface SharedLog {
    */
   readonly volume?: SharedVolume | undefined;
   /**
-   * How many writes it has completed, and whether it is waiting for one, or to be reopened after one has failed.
+   * How many writes it has completed, how long the last one took, and whether it is waiting for one, or to be reopened.
    * @internal
    */
-  readonly progress?: { readonly writes: number; readonly isWaiting: boolean };
+  readonly progress?: { readonly writes: number; readonly lastWriteMs: number; readonly isWaiting: boolean };
 
   /** The copies in the order of their numbers, without group 0. */
   copies(): readonly { readonly group: GroupNumber; readonly label: string }[];

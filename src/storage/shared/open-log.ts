@@ -20,8 +20,9 @@ export interface OpenLogOptions
 
 export interface OpenLogPorts {
   readonly createStorageId: () => number;
-  /** Called after each durable batch. */
-  readonly written: () => void;
+  readonly nowMs?: (() => number) | undefined;
+  /** Called after each durable batch, with the time that it took. */
+  readonly written: (durationMs: number) => void;
   /** Called once when a write has failed, before the queued changes are told. */
   readonly failed: (error: GraftError) => void;
 }
@@ -75,6 +76,7 @@ export class OpenLog {
   /** The group of the last change, and how many changes in a row it had made before. */
   #lastGroup: GroupNumber | undefined;
   #streak = 0;
+  #writingSinceMs = 0;
   #failure: GraftError | undefined;
   #closing: Promise<void> | undefined;
 
@@ -271,10 +273,12 @@ export class OpenLog {
       (payload, at): LogRecord => ({ kind: 'entry', index: first + at, term: 0, payload }),
     );
     this.index.writing = { first, changes };
+    this.#writingSinceMs = this.#ports.nowMs?.() ?? 0;
     this.#segments.write(first + entries.length - 1, entries);
   }
 
   #onWritten(upTo: LogIndex): void {
+    const durationMs = (this.#ports.nowMs?.() ?? 0) - this.#writingSinceMs;
     const done = this.#queue.splice(0, upTo + 1 - (this.#queue[0]?.index ?? 0));
     this.#byGroup = undefined;
     this.index.writing = undefined;
@@ -284,7 +288,7 @@ export class OpenLog {
     this.#isBusy = false;
     this.#schedule();
     for (const { settle } of done) settle?.(undefined);
-    this.#ports.written();
+    this.#ports.written(durationMs);
   }
 
   #onFailed(error: GraftError): void {

@@ -50,6 +50,7 @@ export class SegmentedSharedLog implements SharedLog {
   /** False from a failure until the next durable write. */
   #isHealthy = true;
   #writes = 0;
+  #lastWriteMs = 0;
   /** Why the log will not be open again. */
   #end: GraftError | undefined;
   /** The deletion of snapshot files in progress. Never rejects. */
@@ -106,7 +107,11 @@ export class SegmentedSharedLog implements SharedLog {
 
   /** @internal */
   get progress(): NonNullable<SharedLog['progress']> {
-    return { writes: this.#writes, isWaiting: this.#reopening !== undefined || this.#current.log.isBusy };
+    return {
+      writes: this.#writes,
+      lastWriteMs: this.#lastWriteMs,
+      isWaiting: this.#reopening !== undefined || this.#current.log.isBusy,
+    };
   }
 
   copies(): readonly { readonly group: GroupNumber; readonly label: string }[] {
@@ -184,13 +189,14 @@ export class SegmentedSharedLog implements SharedLog {
     // A pass frees about this much, and the log grows into these files again.
     const maxSpares = Math.ceil(limits.afterBytes / this.#options.segmentBytes);
     let cleaner: Cleaner | undefined;
-    const written = (): void => {
+    const written = (durationMs: number): void => {
       this.#isHealthy = true;
       this.#writes += 1;
+      this.#lastWriteMs = durationMs;
       cleaner?.cleanIfDue();
     };
     const failed = (error: GraftError): void => cleaner && this.#onFailed(error);
-    const logPorts = { createStorageId: ports.createStorageId, written, failed };
+    const logPorts = { createStorageId: ports.createStorageId, nowMs: ports.nowMs, written, failed };
     const log = await OpenLog.open({ ...this.#options, maxSpares }, logPorts, evidence);
     if (!log.index.copies.has(0)) {
       const catalogue = { group: 0, label: '', storageId: log.storageId, records: [], raisesMark: false };

@@ -107,11 +107,11 @@ export function checkBeat(what: string, m: RawBeat) {
 
 export interface HostVitals {
   fault: number; room: Footprint; catalogueIndex: number; largest: readonly SizedGroup[];
-  others?: Footprint | undefined; stuck: readonly StuckGroup[];
+  others?: Footprint | undefined; stuck: readonly StuckGroup[]; writeMs: number;
 }
 export interface RawHostVitals {
   fault: number; room: RawFootprint | undefined; catalogueIndex: WireInteger; largest: RawSizedGroup[];
-  others: RawFootprint | undefined; stuck: RawStuckGroup[];
+  others: RawFootprint | undefined; stuck: RawStuckGroup[]; writeMs: WireInteger;
 }
 export function writeHostVitals(w: WireWriter, m: HostVitals): WireWriter {
   if (m.fault) w.tag(8).uint32(m.fault);
@@ -120,10 +120,11 @@ export function writeHostVitals(w: WireWriter, m: HostVitals): WireWriter {
   for (const each of m.largest) writeSizedGroup(w.begin(34), each).ldelim();
   if (m.others) writeFootprint(w.begin(42), m.others).ldelim();
   for (const each of m.stuck) writeStuckGroup(w.begin(50), each).ldelim();
+  if (m.writeMs) w.tag(56).integer(m.writeMs);
   return w;
 }
 export function readHostVitals(r: WireReader, m?: RawHostVitals): RawHostVitals {
-  m ??= { fault: 0, room: undefined, catalogueIndex: 0, largest: [], others: undefined, stuck: [] };
+  m ??= { fault: 0, room: undefined, catalogueIndex: 0, largest: [], others: undefined, stuck: [], writeMs: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.fault = r.uint32();
@@ -132,6 +133,7 @@ export function readHostVitals(r: WireReader, m?: RawHostVitals): RawHostVitals 
     else if (tag === 34) m.largest.push(r.nested(readSizedGroup, undefined));
     else if (tag === 42) m.others = r.nested(readFootprint, m.others);
     else if (tag === 50) m.stuck.push(r.nested(readStuckGroup, undefined));
+    else if (tag === 56) m.writeMs = r.integer();
     else r.skipField(tag);
   }
   return m;
@@ -142,7 +144,7 @@ export function checkHostVitals(what: string, m: RawHostVitals) {
     catalogueIndex: readInteger(what, 'CatalogueIndex', m.catalogueIndex),
     largest: m.largest.map((each) => checkSizedGroup(what, each)),
     others: m.others ? checkFootprint(what, m.others) : undefined,
-    stuck: m.stuck.map((each) => checkStuckGroup(what, each)),
+    stuck: m.stuck.map((each) => checkStuckGroup(what, each)), writeMs: readInteger(what, 'WriteMs', m.writeMs),
   };
 }
 

@@ -6,6 +6,7 @@ test.each([
   [12, 'calls avoid a preferred leader whose disk hangs'],
   [87, 'a copy of unknown size that waits for a lost host leaves room for repairs'],
   [100, 'a repair does not fill the disk of a host that another group needs'],
+  [628, 'balancing does not pause a group to test a host whose disk is known to be slow'],
 ])('seed %i: %s', { timeout: 120_000 }, async (seed) => {
   expect((await runScenario(PLACEMENT_SCENARIO, seed)).breach).toBeUndefined();
 });
