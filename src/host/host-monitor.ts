@@ -11,7 +11,7 @@ import type { Beat } from '../core/covers/messages.js';
 import { DISK_TIMEOUT_MS, faultOf, isBrokenGroup, type Symptoms } from '../core/host/condition.js';
 import { reportedVoters } from '../core/host/placement-stalls.js';
 import type { Readiness } from '../core/host/readiness.js';
-import { NO_FOOTPRINT, roomAfter, sizeOf, subtract, summarizeSizes } from '../core/host/room.js';
+import { footprintOf, NO_FOOTPRINT, roomAfter, subtract, summarizeSizes } from '../core/host/room.js';
 import { SHORTAGE } from '../core/replication/disk-budget.js';
 import type { SpaceDemand } from '../replica/persistent/database-space.js';
 import { warn } from '../runtime/warnings.js';
@@ -183,7 +183,7 @@ export class HostMonitor implements VitalsExchange {
         continue;
       }
       const listing = catalogue.machine.listings.get(name);
-      if (listing?.number === number) room = roomAfter(room, subtract(sizeOf(facts, listing), size));
+      if (listing?.number === number) room = roomAfter(room, subtract(footprintOf(facts, listing), size));
     }
     const { largest, others } = summarizeSizes(sizes);
     // A copy votes before it has applied its log, so the bound waits for one more measurement.

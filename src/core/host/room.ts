@@ -30,13 +30,13 @@ export class HostRoom {
     const left = this.#leftOn(id);
     if (left === undefined || group.report?.members.some((each) => each.id === id && each.role === 'voter'))
       return true;
-    const size = sizeOf(this.#facts, group);
+    const size = footprintOf(this.#facts, group);
     return size.heap <= left.heap && size.log <= left.log && size.database <= left.database;
   }
 
   reserve(group: Listing, id: NodeId): void {
     const left = this.#leftOn(id);
-    this.#left.set(id, left && roomAfter(left, sizeOf(this.#facts, group)));
+    this.#left.set(id, left && roomAfter(left, footprintOf(this.#facts, group)));
   }
 
   #leftOn(id: NodeId): Footprint | undefined {
@@ -54,7 +54,7 @@ export class HostRoom {
 }
 
 /** Estimates what a new copy of this group needs, from the vitals of its members. */
-export function sizeOf(facts: HostFacts, { number, report }: Listing): Footprint {
+export function footprintOf(facts: HostFacts, { number, report }: Listing): Footprint {
   const all = (report?.members ?? []).flatMap(({ id }) => facts.vitalsOf(id) ?? []);
   const exact = all.flatMap(({ largest }) => largest.find(({ group }) => group === number)?.size ?? []);
   const sizes = exact.length > 0 ? exact : all.flatMap(({ others }) => others ?? []);

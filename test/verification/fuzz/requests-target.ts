@@ -44,6 +44,7 @@ function mockHost(send = undefined) {
   return {
     id: 'a',
     isOpen: true,
+    limits: { clientRequests: 0 },
     clock: { nowMs: () => 0 },
     settings: { catalogue, forGroups: {} },
     groups: { get: (name) => (name === GROUP.name ? copy : undefined), copies: new Map([[GROUP.number, copy]]) },
