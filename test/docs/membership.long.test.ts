@@ -15,7 +15,9 @@ const LIMIT = { timeout: 60_000, interval: 100 };
 /** A busy machine must not depose a leader, since that may fail a write. */
 const TIMINGS = ['--election-timeout-min', '1s'];
 
-const pages = await Promise.all(['membership', 'recovery'].map((name) => readPage(`docs/operations/${name}.md`)));
+const pages = await Promise.all(
+  ['membership', 'recovery', 'backups'].map((name) => readPage(`docs/operations/${name}.md`)),
+);
 const blocks = pages.flatMap(({ path, text }) => codeBlocks(path, text.replace(/^ +/gm, '')));
 const marked = (mark: string) => blocks.find((block) => block.mark === `runs: ${mark}`)?.code ?? '';
 
