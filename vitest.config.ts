@@ -68,7 +68,7 @@ const expensive = [
   'test/pool/jetstream/{command-line,missed-claims,routing,shards,tenants}.test.ts',
   'test/verification/model/{model,reachability,symmetry}.test.ts',
   'test/verification/simulation/hosts/placement/*.test.ts',
-  'test/host/placement/{half-filled,restoring}.test.ts',
+  'test/host/placement/{condition,half-filled,machine-rollout,restoring}.test.ts',
   'test/host/recovery-files.test.ts',
   'test/{host,replica}/disk-space.test.ts',
   'test/testing/replicas/simulated-databases.test.ts',
