@@ -94,7 +94,7 @@ export class GroupCalls<Group> {
   }
 
   /**
-   * A host that has just died still counts as reachable, and a move to fewer copies could keep it in place of a live one. A
+   * A host that has just died still appears reachable, and a move to fewer copies could keep it in place of a live one. A
    * confirmation is reused briefly, or a loop over all groups would wait for a beat each time.
    */
   async #confirmHosts(signal: AbortSignal | undefined): Promise<void> {

@@ -177,7 +177,7 @@ export class ReplicaControl {
     return this.shell.queue.applied >= this.#filledUpTo;
   }
 
-  /** Estimates the heap and disk space that it takes. @param machineScale corrects the heap of a machine that is no map. */
+  /** Estimates the heap and disk space that it takes. @param machineScale corrects the heap of a custom state machine. */
   footprint(machineScale: number): Footprint {
     return this.shell.caches.footprint(machineScale);
   }
