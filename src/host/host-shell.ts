@@ -380,10 +380,10 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
   onTick(): void {
     if (this.reconciler.isStopped) return;
     const queues = [this.#elections, this.#work, this.restoring];
-    this.#links.pace.adjust(
-      queues.some(({ waiting }) => waiting > 0),
-      this.clock.nowMs(),
-    );
+    const { pace, peers, beats } = this.#links;
+    // Peers that are too overloaded to answer at all show no late beats, which must not earn more slots.
+    const isIsolated = peers.length > 0 && !peers.some((peer) => beats.isReachable(peer));
+    pace.adjust(!isIsolated && queues.some(({ waiting }) => waiting > 0), this.clock.nowMs());
     for (const queue of queues) queue.resume();
     this.#strangers.check();
     if (this.#monitor.check()) this.readiness.update();

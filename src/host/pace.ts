@@ -6,6 +6,8 @@ const FIRST_SLOTS = 16;
 const MIN_SLOTS = 2;
 /** The beats count as late when they have used this share of the lease. */
 const LATE_SHARE = 1 / 4;
+/** At most this share of the lease is put down to the link. A host that was overloaded from its first beat has no better sample. */
+const MAX_LATENCY_SHARE = 1 / 2;
 
 /** The beats to one host. */
 interface BeatTimes {
@@ -89,7 +91,8 @@ export class HostPace {
     let lagMs = 0;
     for (const { unanswered, bestMs, latestMs } of this.#peers.values()) {
       const [oldestMs = nowMs] = unanswered.values();
-      lagMs = Math.max(lagMs, Math.max(latestMs, nowMs - oldestMs) - bestMs);
+      const latencyMs = Math.min(bestMs, MAX_LATENCY_SHARE * this.leaseMs);
+      lagMs = Math.max(lagMs, Math.max(latestMs, nowMs - oldestMs) - latencyMs);
     }
     return lagMs;
   }

@@ -483,7 +483,12 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     const outcome = this.group.handle(input);
     // The effects may be for a member that has just been added.
     if (this.#phase !== 'stopped') this.#peers.update();
-    return this.environment.stepped() ? outcome : { ...outcome, nextDeadlineMs: Number.POSITIVE_INFINITY };
+    if (this.environment.stepped()) return outcome;
+    // An overdue hello goes out after any input, including a peer's hello. Once messages are a second late, the members of
+    // all waiting groups would keep each other retrying, and their hosts overloaded (rule G11, rationing).
+    const isRetry = input.kind === 'logMessage' && this.group.replicator?.configuration.ownMember !== undefined;
+    const effects = isRetry ? outcome.effects.filter(({ kind }) => kind !== 'hello') : outcome.effects;
+    return { effects, nextDeadlineMs: Number.POSITIVE_INFINITY };
   }
 
   // ---------------------------------------------------------------- effects

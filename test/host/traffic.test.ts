@@ -7,13 +7,14 @@ import { Hosts } from './hosts.js';
 
 /** Collects the kinds of the log messages that groups send from now on. */
 function watchKinds(hosts) {
-  const kinds = new Set();
-  hosts.network.tap(({ bytes, message }) => {
+  const kinds = [];
+  hosts.network.tap(({ kind: event, bytes, message }) => {
+    if (event !== 'sent') return;
     const { subject, payload } = message === undefined ? publishedIn(bytes) : {};
     if (!subject?.endsWith('.host.groups')) return;
     for (const frame of decodeBundle(payload).frames) {
       const { kind, comparison, hello } = decodeReplicaMessage(frame.payload);
-      kinds.add((comparison && 'comparison') ?? (hello && 'hello') ?? kind);
+      kinds.push((comparison && 'comparison') ?? (hello && 'hello') ?? kind);
     }
   });
   return kinds;
@@ -34,7 +35,31 @@ test('after a pause that ends all leases, the groups elect again without hellos 
   await hosts.clock.advance(1_000);
   for (const { clock } of hosts.processes.values()) clock.resume();
   await hosts.untilResting();
-  expect([...kinds].sort()).toEqual(['acknowledgement', 'appendRequest']);
+  expect([...new Set(kinds)].sort()).toEqual(['acknowledgement', 'appendRequest']);
+});
+
+test('while messages take over a second, only a few groups retry, so that overloaded hosts can recover', async () => {
+  const hosts = await Hosts.start({ balance: false });
+  await hosts.create(40);
+  await hosts.untilResting();
+  hosts.network.setConditions({ delayMs: 1_100 });
+  await hosts.clock.advance(9_000);
+  const kinds = watchKinds(hosts);
+  await hosts.clock.advance(2_000);
+  for (const id of hosts.ids) expect(hosts.host(id).status().queued).toBeGreaterThanOrEqual(38);
+  // If a hello made a waiting group repeat its own, all 120 copies would greet both peers every second.
+  expect(kinds.filter((kind) => kind === 'hello').length).toBeLessThan(120);
+  hosts.network.setConditions({ delayMs: 1 });
+  await hosts.untilResting();
+});
+
+test('a host that reaches no peer does not take the lack of late beats for spare capacity', async () => {
+  const hosts = await Hosts.start({ balance: false });
+  await hosts.create(40);
+  await hosts.untilResting();
+  hosts.network.isolate('a');
+  await hosts.clock.advance(5_000);
+  expect(hosts.host('a').status().queued).toBeGreaterThanOrEqual(40 - 16);
 });
 
 test('a group that was created while a host is down falls silent too', async () => {
@@ -50,7 +75,7 @@ test('a group that was created while a host is down falls silent too', async () 
   await hosts.clock.advance(3_000);
   const kinds = watchKinds(hosts);
   await hosts.clock.advance(5_000);
-  expect([...kinds]).toEqual([]);
+  expect(kinds).toEqual([]);
 });
 
 test.each(['a', 'b', 'c'])('the first write to a new group, on %s, waits for no retry', async (id) => {
