@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { acknowledge, HOST, serveWrites } from '../kv/floor-parts.mjs';
 import { batchCodec, FLOOR_CODEC, FloorDriver, FloorMachine, floorStorage } from './stand-ins.mjs';
 
-/** Every write of a map carries its size limit (docs/reference/formats.md). */
+/** Every write of a map carries its size limit (docs/internals/formats.md). */
 const MAP_BYTES = 768 * 1_048_576;
 
 const config = JSON.parse(process.argv[2]);

@@ -97,7 +97,7 @@ const readManifest = objectWith<HostBackup & { readonly version: number }>({
   incomplete: optional(arrayOf(readIncomplete, Number.POSITIVE_INFINITY)),
 });
 
-/** The files of a backup of all groups (docs/reference/formats.md). The manifest comes last, so only a whole one has it. */
+/** The files of a backup of all groups (docs/internals/formats.md). The manifest comes last, so only a whole one has it. */
 export class BackupDirectory {
   readonly #path: string;
   /** The files that this object has created. */

@@ -48,7 +48,7 @@ const readOpened = objectWith<Omit<SnapshotStream, typeof Symbol.asyncIterator> 
 
 /**
  * Carries the backup of a group from one host to another, which pulls it in parts (docs/internals/groups.md, rule G29, backups of
- * a cluster). The messages are in docs/reference/formats.md.
+ * a cluster). The messages are in docs/internals/formats.md.
  */
 export class BackupTransfers {
   readonly #host: TransferHost;

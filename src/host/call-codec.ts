@@ -27,7 +27,7 @@ const readError = objectWith<ErrorFields>({
 });
 
 /**
- * The JSON of calls and their answers (docs/reference/formats.md). Local calls pass through it too, so that a program behaves
+ * The JSON of calls and their answers (docs/internals/formats.md). Local calls pass through it too, so that a program behaves
  * the same wherever its groups are.
  */
 export class CallCodec {

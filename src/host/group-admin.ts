@@ -18,7 +18,7 @@ import { MOVE_OPTIONS, parseGroupName } from './options.js';
 /** A list yields to the event loop after so many groups, so that it does not delay the host's beats. */
 const GROUPS_PER_PAGE = 200;
 
-/** Serves the requests of `graft groups` (docs/reference/formats.md, "Administrative requests"). */
+/** Serves the requests of `graft groups` (docs/internals/formats.md, "Administrative requests"). */
 export class GroupAdmin<Group> implements AdministeredGroups {
   readonly #host: HostParts<Group>;
   readonly #calls: GroupCalls<Group>;

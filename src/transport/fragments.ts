@@ -1,5 +1,5 @@
 // Carries pool messages that exceed the server's `max_payload` in several payloads. A message that fits is sent as it
-// is. The layout is in docs/reference/formats.md.
+// is. The layout is in docs/internals/formats.md.
 import { createHash } from 'node:crypto';
 import type { ChannelDriver } from './channel-driver.js';
 

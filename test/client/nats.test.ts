@@ -1,4 +1,4 @@
-// Status and step-down from outside, over a real nats-server (docs/reference/formats.md, what people ask).
+// Status and step-down from outside, over a real nats-server (docs/internals/formats.md, what people ask).
 import { hostname } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import { connect } from 'nats';

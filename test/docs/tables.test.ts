@@ -93,7 +93,7 @@ describe('docs/reference/cli.md', () => {
   });
 });
 
-describe('docs/reference/formats.md', () => {
+describe('docs/internals/formats.md', () => {
   test('lists every field of every message, with its number in proto/graft.proto', async () => {
     const proto = await readFile(new URL('../../proto/graft.proto', import.meta.url), 'utf8');
     const messages = [...proto.matchAll(/^message (\w+) \{([^{}]*)\}/gm)].map(([, name = '', body = '']) => [
@@ -101,7 +101,7 @@ describe('docs/reference/formats.md', () => {
       [...body.matchAll(/(\w+) = (\d+);/g)].map(([, field, number]) => `\`${field}\` ${number}`),
     ]);
     expect(messages).toHaveLength(5);
-    const listed = (await rowsOf('docs/reference/formats.md')).map(([name = '', ...cells]) => [
+    const listed = (await rowsOf('docs/internals/formats.md')).map(([name = '', ...cells]) => [
       name,
       cells.flatMap((cell) => cell.match(/`\w+` \d+/g) ?? []),
     ]);

@@ -1,4 +1,4 @@
-// Messages of Go graft are read, and Go graft would read ours as its own (docs/reference/formats.md; rule 15, interop mode).
+// Messages of Go graft are read, and Go graft would read ours as its own (docs/internals/formats.md; rule 15, interop mode).
 import { describe, expect, test } from 'vitest';
 import type { Message, MessageKind } from '../../src/base/messages.js';
 import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../src/wire/election/codec.js';

@@ -1,4 +1,4 @@
-// Every message survives the wire, and plain graft peers read their part of it (docs/reference/formats.md).
+// Every message survives the wire, and plain graft peers read their part of it (docs/internals/formats.md).
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';

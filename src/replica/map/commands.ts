@@ -1,4 +1,4 @@
-// The commands of a map, as they are stored in the log, and their results (docs/reference/formats.md).
+// The commands of a map, as they are stored in the log, and their results (docs/internals/formats.md).
 
 import type { KeyVersion, MapWrite } from '../../runtime/map-calls.js';
 

@@ -1,4 +1,4 @@
-// The chunks of a map's snapshot (docs/reference/formats.md). Each is a JSON array of rows. Release 03c27d7 reads the first
+// The chunks of a map's snapshot (docs/internals/formats.md). Each is a JSON array of rows. Release 03c27d7 reads the first
 // three fields of a row and ignores the others. The object before them is written only at machine version 2.
 import { stringifyData } from '../json-codec.js';
 import { withOwnBuffers } from '../machine-snapshots.js';

@@ -1,4 +1,4 @@
-// Administrative requests to one replica, the same over every transport (rule 44; docs/reference/formats.md).
+// Administrative requests to one replica, the same over every transport (rule 44; docs/internals/formats.md).
 //
 //   request   {"v":1,"op":"members.remove","args":{"ids":["d"]}}
 //   response  one line of JSON, with `result` or with `error`, `code` and `message`, and then any bytes

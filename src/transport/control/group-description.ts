@@ -1,4 +1,4 @@
-// The results of the administrative requests `groups.list`, `groups.show` and `groups.move` (docs/reference/formats.md).
+// The results of the administrative requests `groups.list`, `groups.show` and `groups.move` (docs/internals/formats.md).
 
 import {
   arrayOf,

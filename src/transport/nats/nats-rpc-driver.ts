@@ -24,7 +24,7 @@ const MAX_REQUESTS_PER_SECOND = 100;
 /** The driver has its own timeouts, since the clients wait for a silent server far longer than an election lasts. */
 export interface NatsDriverOptions {
   /**
-   * Whether anyone who may publish on the cluster's subjects can make the node step down (docs/reference/formats.md).
+   * Whether anyone who may publish on the cluster's subjects can make the node step down (docs/internals/formats.md).
    * Default false.
    */
   readonly allowStepDown?: boolean;
@@ -54,7 +54,7 @@ interface Settings extends ChannelTimeouts {
 }
 
 /**
- * Carries a node's messages over NATS (docs/reference/nats.md; the subjects are in docs/reference/formats.md).
+ * Carries a node's messages over NATS (docs/reference/nats.md; the subjects are in docs/internals/formats.md).
  *
  * It takes a connection of `nats` 2.x or `@nats-io/transport-node` 3.x, which still belongs to the caller: several
  * nodes may share it, and the driver never closes, drains or reconfigures it. Or it takes the options to open its own.

@@ -68,7 +68,7 @@ export function hellosAmong(subjects: readonly string[], id: NodeId): string | u
 }
 
 /**
- * The subjects of one cluster (docs/reference/formats.md).
+ * The subjects of one cluster (docs/internals/formats.md).
  *
  * Two clusters, nodes or kinds never share a subject, whatever their names are. Read from its end, a subject has a
  * kind, then an id if the kind is for one node, and the rest is the cluster. Ids have no dots, and no kind is for both

@@ -34,7 +34,7 @@ describe.each(CLIENTS)('NatsRpcDriver delivers, over $name', ({ connect }) => {
     await server.stop();
   });
 
-  it('receives every kind of message on its subject in docs/reference/formats.md', async () => {
+  it('receives every kind of message on its subject in docs/internals/formats.md', async () => {
     const node = recorder();
     const driver = new NatsRpcDriver(await open());
     await driver.init(node);

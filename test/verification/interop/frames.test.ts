@@ -1,4 +1,4 @@
-// The wire between languages, byte for byte (docs/reference/formats.md). On the other side is Go's own protobuf runtime, once with our
+// The wire between languages, byte for byte (docs/internals/formats.md). On the other side is Go's own protobuf runtime, once with our
 // schema and once with the part of it that plain graft knows (go/frames, go/plain-graft.proto).
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

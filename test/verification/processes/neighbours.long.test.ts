@@ -1,4 +1,4 @@
-// Clusters and strangers on the same nats-server cannot disturb a cluster (rules 2 to 4; docs/reference/formats.md, names).
+// Clusters and strangers on the same nats-server cannot disturb a cluster (rules 2 to 4; docs/internals/formats.md, names).
 import { connect } from 'nats';
 import { describe, expect } from 'vitest';
 import { withoutMachineDelays } from '../../support/machine-delays.js';
