@@ -2,7 +2,29 @@ openapi: 3.1.0
 info:
   title: graft kv
   version: "1"
-  description: A replicated map of strings. Any node serves every request. docs/reference/kv.md explains its guarantees and limits.
+  description: |
+    A replicated map of strings. Any node serves every request. docs/reference/kv.md explains its guarantees, and the limits on data and connections.
+
+    There are three departures from RFC 9110: a new key gets 200, a conditional `DELETE` of a missing key can get 412, and `If-Match`
+    accepts the weak `W/"7"` that a compressing gateway makes of an ETag, since a version names exactly one value.
+
+    Each node limits its listings, streams and buffers:
+
+    | limit | value | beyond it |
+    |---|---|---|
+    | concurrent listings | 128, and at most a quarter of the connections | `BUSY` |
+    | concurrent change streams | three quarters of the connections, less the listings | `BUSY` |
+    | change streams that are sending their first listing | as many as listings | the others wait |
+    | request bodies that are being received | 64 MiB | `BUSY` |
+    | responses that wait for slow readers | 64 MiB | streams pause, and reading a value of over 4,096 characters gets `BUSY`. After a second, the slowest readers are disconnected |
+    | lag of a change stream | `--history-size` | it ends with `VERSION_TOO_OLD`, or without `since` with `CHANGES_MISSED` |
+    | keys that change when the node loads a snapshot, for a stream without `since` | 10,000 | it ends with `CHANGES_MISSED` |
+    | old values kept for a listing | an eighth of `--max-size`, at least 1 MiB | `/changes` ends with `CHANGES_MISSED`; `/kv` sends a `VERSION_TOO_OLD` line and breaks the connection |
+
+    A listing shows the map as it was when the request began, so the node keeps the values that are overwritten or deleted during the download.
+    If the node loads a snapshot meanwhile, the whole old map counts toward that limit.
+
+    A slow reader holds 64 KiB and one line. Idle connections close after 30 to 60 s, or after 5 s if they have sent no request.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers:
   - url: http://127.0.0.1:7500
@@ -157,6 +179,9 @@ paths:
     get:
       operationId: listValues
       summary: Lists the values consistently, in the order of the keys' UTF-16 code units.
+      description: >-
+        A ReplicatedMap that is a member of the cluster can store keys that do not fit in a URL. Since the last key of a page
+        goes into the URL of the next, a page that would end with such a key continues beyond its limit.
       responses:
         "200":
           description: One JSON object per line. The schema describes a line. After an error the connection is broken.
@@ -236,7 +261,9 @@ components:
     Stale:
       name: stale
       in: query
-      description: Present and empty to read locally, without a leader. The result can be old.
+      description: >-
+        Present and empty to read locally, without a leader. The result can be old. A node that has not reached a leader since
+        its start, and so has no values yet, responds with 503 instead of an empty result. A new node first waits for a leader.
       allowEmptyValue: true
       schema: { type: string, enum: [""] }
   headers:

@@ -38,7 +38,7 @@ export async function checkAsNewcomer(user, server) {
 }
 
 async function checkBundlers(user) {
-  user.write('webpack.config.cjs', only(/^```js\n(\/\/ webpack\.config\.cjs\n.*?)^```$/ms, PROJECTS));
+  cpSync(user.path('node_modules/graft-election/examples/webpack.config.cjs'), user.path('webpack.config.cjs'));
   for (const [bundler, bundle] of Object.entries(BUNDLES)) {
     await check(`${bundler} makes a program that runs where nothing is installed`, async () => {
       const command = only(new RegExp(`^(npx ${bundler} .*)$`, 'm'), PROJECTS);
@@ -61,8 +61,8 @@ async function checkJest(user, { url }) {
 
 async function copyLeads(user, { url }) {
   const line = only(/^<!-- runs: each voter -->\n```sh\n(.*?)\n```$/ms, POOLS);
-  const file = only(/Save this as\s`([\w.]+)` and start it several/, POOLS);
-  user.write(file, only(/^<!-- runs: any number of copies -->\n```js\n(.*?)^```$/ms, POOLS).replace(ADDRESS, url));
+  const file = 'on-voters.mjs';
+  user.write(file, readFileSync(join(project, 'examples/pool', file), 'utf8').replace(ADDRESS, url));
   const env = { ...process.env, NATS_URL: url, PATH: `${user.path('node_modules/.bin')}:${process.env.PATH}` };
   const voters = ['v1', 'v2', 'v3'].map(
     (id) =>

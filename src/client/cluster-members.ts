@@ -35,6 +35,9 @@ const OPTIONS = {
  * The members of a cluster of replicas, from outside. A change needs a member with `allowAdmin`, and can be repeated.
  * It rejects as the same method of `replica.members` does, or with `ADMIN_OFF`, `DRIVER_FAILED` or `NO_ANSWER`. After
  * `NO_ANSWER`, it may still take effect.
+ *
+ * The removal of a host can outlast its call. In the leader's status, `groups.retiring` lists the host until it has left,
+ * and `groups.hosts` counts its remaining copies.
  */
 export interface ClusterMembers {
   /**

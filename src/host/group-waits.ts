@@ -17,7 +17,7 @@ interface RepairTiming {
 }
 
 /**
- * Explains what groups are waiting for at one instant (docs/reference/cli.md, "graft groups"). It decides nothing, and extends
+ * Explains what groups are waiting for at one instant (docs/internals/formats.md). It decides nothing, and extends
  * the rules so that it applies their conditions for a repair.
  */
 export class GroupWaits extends PlacementRules {

@@ -28,9 +28,12 @@ export interface Channel {
   readonly longestPayload?: number | undefined;
   /** Whether the driver never reuses the memory of a received payload, which saves replicas a copy. Default false. */
   readonly payloadsMayBeKept?: boolean | undefined;
-  /** Sends to all subscribers of `subject`, which has no `*`. Never throws: what cannot be sent is lost. */
+  /**
+   * Sends to all subscribers of `subject`, including this channel. The subject has no `*`. Never throws: what cannot be
+   * sent is lost.
+   */
   publish(subject: string, payload: Uint8Array): void;
-  /** Unsubscribes, and flushes what was published. Idempotent; never rejects. */
+  /** Unsubscribes, and flushes what was published. Other channels stay open. Idempotent; never rejects. */
   close(): Promise<void>;
 }
 

@@ -43,7 +43,7 @@ interface HostName {
 }
 
 /**
- * The DNS lookups of one driver, inquirer or NATS connection (docs/reference/http.md#dns-lookups).
+ * The DNS lookups of one driver, inquirer or NATS connection (docs/internals/transports.md#dns-lookups).
  *
  * Lookups run one at a time, which leaves a thread to the host service however many names hang. Only those that a live
  * peer may depend on can take a second thread: the first of a name, and one for a peer that has just sent a request.

@@ -48,7 +48,10 @@ export interface DriverContext {
   readonly id: NodeId;
   /** Whether to use Go graft's wire format (rule 15, interop mode). A driver that cannot do so rejects `init`. */
   readonly interop: boolean;
-  /** Call it once for each incoming message, in the order of arrival, from the event loop. */
+  /**
+   * Call it once for each incoming message, in the order of arrival, from the event loop. Never call it from inside
+   * `broadcast` or `send`.
+   */
   readonly receive: (message: Message) => void;
   /** Reports a problem to the user, such as a malformed message or a lost connection. */
   readonly report: (error: GraftError) => void;
@@ -80,7 +83,7 @@ export interface DriverPeer {
  * Carries messages between the nodes of one cluster. One driver serves one node.
  *
  * Messages may be lost, duplicated, reordered and delayed. A driver must never deliver a message to another cluster,
- * and `broadcast` and `send` must never throw.
+ * and `broadcast` and `send` must never throw, even before `init` or after `close`. Names and ids are case-sensitive.
  */
 export interface RpcDriver {
   /**
@@ -90,7 +93,7 @@ export interface RpcDriver {
   readonly format?: 2 | undefined;
   /**
    * Starts listening, and resolves when messages sent from now on will arrive. If that fails, or if `signal` aborts, it
-   * rejects and leaves nothing open.
+   * rejects and leaves nothing open. A second call rejects with `DRIVER_IN_USE`.
    */
   init(context: DriverContext, signal?: AbortSignal): Promise<void>;
   /** Sends `message` to every other node of the cluster. It may reach this node too, which ignores its own messages. */
@@ -99,7 +102,7 @@ export interface RpcDriver {
   send(to: NodeId, message: Message): void;
   /**
    * Encodes and decodes `message` without sending it, even before `init`. A starting node runs simulated elections so
-   * that the code for a real one is already compiled, and this adds the driver's code.
+   * that the code for a real one is already compiled, and this adds the driver's code. It must be fast.
    */
   warmUp?(message: Message): void;
   /** @deprecated Use {@link warmUp}. A node calls this only on a driver that has no `warmUp`. */
@@ -120,7 +123,10 @@ export interface RpcDriver {
   checkAddress?(address: string): void;
   /** Give the drivers of many nodes the same object, and the nodes share a timer. */
   readonly shared?: SharedParts;
-  /** Stops listening, flushes what was sent, and closes only what `init` opened. Idempotent. */
+  /**
+   * Stops listening, flushes what was sent within a timeout, and closes only what `init` opened. Nothing is received
+   * afterwards. It can be called at any time, and repeatedly.
+   */
   close(): Promise<void>;
 }
 

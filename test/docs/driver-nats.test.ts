@@ -1,9 +1,9 @@
-// docs/reference/nats.md: the connect options that it recommends are those of the code.
+// docs/internals/transports.md: the connect options that it recommends are those of the code.
 import { expect, test } from 'vitest';
 import { RECOMMENDED_CONNECT_OPTIONS } from '../../src/transport/nats/index.js';
 import { readPage } from './pages.js';
 
-const { text } = await readPage('docs/reference/nats.md');
+const { text } = await readPage('docs/internals/transports.md');
 
 test('the table of connect options recommends what the code does', () => {
   const rows = [...text.matchAll(/^\| (`\w+`(?:, `\w+`)*) \| [^|]* \| ([^|]*) \| [^|]*\|$/gm)];

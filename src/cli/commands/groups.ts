@@ -24,6 +24,8 @@ export const groupsCommand: Command = {
     '',
     'All three need a host whose driver has allowAdmin. Without a quorum of the hosts, list and show print what one host',
     'knows, and exit with 3. Without --timeout, move waits for as long as it makes progress.',
+    'After Ctrl-C, --timeout or 60 s without progress, move exits with 10. The move continues: repeat the command to wait.',
+    'Without a quorum, a host that has restarted may not list recent groups. docs/internals/formats.md describes the JSON.',
   ],
   examples: [
     'graft groups list --cluster shop',

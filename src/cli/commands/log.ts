@@ -16,6 +16,7 @@ export const logCommand: Command = {
   details: [
     'Reads and verifies the file in which a node of this library or of Go graft stores its term and vote, or the log',
     'directory of a replica or a host. It takes no lock and changes nothing, so the node can keep running.',
+    'It names the file and offset of any corruption. For a replica, `counts yes` means that it is a voter.',
   ],
   examples: [
     'graft log /var/lib/reports/graft.json',

@@ -24,6 +24,8 @@ export const membersCommand: Command = {
     '',
     'A change needs a member with --allow-admin, can be repeated, and is rejected if it would cost the quorum.',
     'The removal of a host prints its progress. Without --timeout, it waits for as long as there is some.',
+    'Progress counts whole copies of groups, so give --timeout if one copy takes over a minute. After exit code 10 the',
+    'removal continues: repeat the command to keep waiting.',
     'See docs/operations/membership.md.',
   ],
   examples: [

@@ -194,6 +194,8 @@ export const restoreSnapshotCommand: Command = {
     'Verifies FILE, and puts it into an empty directory as a cluster of one. Run it for one node only: the others join',
     'with empty directories. Fencing tokens and versions keep rising. If it is interrupted, run it again.',
     'Stop the old cluster first: a node that finds it working is held. For a drill, give another name.',
+    'Run as root, it gives the files to the owner of the old or the parent directory, and prints that owner. If the',
+    'service runs as another user, run the chown command that it shows.',
     INPUT_HELP,
   ],
   examples: [

@@ -26,6 +26,9 @@ export const statusCommand: Command = {
     'Queries every node for its status, and lists the voters that do not respond. It does not vote, and needs fewer',
     'permissions than a node (see docs/reference/nats.md). If the leader does not respond, it polls for another',
     'election timeout, to tell a dead leader from one that the other nodes still follow.',
+    '',
+    'Nodes are marked as ● leader, ○ follower, ◌ observer or ✗ missing, and lines with ! are problems. For hosts, it',
+    'names up to 20 unhealthy groups of each, and exits with 3 if a group has no leader.',
   ],
   examples: [
     'graft status --cluster reports',

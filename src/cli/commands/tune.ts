@@ -33,7 +33,8 @@ export const tuneCommand: Command = {
     '  needlessly slack  failover after a crash is slower than necessary. Lower them, unless that is intended.',
     '',
     'Measurements cover the past hour; write latency covers the time since the node started. Run this when the',
-    'machines are busiest. docs/operations/timings.md has the formulas.',
+    'machines are busiest. docs/operations/timings.md explains how to change timings.',
+    '--json prints cluster, leader, term, timings, measured, verdict, recommended, reasons, nodes, missing and troubles.',
   ],
   examples: [
     'graft tune --cluster reports',

@@ -93,6 +93,8 @@ export const kvCommand: Command = {
     'At the first start all --voters must be running. After that a majority is enough, and further nodes can --join.',
     'Then set --initial-cluster-state existing, so that missing volumes cannot become a new, empty cluster.',
     'To serve other machines, give --token-file or --client-ca. --tlscert and --secret-file protect only the peers.',
+    'To retire a token, delete its line or put # and a blank before it. Without the blank, the only line of a file may',
+    'be accepted as a token that begins with #. A file with only comments admits no client, and fails a start.',
     'For the client, see graft kv get --help, and likewise put, del, list and watch.',
     'See docs/guide/kv.md, docs/operations/kv-security.md and docs/operations/membership.md.',
   ],

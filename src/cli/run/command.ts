@@ -33,7 +33,7 @@ export const runCommand: Command = {
     'the limits of these guarantees.',
     '',
     'When PROGRAM exits by itself, --on-exit decides:',
-    '  restart    restart it with exponential backoff from 100 ms to 30 s; a run of 10 s resets the backoff',
+    '  restart    restart it with the same token and a backoff from 100 ms to 30 s; a run of 10 s resets the backoff',
     '  stay       after a success, run nothing until the next term; after a failure, restart',
     '  step-down  hand over to another node, after the same backoff',
     '  exit       exit graft run with the exit code of PROGRAM',

@@ -38,7 +38,7 @@ export const SCHEDULE_FLAGS = {
 export const SCHEDULE_DETAILS = [
   'With --schedule, the leader runs PROGRAM once for each scheduled time, which is in GRAFT_SCHEDULED_AT. Exit code 0',
   'means that the run has finished. A new leader makes up missed runs, and repeats an interrupted one with a higher',
-  'GRAFT_ATTEMPT. See docs/guide/schedules.md.',
+  'GRAFT_ATTEMPT. The time is in ISO 8601. --schedule excludes --on-exit and --shards. See docs/guide/schedules.md.',
 ] as const;
 
 /** The schedule on which `graft run` runs its program. */

@@ -28,6 +28,9 @@ const SHARED_WINDOW_PARTS = 1;
 /**
  * Serves the requests of a `ClusterClient` as bytes, so that a driver only has to authenticate and carry them. Create it
  * in the driver's `init`, and close it in `close`.
+ *
+ * In `ask`, an inquirer sends `question.inquiry` and `encodeQuestion(question.body)`, and the driver responds with the
+ * result of {@link answer}. In `exchange` it sends `payload`, and the driver responds with that of {@link administer}.
  */
 export class ControlServer {
   readonly #context: DriverContext;

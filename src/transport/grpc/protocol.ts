@@ -42,7 +42,7 @@ export const GRPC_REJECTIONS = {
 } as const satisfies Record<string, GrpcStatus>;
 
 /**
- * Why a node has rejected a call. Each reason is explained in docs/reference/http.md#rejections.
+ * Why a node has rejected a call. Each reason is explained in docs/internals/transports.md#rejections.
  * `badHandshake` has no status, since the TLS handshake fails before there is a call.
  */
 export type GrpcRejection = keyof typeof GRPC_REJECTIONS | 'badHandshake';

@@ -8,7 +8,7 @@ const BULK_BYTES = 128 * 1_024;
 const MAX_PIPELINED_BYTES = 16 * 1_048_576;
 
 /**
- * Sends bulk data behind a channel's request in flight, by HTTP/1.1 pipelining (docs/reference/http.md). One request per round
+ * Sends bulk data behind a channel's request in flight, by HTTP/1.1 pipelining (docs/internals/transports.md). One request per round
  * trip would limit a link of 50 ms to 20 MB/s, and more connections would reorder the messages. A gateway may not support
  * pipelining, so a failure pauses it, with exponential backoff.
  */

@@ -1,4 +1,4 @@
-// A replica's messages as a request body that is written while they arise (docs/reference/http.md). A request for each
+// A replica's messages as a request body that is written while they arise (docs/internals/transports.md). A request for each
 // message would cost several times the processor time of the commit that it serves.
 import { BackOff } from '../../base/backoff.js';
 import { TimeLimit } from '../../runtime/timeouts.js';

@@ -103,7 +103,7 @@ export const REJECTION_STATUS = {
 export type RequestRejection = keyof typeof REJECTION_STATUS;
 
 /**
- * Why a node has rejected a request. Each reason is explained in docs/reference/http.md#rejections.
+ * Why a node has rejected a request. Each reason is explained in docs/internals/transports.md#rejections.
  * `badHandshake` has no status, since the TLS handshake fails before there is a request.
  */
 export type Rejection = RequestRejection | 'badHandshake';

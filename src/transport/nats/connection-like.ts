@@ -126,7 +126,7 @@ export function isNatsConnection(value: object): value is NatsConnectionLike {
 
 /**
  * Options for the clients' `connect` that suit an election; times are in milliseconds. The driver's own connections use
- * them. Spread them into `connect` for yours. docs/reference/nats.md explains what each default of the client would do
+ * them. Spread them into `connect` for yours. docs/internals/transports.md explains what each default of the client would do
  * instead.
  */
 export const RECOMMENDED_CONNECT_OPTIONS = {

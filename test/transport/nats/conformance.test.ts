@@ -6,7 +6,7 @@ import { type NatsConnectionLike, NatsInquirer, NatsLink, NatsRpcDriver } from '
 import { variants } from '../../support/rounds.js';
 import { CLIENTS } from './clients.js';
 
-/** The promises of NATS while no connection breaks. When one does, fewer hold (docs/reference/nats.md). */
+/** The promises of NATS while no connection breaks. When one does, fewer hold (docs/internals/transports.md). */
 const capabilities = {
   changingPeers: true,
   channels: true,
