@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort, freePorts } from '../harness/ports.mjs';
 import { Subprocess } from '../harness/subprocess.mjs';
@@ -8,7 +8,7 @@ import { pinned, project, UserProject } from './user-project.mjs';
 
 const GRAFT = 'node_modules/graft-election/dist/cli/main.js';
 
-/** Writes each file of docs/guide/recipes.md under its name, and installs everything that the recipes use. */
+/** Copies examples/recipes into a new project, and installs everything that the recipes use. */
 export async function prepareRecipes(folder, tarball) {
   const frameworks = [
     'croner',
@@ -21,10 +21,7 @@ export async function prepareRecipes(folder, tarball) {
   const others = ['reflect-metadata', 'rxjs', pinned('nats'), pinned('@types/node')];
   const user = await UserProject.create(folder, [tarball, ...frameworks, ...others]);
   user.take('recipes');
-  const page = readFileSync(join(project, 'docs/guide/recipes.md'), 'utf8');
-  // Code that a recipe needs and does not show is given beside the file's name.
-  const files = page.matchAll(/^<!-- file: ([\w.-]+)(?:; given: ([^\n]*))? -->\n```(?:ts|sh)\n(.*?)^```$/gms);
-  for (const [, name, given = '', code] of files) user.write(name, given === '' ? code : `${given}\n${code}`);
+  cpSync(join(project, 'examples/recipes'), user.folder, { recursive: true });
   return user;
 }
 

@@ -23,7 +23,13 @@ export interface RunStatus {
   readonly isManual?: boolean | undefined;
 }
 
-/** A schedule as one instance knows it. Only its leader knows the optional fields. */
+/**
+ * A schedule as one instance knows it. Only its leader knows the optional fields.
+ *
+ * They come from the record, and so survive a change of leader. The job's return value is neither stored nor reported.
+ * `graft status` does not read the record itself, so it shows no schedules while all instances are down. A pool's
+ * voters may still report their names and patterns, for up to ten minutes.
+ */
 export interface ScheduleStatus {
   readonly name: string;
   readonly pattern: string;

@@ -6,7 +6,7 @@
  * - `Replica` holds a state of your own: a `StateMachine`, or a `PersistentStateMachine` with a database.
  * - `ReplicaHost` runs thousands of either in one process, each with its own log.
  *
- * docs/guide/replicas.md is for users, and docs/internals/replication.md has the rules.
+ * docs/guide/map.md is the first page for users, and docs/internals/replication.md has the rules.
  *
  * @packageDocumentation
  */

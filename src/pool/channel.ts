@@ -30,7 +30,7 @@ export function openPoolChannel({ driver, receive, signal, ...context }: PoolCha
     const text = `malformed pool message: the ${message.kind} was published to ${describe(subject)}, where it does not belong`;
     throw new GraftError('MALFORMED_MESSAGE', text);
   };
-  const permissions = 'the permissions that pools need are in docs/guide/pools.md';
+  const permissions = 'the permissions that pools need are in docs/reference/nats.md';
   return TypedChannel.onSubjects(withFragments(driver), { ...context, codec, receive: route, permissions }, signal);
 }
 

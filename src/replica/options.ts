@@ -80,7 +80,7 @@ export interface ReplicationOptions {
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * How many bytes the log may grow on disk before it is compacted into a snapshot. docs/guide/replicas.md has the
+   * How many bytes the log may grow on disk before it is compacted into a snapshot. docs/internals/storage.md has the
    * formula for the disk space. At least 1. Default 32 MiB.
    */
   readonly snapshotAfterBytes?: number | undefined;
@@ -124,7 +124,21 @@ export interface ReplicationOptions {
 export interface ReplicaOptions<Command, Result, Machine = StateMachine<Command, Result>> extends ReplicationOptions {
   /** Holds the state. Each replica has its own, and all begin in the same state. */
   readonly machine: Machine & StateMachine<Command, Result>;
-  /** Turns commands into bytes. The same on every replica. Default: JSON. */
+  /**
+   * Turns commands into bytes. The same on every replica. Default: JSON.
+   *
+   * Commands without a codec, and the values of a map, are checked at any depth, after `toJSON()`:
+   *
+   * - A `bigint`, a cycle, or nesting that overflows the stack is rejected with `INVALID_VALUE`. The error is also an
+   *   instance of the `TypeError` or `RangeError` that `JSON.stringify` throws.
+   * - A promise, `Map`, `Set`, `Error`, `RegExp`, `ArrayBuffer`, iterator or getter-only instance that becomes `{}` is
+   *   rejected if it is the whole value. As a field or element, it is stored as `{}` with a process warning.
+   * - Other losses cause one process warning for each kind: `NaN` and `Infinity` become `null`, functions and symbols
+   *   are dropped, a `Buffer` or typed array becomes a plain object, an `Error` keeps only its enumerable properties,
+   *   and an instance without public fields becomes `{}`.
+   * - Without a warning, a `Date` becomes an ISO string, an `undefined` property is dropped, and any other instance
+   *   keeps its public fields.
+   */
   readonly codec?: CommandCodec<Command> | undefined;
 }
 

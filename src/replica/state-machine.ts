@@ -23,6 +23,10 @@ export interface Entry {
  * Holds a state in memory. Every replica has one, and gives it the same commands in the same order. They all reach the same
  * state if `apply` is deterministic: it must not depend on a clock, random numbers, files, or the order of a set from
  * outside. It must start empty, since a restart replays the log: a state on disk needs a `PersistentStateMachine`.
+ *
+ * A property that has the name of an optional member but another type, such as `recovered = false` or `machineVersion =
+ * '1.2.0'`, is ignored. For `machineVersion` and `stateChecksum` that causes a warning. `Replica.start` accepts such a
+ * class, but it cannot declare `implements StateMachine`.
  */
 export interface StateMachine<Command, Result> {
   /**

@@ -1,4 +1,4 @@
-// What the README and the pages about pools have a newcomer type does what the text around it says.
+// The programs and commands of the guide to pools, and those in examples/pool, do what the guide says.
 import { expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
@@ -9,17 +9,17 @@ import { RunningService } from './running-service.js';
 import { ShellCommand } from './shell-command.js';
 import { UserProject } from './user-project.js';
 
-const blocks = (await Promise.all(['README.md', 'docs/guide/pools.md'].map(readPage))).flatMap(({ path, text }) =>
-  codeBlocks(path, text),
-);
+const { path, text } = await readPage('docs/guide/pools.md');
+const blocks = codeBlocks(path, text);
+const example = async (name: string) => (await readPage(`examples/pool/${name}.mjs`)).text;
 const shown = (mark: string) => blocks.find((each) => each.mark === `runs: ${mark}`)?.code ?? '';
 
 const address = 'nats://127.0.0.1:4222';
 
-/** The program that has this mark, for a server of the test's own. */
-async function programOf(mark: string, project: UserProject, server: { readonly url: string }): Promise<string> {
-  expect(shown(mark)).toContain(address);
-  return await project.program(mark.replaceAll(' ', '-'), shown(mark).replace(address, server.url));
+/** Writes a program that connects to a server of the test's own. */
+async function programOf(code: string, project: UserProject, server: { readonly url: string }): Promise<string> {
+  expect(code).toContain(address);
+  return await project.program('service', code.replace(address, server.url));
 }
 
 /** Its latest token. On a busy machine a copy may lose its lease, and be elected again. */
@@ -35,7 +35,7 @@ async function newLeader(copies: readonly RunningService[], former = 0): Promise
 test('three copies that vote elect one of them; after Ctrl-C another one leads', async () => {
   await using server = await NatsServer.start();
   await using project = await UserProject.create();
-  const program = await programOf('three copies that vote', project, server);
+  const program = await programOf(await example('embedded-voter'), project, server);
   await using v1 = new RunningService(program, ['v1'], project.folder);
   await using v2 = new RunningService(program, ['v2'], project.folder);
   await using v3 = new RunningService(program, ['v3'], project.folder);
@@ -58,7 +58,7 @@ test('three voters that are typed elect among copies of a service; after kill -9
   await using v1 = startVoter('v1');
   await using _v2 = startVoter('v2');
   await using _v3 = startVoter('v3');
-  const service = await programOf('any number of copies', project, server);
+  const service = await programOf(await example('on-voters'), project, server);
   await using a = new RunningService(service, [], project.folder);
   await using b = new RunningService(service, [], project.folder);
   await using c = new RunningService(service, [], project.folder);
@@ -75,7 +75,7 @@ test('three voters that are typed elect among copies of a service; after kill -9
 test('copies on JetStream elect one of them, with nothing else running; after SIGTERM another one leads', async () => {
   await using server = await JetstreamCluster.start(1);
   await using project = await UserProject.create();
-  const program = await programOf('copies on JetStream', project, { url: server.urls.join() });
+  const program = await programOf(shown('copies on JetStream'), project, { url: server.urls.join() });
   await using a = new RunningService(program, [], project.folder);
   await using b = new RunningService(program, [], project.folder);
   const first = await newLeader([a, b]);
@@ -86,7 +86,7 @@ test('copies on JetStream elect one of them, with nothing else running; after SI
 test('the program for shards takes all twelve when it runs alone', async () => {
   await using server = await JetstreamCluster.start(1);
   await using project = await UserProject.create();
-  const program = await programOf('shards', project, { url: server.urls.join() });
+  const program = await programOf(shown('shards'), project, { url: server.urls.join() });
   await using only = new RunningService(program, [], project.folder);
   await only.prints(/(?:.* owns shard \d+ .*\n){12}/);
   expect(await only.end('SIGTERM'), only.output).toBe(0);

@@ -1,4 +1,4 @@
-// The replicated map in README.md and the hosts in the guide do what the text around them says, on three real processes.
+// The replicated map and the hosts in the guides do what the text around them says, on three real processes.
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -8,7 +8,7 @@ import { readPage } from './pages.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
 
-const { path, text } = await readPage('README.md');
+const { path, text } = await readPage('docs/guide/map.md');
 
 test('three copies count their starts: one of them through a kill and a lost disk', async () => {
   const code = codeBlocks(path, text).find(({ mark }) => mark === 'runs: three replicas')?.code ?? '';

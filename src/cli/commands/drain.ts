@@ -22,7 +22,7 @@ export const drainCommand: Command = {
   details: [
     'The member lets its work finish, hands over its shards and elections, and takes none until --resume or a restart,',
     'even if no other member can. The command waits until it leads nothing and all its work has returned. This needs',
-    'the same permissions as graft step-down --pool (see docs/guide/pools.md).',
+    'the same permissions as graft step-down --pool (see docs/reference/nats.md).',
   ],
   examples: ['graft drain --pool orders --member web-7', 'graft drain --pool orders --member web-7 --resume'],
   flags: [

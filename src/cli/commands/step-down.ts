@@ -61,7 +61,7 @@ export const poolStepDownCommand: Command = {
   details: [
     "A planned leadership transfer: the member's work ends first, then the next member takes over within",
     "milliseconds. The member may lead again later. This needs the service's permissions, plus permission to publish",
-    'to graft-pool.NAME.member.* (see docs/guide/pools.md).',
+    'to graft-pool.NAME.member.* (see docs/reference/nats.md).',
   ],
   examples: ['graft step-down --pool orders --member orders-7d9f', 'graft step-down --pool orders --election nightly'],
   flags: [

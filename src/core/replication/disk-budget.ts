@@ -138,7 +138,7 @@ export interface LogLimits {
   readonly hardBytes: number;
 }
 
-/** The formula in docs/guide/replicas.md rests on these limits. */
+/** The formula in docs/internals/storage.md rests on these limits. */
 export function logLimitsOf({ snapshotBytes, segmentBytes }: DiskReading, snapshotAfterBytes: number): LogLimits {
   const softBytes = 8 * snapshotAfterBytes + 2 * snapshotBytes + 2 * segmentBytes;
   return { softBytes, hardBytes: softBytes + 2 * segmentBytes };

@@ -144,6 +144,10 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * those who wait for a lock with `(now) => now ?? me` would keep it alive after its holder has died.
    *
    * Concurrent updates of one key queue up for their writes. `timeoutMs` limits each read and write, not the whole call.
+   * A call first runs `change` without waiting, and runs it again in its turn if the value has changed. It overtakes a
+   * `change` that hangs or is much slower than its own, and does not wait at all if it changes nothing. After repeated
+   * conflicts with other processes, the queue backs off for a random time of up to a second. A waiting call fails, and
+   * is not applied, if the requests ahead of it have kept failing for `timeoutMs`, or if 100,000 calls wait for its key.
    *
    * @returns the value that the key has now.
    * @throws GraftError as {@link set}; `BUSY` if the key's queue is full or keeps failing; whatever `change` throws.

@@ -24,6 +24,12 @@ export interface PersistentSnapshot {
  * With every transaction the machine stores a *bookmark*: an opaque ASCII string of under 200 characters that identifies
  * the log and the last command. It differs between replicas. The replica closes with `STATE_MACHINE_FAILED` if `open`,
  * `transaction`, `sync` or `restore` fails, and a restart continues from the stored bookmark.
+ *
+ * Snapshots are never compared, so their bytes may differ between replicas. No read runs inside a transaction, and only
+ * code that bypasses `read()` can see a restore in progress.
+ *
+ * To switch a running cluster from a machine in memory, write one with the same results and the same chunks, and
+ * restart one replica at a time with it and an empty database. To switch a replica back, treat it as a lost disk.
  */
 export abstract class PersistentStateMachine<Command, Result> {
   /** As for a `StateMachine`. */

@@ -67,7 +67,8 @@ export interface ScheduleOptions extends Waiting {
   readonly missed?: 'all' | 'latest' | 'skip' | undefined;
   /**
    * A run that is this late is not made up, and is reported as `RUN_SKIPPED`. The same limit applies to a retry from
-   * its due time, and to a repetition from the interruption. From 1000 to `Infinity`. Default seven days.
+   * its due time, and to a repetition from the interruption; with `missed: 'skip'`, those two may wait for one hour.
+   * From 1000 to `Infinity`. Default seven days.
    */
   readonly catchUpMs?: number | undefined;
   /** What happens to a run whose end was not recorded. Default `repeat`. */

@@ -78,7 +78,7 @@ export function expectsSurplusVoters({ harm }: Plan): boolean {
   return harm === 'surplusVoters' || harm === 'crowd';
 }
 
-/** A pattern of cut links between the voters; docs/guide/testing.md describes each. */
+/** A pattern of cut links between the voters. */
 export type Shape =
   /** All links are cut but those of the centre, so only the centre reaches a quorum. */
   | 'quorumLoss'

@@ -26,6 +26,9 @@ export interface ThreadOptions {
    * How long the main thread may be unresponsive. After that, the node transfers leadership, and only votes until the
    * thread recovers. Set it above the longest pause of your service, and below the time for which a hung service may
    * lead. 100 to 600000. Default 5000.
+   *
+   * `perf_hooks.monitorEventLoopDelay()` shows your longest pause. A debugger breakpoint counts as a block. A pause of
+   * the whole process does not: the worker is paused too, so the lease expires.
    */
   readonly mainThreadTimeoutMs?: number | undefined;
   /**

@@ -8,7 +8,6 @@ import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../../scripts/harness/ports.mjs';
 import { Pool } from '../../../src/pool/index.js';
 import { graftHere } from '../../cli/graft-here.js';
-import { codeBlocks } from '../../docs/code-blocks.js';
 import { readPage } from '../../docs/pages.js';
 import { RunningService } from '../../docs/running-service.js';
 import { UserProject } from '../../docs/user-project.js';
@@ -220,9 +219,8 @@ describe('while NATS is away', () => {
     await expect(Pool.join(optionsFor(server, options(server.url)))).rejects.toThrow('did not answer within 300 ms');
   });
 
-  test('the service of docs/guide/pools.md serves, exits on SIGTERM, and leads when NATS comes after the default timeout', async () => {
-    const { path, text } = await readPage('docs/guide/pools.md');
-    const { code } = codeBlocks(path, text).find(({ mark }) => mark === 'runs: while NATS is away');
+  test('the recipe background-join serves, exits on SIGTERM, and leads when NATS comes after the default timeout', async () => {
+    const { text: code } = await readPage('examples/recipes/background-join.ts');
     const server = await serve(await store());
     await server.kill();
     await using project = await UserProject.create();

@@ -8,8 +8,8 @@ import { codeBlocks } from '../../docs/code-blocks.js';
 import { readPage } from '../../docs/pages.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
 
-/** Users with the permissions in docs/guide/pools.md and no others, and one for the tests themselves. */
-const { path, text } = await readPage('docs/guide/pools.md');
+/** Users with the permissions in docs/reference/nats.md and no others, and one for the tests themselves. */
+const { path, text } = await readPage('docs/reference/nats.md');
 const shown = codeBlocks(path, text).find(({ mark }) => mark === 'tested: JetStream permissions')?.code ?? '';
 const CONFIG = `${shown.replace('users = [', 'users = [{ user: tests, password: x }').replaceAll(/\$\w+_PASSWORD/g, 'x')}
 no_auth_user: tests`;
@@ -26,7 +26,7 @@ const join = async (options: Partial<PoolOptions>): Promise<Pool> => {
   return pool;
 };
 
-describe('with the permissions in docs/guide/pools.md', () => {
+describe('with the permissions in docs/reference/nats.md', () => {
   const jetstream = () => ({ servers: server.urls, user: 'orders', pass: 'x' });
 
   test('members create the bucket, elect and hand over, and graft asks them', async () => {
@@ -65,7 +65,7 @@ describe('with the permissions in docs/guide/pools.md', () => {
     await expect(join({ name: 'billing', jetstream: jetstream() })).rejects.toMatchObject({
       code: 'DRIVER_FAILED',
       message: expect.stringMatching(
-        /^the server does not let this user subscribe to \S*billing\S*; .*guide\/pools\.md/,
+        /^the server does not let this user subscribe to \S*billing\S*; .*reference\/nats\.md/,
       ),
     });
   });

@@ -10,8 +10,8 @@ import { codeBlocks } from '../../docs/code-blocks.js';
 import { readPage } from '../../docs/pages.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 
-/** Each user has the permissions in docs/guide/pools.md, and no others. */
-const { path, text } = await readPage('docs/guide/pools.md');
+/** Each user has the permissions in docs/reference/nats.md, and no others. */
+const { path, text } = await readPage('docs/reference/nats.md');
 const shown = codeBlocks(path, text).find(({ mark }) => mark === 'tested: permissions')?.code ?? '';
 const CONFIG = shown.replaceAll(/\$\w+_PASSWORD/g, 'x');
 

@@ -1,5 +1,5 @@
 /**
- * Strikes a user's world with every fault of docs/guide/testing.md, each for half a minute. No invariant may take it for a
+ * Strikes a user's world with every kind of `Fault`, each for half a minute. No invariant may take it for a
  * mistake.
  */
 import { describe, expect, test } from 'vitest';

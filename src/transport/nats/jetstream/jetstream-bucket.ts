@@ -52,7 +52,7 @@ export class JetstreamBucket implements OpenBucket {
       resubscribed: context.missed,
       listeners: this.#listeners(),
       kindOf: (subject) => this.#kindOf(subject),
-      permissions: 'what pools on JetStream need is in docs/guide/pools.md, permissions',
+      permissions: 'what pools on JetStream need is in docs/reference/nats.md, permissions',
     });
   }
 

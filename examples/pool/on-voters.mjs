@@ -1,0 +1,13 @@
+// A member of a pool on voters. Start the voters as in docs/guide/pools.md, and then run this several times.
+import { setTimeout } from 'node:timers/promises';
+import { NatsRpcDriver } from 'graft-election/nats';
+import { Pool } from 'graft-election/pool';
+
+const rpc = new NatsRpcDriver({ servers: process.env.NATS_URL ?? 'nats://127.0.0.1:4222' });
+const pool = await Pool.join({ name: 'orders', rpc });
+process.once('SIGTERM', () => pool.close());
+
+await pool.lead('nightly-report', async ({ term, signal }) => {
+  console.log(`${pool.member} leads with token ${term}`); // pool.member identifies this instance
+  while (!signal.aborted) await setTimeout(1_000, undefined, { signal }); // your work here
+});

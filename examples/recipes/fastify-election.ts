@@ -1,0 +1,33 @@
+// Needs the packages fastify and fastify-plugin. fastify-service.ts shows how to register it.
+import fastifyPlugin from 'fastify-plugin';
+import { Node, type NodeOptions, type Work } from 'graft-election';
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    election: { readonly node: Node | undefined };
+  }
+}
+
+/** Takes part in an election while the server listens, and runs `work` while this instance leads. */
+export const fastifyElection = fastifyPlugin<{ readonly node: NodeOptions; readonly work: Work }>(
+  async (app, { node: options, work }) => {
+    const election: { node: Node | undefined } = { node: undefined };
+    app.decorate('election', election);
+    app.addHook('onListen', async () => {
+      try {
+        const node = await Node.start({ logger: app.log, ...options });
+        election.node = node;
+        void node.lead(work, { retry: true });
+      } catch (error) {
+        // Fastify would log it and keep serving, and this instance would never lead.
+        app.log.fatal(error);
+        process.exitCode = 1;
+        void app.close();
+      }
+    });
+    // Runs before the `onClose` hooks of other plugins, because the work may still need their connections.
+    app.addHook('preClose', async () => {
+      await election.node?.close();
+    });
+  },
+);

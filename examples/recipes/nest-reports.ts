@@ -1,0 +1,38 @@
+// A NestJS provider that takes part in an election. nest-service.ts starts it.
+import { Injectable, type OnModuleDestroy } from '@nestjs/common';
+import { Node } from 'graft-election';
+import { NatsRpcDriver } from 'graft-election/nats';
+import { polling } from './polling.js';
+
+@Injectable()
+export class Reports implements OnModuleDestroy {
+  #node: Node | undefined;
+
+  get leader(): string | undefined {
+    return this.#node?.leader;
+  }
+
+  /** Call it when the server listens. */
+  async start(id: string): Promise<void> {
+    const node = await Node.start({
+      cluster: { name: 'reports', voters: ['a', 'b', 'c'] },
+      id,
+      rpc: new NatsRpcDriver({ servers: process.env['NATS_URL'] ?? 'nats://127.0.0.1:4222' }),
+      log: `./graft-${id}.json`,
+    });
+    this.#node = node;
+    void node.lead(
+      polling(60_000, () => this.#send()),
+      { retry: true },
+    );
+  }
+
+  /** The first shutdown hook, so the dependencies of the work are still open. */
+  async onModuleDestroy(): Promise<void> {
+    await this.#node?.close();
+  }
+
+  async #send(): Promise<void> {
+    // your work here
+  }
+}

@@ -1,0 +1,23 @@
+// After a clean shutdown, NestJS exits by the signal and not with code 0.
+import 'reflect-metadata';
+import { Controller, Get, Inject, Module } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { Reports } from './nest-reports.js';
+
+@Controller()
+class LeaderController {
+  constructor(@Inject(Reports) private readonly reports: Reports) {}
+
+  @Get('leader')
+  leader() {
+    return { leader: this.reports.leader ?? null };
+  }
+}
+
+@Module({ controllers: [LeaderController], providers: [Reports] })
+class AppModule {}
+
+const app = await NestFactory.create(AppModule);
+app.enableShutdownHooks(); // SIGTERM calls onModuleDestroy
+await app.listen(process.env['PORT'] ?? 3000);
+await app.get(Reports).start(process.env['NODE_ID'] ?? 'a');
