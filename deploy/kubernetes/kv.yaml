@@ -109,7 +109,7 @@ spec:
             # - --serve-key=/etc/graft-tls/tls.key
             - --http=0.0.0.0:8080
             # Before you raise this, raise the heap and the memory, and enlarge each pod's claim with `kubectl patch pvc`.
-            # Editing volumeClaimTemplates does not do that: docs/operations/recovery.md, "The map is full" and "The disk is full".
+            # Editing volumeClaimTemplates does not do that: docs/operations/deploying.md, "Sizing".
             - --max-size=224MiB
           env:
             - name: NODE_OPTIONS
@@ -194,8 +194,8 @@ spec:
         accessModes: ['ReadWriteOncePod']
         resources:
           requests:
-            # Five times --max-size plus 384 MiB (docs/guide/replicas.md, "Disk space"), and the file system's overhead.
-            # Kubernetes rejects a change of this in an existing StatefulSet: see docs/operations/recovery.md, "The disk is full".
+            # Five times --max-size plus 384 MiB (docs/operations/deploying.md, "Sizing"), and the file system's overhead.
+            # Kubernetes rejects a change of this in an existing StatefulSet: see docs/operations/deploying.md, "Enlarging volumes".
             storage: 2Gi
 ---
 apiVersion: policy/v1

@@ -1,5 +1,5 @@
-# A service of which one pod leads: examples/kubernetes/service.mjs, or your own. docs/operations/deploying.md says why each line is
-# as it is; test/deploy holds them to what it says.
+# A service of which one pod leads: examples/kubernetes/service.mjs, or your own. docs/operations/deploying.md has the steps,
+# and the changes for a map, SQLite or tenants. Nothing calls the Kubernetes API, so elections continue while it is down.
 apiVersion: v1
 kind: Service
 metadata:
@@ -25,7 +25,7 @@ metadata:
     app.kubernetes.io/name: reports
 spec:
   serviceName: reports
-  # As many as VOTERS names. To add or remove a voter: docs/operations/deploying.md.
+  # As many as VOTERS names. To add or remove a voter: docs/operations/membership.md.
   replicas: 3
   # All at once when the set is created: a pod is ready once it knows a leader, and one pod alone has none.
   podManagementPolicy: Parallel
@@ -34,7 +34,7 @@ spec:
   updateStrategy:
     type: OnDelete
   minReadySeconds: 5
-  # A log that was lost may be a vote that was forgotten.
+  # Votes must survive the pod.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
     whenScaled: Retain
@@ -50,10 +50,12 @@ spec:
         prometheus.io/port: '8080'
     spec:
       automountServiceAccountToken: false
-      # Longer than everything that a pod does to end: docs/operations/deploying.md has the sum.
+      # Must cover drainTimeoutMs plus electionTimeoutMaxMs twice, for preStop and for SIGTERM, and 2 s each for a stalled
+      # driver and disk. With the defaults that is 16 s.
       terminationGracePeriodSeconds: 30
       # One host that is lost must not take the majority along.
-      # So each voter needs a host of its own, and stays Pending without one.
+      # So each voter needs a host of its own, and stays Pending without one. A spread constraint is not enough, because
+      # on two hosts it puts two voters together.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -73,7 +75,7 @@ spec:
           image: registry.example/reports:1
           command: ['node', 'service.mjs']
           env:
-            # A stable name: reports-0, reports-1, reports-2.
+            # A vote belongs to an id, so the id must survive restarts: reports-0, reports-1, reports-2.
             - name: NODE_ID
               valueFrom:
                 fieldRef:
@@ -91,7 +93,7 @@ spec:
           ports:
             - name: http
               containerPort: 8080
-          # Ready: it has joined and knows who leads. Not: it leads, or only one pod would ever be.
+          # A pod is ready once it knows a leader. If it had to be the leader, only one pod would ever be ready.
           readinessProbe:
             httpGet:
               path: /ready
@@ -99,7 +101,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
-          # Alive: its node has not closed. A pod that knows no leader is alive; to kill it would make a bad hour worse.
+          # Fails once the node has closed itself after a fatal error. Restarting a pod that only has no leader does not help.
           livenessProbe:
             httpGet:
               path: /alive
@@ -108,7 +110,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           lifecycle:
-            # Hands leadership over before SIGTERM comes, so that the next leader is there before this pod begins to end.
+            # Optional. Transfers leadership before SIGTERM arrives.
             preStop:
               exec:
                 command:
@@ -134,7 +136,7 @@ spec:
     - metadata:
         name: graft
       spec:
-        # One pod at a time has the log, and the log wants a local POSIX file system.
+        # Use a local or block device. On NFS, a dead host leaves a lock that you must remove by hand.
         accessModes: ['ReadWriteOncePod']
         resources:
           requests:

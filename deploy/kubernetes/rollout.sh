@@ -6,6 +6,10 @@
 # It evicts ready pods instead of deleting them, so the API server checks the PodDisruptionBudget and a concurrent node drain
 # cannot take a second voter. It exits with 0 when every pod is up to date and available, and with 1 after TIMEOUT seconds
 # (600) without progress. It is safe to interrupt and to run again. See docs/operations/deploying.md.
+# It replaces `kubectl rollout status`, which does not work with OnDelete.
+#
+# It needs permission to read the StatefulSet, its pods and its PodDisruptionBudget, to create pods/eviction, and for
+# rollbacks to delete pods. If it may also list volume claims, it warns about claims beyond `replicas`, whose pods may be voters.
 set -eu
 
 name=${1:?usage: sh rollout.sh NAME [NAMESPACE]}

@@ -1,5 +1,5 @@
-# The three voters of all pools: graft voters, once for all services. docs/operations/deploying.md says why each line is as it is;
-# test/deploy holds them to what it says. The image is made from deploy/docker/voters.Dockerfile.
+# The three voters of all pools: graft voters, once for all services. docs/operations/deploying.md has the steps.
+# The image is made from deploy/docker/voters.Dockerfile.
 apiVersion: v1
 kind: Service
 metadata:
@@ -87,7 +87,7 @@ spec:
           ports:
             - name: http
               containerPort: 8080
-          # Ready: it has stood by all living leaders for as long as a promise lasts, so the next voter may restart.
+          # A voter is ready once it has granted every live leader's lease for promiseMs. The next voter may then restart.
           readinessProbe:
             httpGet:
               path: /ready

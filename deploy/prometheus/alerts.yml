@@ -191,7 +191,7 @@ groups:
           severity: critical
         annotations:
           summary: 'A run of schedule {{ $labels.schedule }} in cluster {{ $labels.cluster }} is {{ $value | humanizeDuration }} overdue'
-          description: 'Usually the previous run hangs. See docs/operations/monitoring.md, "Schedule alerts".'
+          description: 'Usually the previous run hangs. See docs/operations/health.md, "Schedules".'
 
       - alert: GraftScheduleSkipped
         expr: abs(time() - max by (namespace, cluster, schedule) (last_over_time(graft_schedule_last_skip_timestamp_seconds[5m]))) < 3600

@@ -178,7 +178,7 @@ groups:
           severity: critical
         annotations:
           summary: 'A run of schedule {{ $labels.schedule }} in pool {{ $labels.pool }} is {{ $value | humanizeDuration }} overdue'
-          description: 'Usually the previous run hangs. See docs/operations/monitoring.md, "Schedule alerts".'
+          description: 'Usually the previous run hangs. See docs/operations/health.md, "Schedules".'
 
       - alert: GraftPoolScheduleSkipped
         expr: abs(time() - max by (namespace, pool, schedule) (last_over_time(graft_pool_schedule_last_skip_timestamp_seconds[5m]))) < 3600

@@ -138,7 +138,7 @@ function isCopyStopped(nodes: readonly NodeReport[]): boolean {
 function awaitedRestore(nodes: readonly NodeReport[]): readonly Finding[] {
   const text =
     'groups await their restore from a backup (graft groups lists them): unless restoreAll() is running, see ' +
-    '"A group awaits its restore" in docs/operations/recovery.md';
+    '"A group awaits its restore" in docs/operations/backups.md';
   const isAwaited = nodes.some(({ isLeader, groups }) => isLeader && groups?.awaitingRestore?.length);
   return isAwaited ? [degraded('awaitingRestore', '', text)] : [];
 }

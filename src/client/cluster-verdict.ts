@@ -7,7 +7,7 @@ import { findingsAmong, stallsIn } from './problems.js';
 /** The findings that accompany a join, a removal, a move, a restore or a shortage. They are no evidence that a group has lost its leader. */
 const KEEP_LEADERS: readonly string[] = ['notCounting', 'retiring', 'groupsCatchingUp', 'awaitingRestore', 'shortage'];
 
-/** Judges a cluster of nodes, replicas or hosts (docs/operations/health.md). */
+/** Judges a cluster of nodes, replicas or hosts (docs/internals/status.md). */
 export function clusterVerdict(status: ClusterStatus): HealthVerdict & { readonly headline: string } {
   const { cluster, silentLeader, leader = silentLeader, nodes, voters, missing, missingCount } = status;
   if (nodes.length === 0) {

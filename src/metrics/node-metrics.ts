@@ -35,7 +35,7 @@ interface WatchedEntry {
 }
 
 /**
- * Prometheus metrics of the nodes of this process, each with the labels `cluster` and `id`. docs/operations/monitoring.md lists
+ * Prometheus metrics of the nodes of this process, each with the labels `cluster` and `id`. docs/reference/metrics.md lists
  * them. One object serves one registry, and any number of nodes.
  */
 export class NodeMetrics<Registry extends RegistryLike> {

@@ -140,7 +140,7 @@ const MEMBER_ERRORS: Reading<MembershipStatus> = {
   read: ({ pool, name, errors }) => errorSamples({ pool, member: name }, MEMBER_CODES, errors),
 };
 
-/** Prometheus metrics of the voters and members of pools in this process; docs/operations/monitoring.md has the list. */
+/** Prometheus metrics of the voters and members of pools in this process; docs/reference/metrics.md has the list. */
 export class PoolMetrics<Registry extends RegistryLike> {
   readonly #registered: RegistryMetrics<Registry>;
   readonly #voters = new Set<WatchedVoter>();

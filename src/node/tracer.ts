@@ -51,7 +51,8 @@ export interface VoteEvent {
 /**
  * The messages that a node publishes on `node:diagnostics_channel`, by the name of their channel. Each also carries an
  * {@link Origin}. A message is published after the event that it reports. Subscribers run on the event loop, so a slow
- * one delays the node.
+ * one delays the node. They must not throw, because Node.js treats that as an uncaught exception. Subscribe in the thread
+ * that starts the node, also for a `ThreadedNode`. Votes and elections are published only after their write is durable.
  */
 export interface TraceEvents {
   /** The same as for `Handler.stateChange`. */

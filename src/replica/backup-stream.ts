@@ -37,7 +37,7 @@ const MANIFEST_START = /^\{\s*"version":\s*\d+,\s*"groups":/;
 export function notOneFile(what: string, found: string): GraftError {
   const advice =
     'give one snapshot file. For the directory of a host.backup(), run graft snapshot verify DIR, ' +
-    'or call host.restoreAll(DIR) in your program (docs/operations/recovery.md#restoring-groups)';
+    'or call host.restoreAll(DIR) in your program (docs/operations/backups.md#restoring-groups)';
   return new GraftError('LOG_READ_FAILED', `${what} is ${found}: ${advice}`);
 }
 

@@ -19,7 +19,7 @@ test('the address and the limit on open pages are those of the program', async (
   const { stdout } = await graft(['dashboard', '--help']);
   expect(stdout).toContain(new URL(ADDRESS).host);
   expect(text).toContain(ADDRESS);
-  expect(text).toContain(`${MAX_LISTENERS} pages at a time`);
+  expect((await readPage('docs/internals/status.md')).text).toContain(`${MAX_LISTENERS} pages at a time`);
 });
 
 test('its example serves the page and every file that it names, and ends with code 0', async () => {

@@ -1,5 +1,5 @@
 // Every relative link must resolve, including its heading.
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { type Page, readPages } from './pages.js';
 
@@ -42,6 +42,16 @@ describe('relative links', () => {
     expect(pages.map(({ path }) => path)).toEqual(expect.arrayContaining(['README.md', 'docs/internals/election.md']));
     expect(pages.flatMap(linksIn).length).toBeGreaterThan(10);
     expect(faultsIn(pages)).toEqual([]);
+  });
+
+  test('lead somewhere from messages, comments and deployment files too', async () => {
+    const pages = await readPages();
+    const links = ['src', 'deploy']
+      .flatMap((folder) => readdirSync(new URL(folder, root), { recursive: true }).map((name) => `${folder}/${name}`))
+      .filter((path) => /\.(?:ts|ya?ml|sh|service)$/.test(path))
+      .flatMap((path) => readFileSync(new URL(path, root), 'utf8').match(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/g) ?? []);
+    expect(links.length).toBeGreaterThan(10);
+    expect(links.flatMap((link) => faultOf(link, { path: 'src or deploy', text: '' }, pages) ?? [])).toEqual([]);
   });
 
   test('mutant: a missing file and a missing heading are seen, and code is not read', () => {

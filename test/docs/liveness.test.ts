@@ -1,11 +1,11 @@
-// The health server of the guide, run against a simulated replica.
+// The health server of docs/operations/deploying.md, run against a simulated replica.
 import { expect, test } from 'vitest';
 import { SimulatedReplicas } from '../verification/replica-worlds/simulated-replicas.js';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 
 test('/alive succeeds without a leader, and fails once the replica has closed', async () => {
-  const { path, text } = await readPage('docs/guide/replicas.md');
+  const { path, text } = await readPage('docs/operations/deploying.md');
   const { code } = codeBlocks(path, text).find((block) => block.code.includes('/alive'));
   const world = await SimulatedReplicas.start();
   await world.clock.advance(500);
@@ -14,7 +14,8 @@ test('/alive succeeds without a leader, and fails once the replica has closed', 
     let status = 0;
     const response = { writeHead: (given) => ({ end: () => (status = given) }) };
     const createServer = (handle) => ({ listen: () => handle({ url }, response) });
-    new Function('replica', 'createServer', code.replace(/^import .*/, ''))(replica, createServer);
+    const process = { env: {}, once: () => undefined };
+    new Function('election', 'createServer', 'process', code)(replica.election, createServer, process);
     return status;
   };
   expect(['/alive', '/ready'].map(probe)).toEqual([200, 200]);

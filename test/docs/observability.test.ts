@@ -1,17 +1,17 @@
-// docs/operations/monitoring.md: its tables match the code.
+// The tables of metrics and work states match the code.
 import * as prom from 'prom-client';
 import { describe, expect, test } from 'vitest';
 import { WORK_STATES } from '../../src/base/states.js';
 import { NodeMetrics } from '../../src/metrics/node-metrics.js';
 import { PoolMetrics } from '../../src/metrics/pool-metrics.js';
 import { readPage } from './pages.js';
-import { membersOf } from './source-types.js';
 
-const { text } = await readPage('docs/operations/monitoring.md');
+const { text } = await readPage('docs/reference/metrics.md');
+const troubleshooting = await readPage('docs/operations/health.md');
 
 /** What the first cells of the table under `heading` name in backticks. */
 function namesUnder(heading: string): readonly string[] {
-  const section = text.split(/^##+ /m).find((part) => part.startsWith(`${heading}\n`)) ?? '';
+  const section = troubleshooting.text.split(/^##+ /m).find((part) => part.startsWith(`${heading}\n`)) ?? '';
   return [...section.matchAll(/^\| `([\w:-]+)` \|/gm)].map(([, name = '']) => name);
 }
 
@@ -28,14 +28,5 @@ describe('the tables', () => {
 
   test('list every state of the work, in the order in which they go before each other', () => {
     expect(namesUnder('Work states')).toEqual(WORK_STATES);
-  });
-
-  test('list every channel, and every reason to refuse, and no other', async () => {
-    const channels = await membersOf(/^export interface TraceEvents/m, /^ {2}readonly '([\w:-]+)'/gm);
-    expect(channels.length).toBeGreaterThan(5);
-    expect([...namesUnder('Tracing')].sort()).toEqual([...channels].sort());
-    const refusals = await membersOf(/^export type VoteRefusal/m, /^ {2}\| '(\w+)'/gm);
-    expect(refusals.length).toBeGreaterThan(4);
-    expect([...namesUnder('Vote rejections')].sort()).toEqual([...refusals].sort());
   });
 });

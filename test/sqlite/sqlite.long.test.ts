@@ -7,6 +7,7 @@ import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { restoreSnapshot } from '../../src/host/index.js';
 import { simulateStateMachine } from '../../src/testing/index.js';
 import { codeBlocks } from '../docs/code-blocks.js';
+import { runDeployedService } from '../docs/deployed-service.js';
 import { readPage } from '../docs/pages.js';
 import { RunningService } from '../docs/running-service.js';
 import { BankCluster, IDS } from './bank-cluster.js';
@@ -57,6 +58,12 @@ test("the guide's first program runs on three processes", async () => {
   await using c = run('c');
   await Promise.all([a, b, c].map((service, at) => service.prints(new RegExp(`hello from ${IDS[at]}`))));
   expect(await a.end('SIGTERM'), a.output).toBe(0);
+});
+
+test('the deployed SQLite service becomes ready, and exports its metrics', async () => {
+  const marks = ['runs: service options', 'runs: SQLite service', 'runs: health checks'];
+  const variables = { NODE_PATH: join(packages.sqlite, '..') };
+  expect(await runDeployedService('docs/operations/deploying.md', marks, variables)).toContain('graft_replica_counts{');
 });
 
 /** Kills processes and restarts them. Resolves with the number of kills. */

@@ -11,7 +11,7 @@ interface Presentation {
   readonly style: Style;
 }
 
-/** How each tool shows a severity (docs/operations/health.md). */
+/** How each tool shows a severity (docs/internals/status.md). */
 export const SHOWN_AS: Readonly<Record<Severity, Presentation>> = {
   healthy: { exitCode: EXIT.done, tone: 'good', style: 'green' },
   notice: { exitCode: EXIT.done, tone: 'warn', style: 'yellow' },

@@ -1,6 +1,6 @@
 // An election is *orphaned* if it has no candidate and was not retired: its last leader died without releasing it, or the
 // only members that want it are drained. An election that its last leader has released is *retired*, and is not reported.
-// This concerns only the status, never who leads. See docs/operations/health.md.
+// This concerns only the status, never who leads. See docs/internals/status.md.
 import type { ElectionName } from './ids.js';
 import { splitShard } from './shards.js';
 import type { ShardSpread } from './status.js';

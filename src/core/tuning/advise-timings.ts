@@ -40,32 +40,32 @@ export const ENOUGH_ROUND_TRIPS = 200;
 /** Fewer samples are enough if even the median is too long. */
 const ENOUGH_WHEN_HOPELESS = 5;
 /** Round trips of an election: pre-vote, vote, first heartbeat. */
-export const ROUND_TRIPS_OF_ELECTION = 3;
+const ROUND_TRIPS_OF_ELECTION = 3;
 /** Writes of an election, one after the other: the candidate's own vote, then the voters'. */
-export const WRITES_OF_ELECTION = 2;
+const WRITES_OF_ELECTION = 2;
 /** The broadcast time has to be an order of magnitude less than the election timeout (diss. 3.9). */
-export const ROUND_TRIPS_PER_TIMEOUT = 10;
+const ROUND_TRIPS_PER_TIMEOUT = 10;
 /** The election timeout has room for this many elections: the first may fail. */
-export const ELECTIONS_PER_TIMEOUT = 2;
+const ELECTIONS_PER_TIMEOUT = 2;
 /**
  * The number of heartbeats in a lease. Two can be lost in a row, and a third of the lease is left for a round trip and
  * a stall.
  */
-export const HEARTBEATS_PER_LEASE = 4.5;
+const HEARTBEATS_PER_LEASE = 4.5;
 /** The lease is this many times a round trip and a stall. */
-export const STALLS_PER_LEASE = 3;
+const STALLS_PER_LEASE = 3;
 /** The lease is this many times an interruption that it must survive, which leaves room for a heartbeat interval. */
 const GAPS_PER_LEASE = 1.5;
 /** The lowest election timeout that the Raft paper calls conservative on any network (section 9.3). */
-export const MIN_TIMEOUT_MS = 150;
+const MIN_TIMEOUT_MS = 150;
 /** The maximum timeout is twice the minimum, so that votes rarely split (diss. 9.2, 9.3). */
 const SPREAD = 2;
 /** Timings are slack if they exceed both these multiples, of the recommended timings and of the defaults. */
-export const SLACK = { recommended: 20, default: 10 } as const;
+const SLACK = { recommended: 20, default: 10 } as const;
 
 /**
- * Judges `timings` by what was measured under them, and recommends others. It changes no timing. docs/operations/timings.md
- * explains the calculation with an example.
+ * Judges `timings` by what was measured under them, and recommends others. It changes no timing. Both arguments are
+ * in `node.status()`, and the `reasons` of the result show the calculation.
  */
 export function adviseTimings(measured: Measured, timings: Timings): TimingsAdvice {
   const { verdict, recommended, steps } = calculate(measured, timings);

@@ -49,7 +49,7 @@ const TROUBLES: readonly PoolCode[] = [
 const MAX_NAMED = 5;
 
 /**
- * Judges a pool (docs/operations/health.md).
+ * Judges a pool (docs/internals/status.md).
  * @param handingOver the shard groups that were fully led a moment ago, which only a caller that polls can know. Their
  * shards count as moving, since each is briefly leaderless during a handover.
  */

@@ -26,7 +26,7 @@ const TEMPORARY_NAME = /^snapshot(\.\d+)?\.tmp$/;
 const WRITE_BYTES = 1_048_576;
 const FOREIGN_ADVICE =
   'Move it out of the directory. To use its state, without any later writes in this log, restore it as a backup ' +
-  '(docs/operations/recovery.md#restoring-a-backup)';
+  '(docs/operations/backups.md#restoring-a-backup)';
 
 type Listing = readonly string[];
 

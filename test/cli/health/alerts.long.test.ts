@@ -1,4 +1,4 @@
-// docs/operations/health.md, row by row: the alerts that fire on the library's own metrics, and no others.
+// expected.md, row by row: the alerts that fire on the library's own metrics, and no others.
 import { expect, test } from 'vitest';
 import { ALERT_FILES, readAlerts } from '../../deploy/prometheus/files.js';
 import { isInstalled, testRules } from '../../deploy/prometheus/prometheus-server.js';

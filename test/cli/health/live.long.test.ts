@@ -1,4 +1,4 @@
-// States of docs/operations/health.md with real processes, a real nats-server and a real browser.
+// States of expected.md with real processes, a real nats-server and a real browser.
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, request } from 'node:http';

@@ -1,4 +1,4 @@
-// The states of docs/operations/health.md for nodes and replicas. Reports and metrics are both made from the same `status()` values.
+// The states of expected.md for nodes and replicas. Reports and metrics are both made from the same `status()` values.
 import * as prom from 'prom-client';
 import { GraftError } from '../../../src/base/errors.js';
 import { parseTimings } from '../../../src/base/timings.js';
@@ -109,7 +109,7 @@ export const NODE_STATES: Record<string, Record<string, HealthState>> = {
     'two processes have one id': state([a, b, c, node('c', { incarnation: 2, errors: { DUPLICATE_ID: 1 } })]),
     'the lists of voters differ': state([a, b, node('c', { voters: ['a', 'b', 'c', 'd'], size: 4 })]),
     'the election timeouts differ': state([a, b, node('c', { timings: { ...TIMINGS, electionTimeoutMinMs: 400 } })]),
-    'they differ, and a node is [not upgraded](upgrading.md)': state([
+    'they differ, and a node is not upgraded': state([
       a,
       node('b', { version: '0.4.0' }),
       node('c', { timings: parseTimings('relaxed') }),

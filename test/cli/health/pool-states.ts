@@ -1,4 +1,4 @@
-// The states of docs/operations/health.md for pools. Reports and metrics are both made from the same `status()` values.
+// The states of expected.md for pools. Reports and metrics are both made from the same `status()` values.
 import * as prom from 'prom-client';
 import { GraftError } from '../../../src/base/errors.js';
 import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';

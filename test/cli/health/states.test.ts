@@ -1,4 +1,4 @@
-// docs/operations/health.md, row by row: the exit code of `graft status` and the colour of the dashboard.
+// expected.md, row by row: the exit code of `graft status` and the colour of the dashboard.
 import { describe, expect, test } from 'vitest';
 import { Observation } from '../../../src/cli/dashboard/observation.js';
 import { hasAnswers } from '../../../src/cli/dashboard/page/summary.js';

@@ -12,8 +12,8 @@ export interface HealthState {
 
 export const STATES = { ...NODE_STATES, ...POOL_STATES };
 
-/** The rows of the table in docs/operations/health.md. */
-export const ROWS = (await readPage('docs/operations/health.md')).text
+/** The rows of the table in expected.md. */
+export const ROWS = (await readPage('test/cli/health/expected.md')).text
   .replace(/^.*?(?=^\| product \|)/ms, '')
   .split('\n')
   .filter((line) => line.startsWith('| '))

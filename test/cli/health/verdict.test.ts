@@ -1,4 +1,4 @@
-// The health verdict reports each fault once, at its cause (docs/operations/health.md).
+// The health verdict reports each fault once, at its cause (docs/internals/status.md).
 import { describe, expect, test } from 'vitest';
 import { verdictMessages } from '../../../src/base/verdict.js';
 import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';

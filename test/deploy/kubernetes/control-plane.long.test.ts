@@ -240,7 +240,7 @@ onControlPlane(
     await expect(plane.apply('enlarged', voters.items)).rejects.toThrow(/Forbidden/);
 
     const command = 'delete statefulset graft-kv --cascade=orphan';
-    expect(await readFile(path('../../docs/operations/recovery.md'), 'utf8')).toContain(`kubectl ${command}`);
+    expect(await readFile(path('../../docs/operations/deploying.md'), 'utf8')).toContain(`kubectl ${command}`);
     await promisify(execFile)('kubectl', [...command.split(' '), '--namespace=enlarged'], { env: plane.env });
     await plane.apply('enlarged', voters.items);
     await vi.waitFor(async () => {

@@ -47,14 +47,14 @@ const SUBJECTS: readonly (readonly [pages: RegExp, paths: readonly string[]])[] 
   [/^docs\/internals\/|^CONTRIBUTING/, REPOSITORY],
   [/^findings\//, ['findings']],
   [/^examples\//, ['examples']],
-  [/^deploy\/|^docs\/operations\/deploying/, ['deploy']],
+  [/^deploy\/|^docs\/operations\/(?:deploying|membership)/, ['deploy']],
   [/glossary|reference\/(?:formats|grpc|http)/, ['proto']],
   [/reference\/formats/, ['src']],
   [/reference\/http/, ['src/transport/http/json-body.ts']],
   [/reference\/nats/, ['src/transport/nats/jetstream/stream-settings.ts']],
   [/reference\/cli/, ['src/host/group-waits.ts', 'src/transport/control/group-description.ts']],
   [/operations\/health/, ['src/cli/text']],
-  [/operations\/monitoring/, ['deploy/prometheus']],
+  [/operations\/monitoring|reference\/metrics/, ['deploy/prometheus']],
 ];
 
 /** Decides which names exist, from the API report in test/compatibility/api. */
