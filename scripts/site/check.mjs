@@ -8,6 +8,15 @@ import { chromium } from 'playwright-core';
 import { ensureChromium } from '../ensure-chromium.mjs';
 import { serveSite } from './build.mjs';
 
+/** A topic finds the manual's page first, and the name of a class its API page. */
+const FIRST_RESULTS = {
+  backup: 'docs/operations/backups.html',
+  grantVote: 'docs/guide/elections.html',
+  kubernetes: 'docs/operations/deploying.html',
+  Node: '.Node.html',
+  Replica: '.Replica.html',
+};
+
 /** Uses the search, the sidebar and a link to source code, as a reader would. */
 export async function checkInBrowser(output) {
   const browser = await chromium.launch({ executablePath: (await ensureChromium()).path });
@@ -22,13 +31,25 @@ export async function checkInBrowser(output) {
       await page.locator(`${area} a[href$="${path}"]`).first().click();
       await page.waitForURL(({ pathname }) => pathname.endsWith(path));
     };
-    const search = async (words, path) => {
+    const type = async (words) => {
       await page.getByRole('button', { name: 'Search' }).click();
       await page.keyboard.insertText(words);
+    };
+    const search = async (words, path) => {
+      await type(words);
       await follow('dialog', path);
     };
 
-    await page.goto(`${url}${basename(output)}/`);
+    const home = `${url}${basename(output)}/`;
+    for (const [words, path] of Object.entries(FIRST_RESULTS)) {
+      await page.goto(home);
+      await type(words);
+      // Results load in any order, so wait for the link of the first one.
+      const first = await page.locator('.pagefind-ui__result').first().locator('a').first().getAttribute('href');
+      assert.ok(first.endsWith(path), `the search for ${words} finds ${first} before ${path}`);
+    }
+
+    await page.goto(home);
     await search('ReplicatedMap', '.ReplicatedMap.html');
     await page.locator('.imports').getByText("import { ReplicatedMap } from 'graft-election/replica';").waitFor();
     await follow('.site-menu', 'examples/index.html');
@@ -36,7 +57,7 @@ export async function checkInBrowser(output) {
     await page.locator('pre').getByText('Node.start(').waitFor();
 
     await page.setViewportSize({ width: 390, height: 800 });
-    await search('--kill-before', 'docs/reference/cli.html');
+    await search('--tlsca', 'docs/reference/cli.html');
     await search('LOG_LOCKED', 'docs/reference/errors.html');
     await page.getByRole('table').first().waitFor();
     assert.equal(

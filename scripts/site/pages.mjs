@@ -96,6 +96,12 @@ function folderPage(files, path) {
   return { url: `${path}/index.html`, title: path, markdown, source: `${path}/README.md`, isSearchable: false };
 }
 
+/** Returns what docs/README.md says that each page for users covers, by the page's path. */
+export function pageTopics(pages) {
+  const rows = pages.get('docs/README.md').markdown.matchAll(/^\| \[.+?\]\((?!internals\/)(.+?)\) \| (.+) \|$/gm);
+  return new Map([...rows].map(([, href, topics]) => [`docs/${href}`, topics.replaceAll('`', '')]));
+}
+
 /** Returns the sidebar's entries. The pages of docs/ have the names and the order that docs/README.md gives them. */
 export function pageNavigation(pages) {
   const index = pages.get('docs/README.md');

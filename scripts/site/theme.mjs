@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import GithubSlugger from 'github-slugger';
 import { DefaultTheme, DocumentReflection, JSX, KindRouter, MarkdownEvent, PageEvent, ReflectionKind } from 'typedoc';
 import { importsOf, NOT_EXPORTED } from './api.mjs';
-import { linksIn, pageNavigation, resolveLink } from './pages.mjs';
+import { linksIn, pageNavigation, pageTopics, resolveLink } from './pages.mjs';
 
 /** Adds `pages` to `project`, and defines the router and the theme named `site`. */
 export function useTheme(app, project, pages) {
@@ -17,6 +17,14 @@ export function useTheme(app, project, pages) {
   app.renderer.hooks.on('head.begin', (context) =>
     JSX.createElement('script', { defer: true, src: context.relativeURL('pagefind/pagefind-ui.js') }),
   );
+  // assets/search.js ranks a match in a page's topics above any other.
+  const topics = pageTopics(pages);
+  app.renderer.hooks.on('head.end', ({ page }) => {
+    const content = topics.get(documents.get(page.model)?.source);
+    return (
+      content && JSX.createElement('meta', { name: 'description', content, 'data-pagefind-meta': 'covers[content]' })
+    );
+  });
   app.renderer.on(PageEvent.END, (page) => {
     // Lists of exports, and types that cannot be imported, would crowd out better results.
     const isSearchable = documents.get(page.model)?.isSearchable ?? importsOf(page.model).length > 0;

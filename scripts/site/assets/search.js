@@ -9,6 +9,8 @@ window.addEventListener('DOMContentLoaded', () => {
   }
   // By default, short API pages that mention an error code outrank the long page that explains it.
   // `termSimilarity` ranks Replica above the longer names that begin with it.
-  const ranking = { pageLength: 0.1, termSimilarity: 5 };
+  // `covers` is a page's description in docs/README.md. It outweighs a title, so that the manual's page on a topic comes
+  // before the types and files that are named after it.
+  const ranking = { pageLength: 0.1, termSimilarity: 5, metaWeights: { title: 5, covers: 10 } };
   new PagefindUI({ element, ranking, showSubResults: true, showImages: false, pageSize: 8 });
 });
