@@ -1,6 +1,6 @@
 # A replicated map. Build the image in the root of a clone of the repository:
 #   docker build --file deploy/docker/kv.Dockerfile --tag registry.example/graft-kv:1 .
-FROM node:22-slim AS build
+FROM node:24-slim AS build
 WORKDIR /source
 # The dependencies get a layer of their own, which is reused when only the source changes.
 COPY package.json package-lock.json .npmrc ./
@@ -8,7 +8,7 @@ RUN npm ci --ignore-scripts
 COPY . .
 RUN npm pack && mv graft-election-*.tgz package.tgz
 
-FROM node:22-slim
+FROM node:24-slim
 COPY --from=build /source/package.tgz /tmp/package.tgz
 RUN npm install --global /tmp/package.tgz undici@7 prom-client@15 && npm cache clean --force
 USER node

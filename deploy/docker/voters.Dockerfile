@@ -1,6 +1,6 @@
 # The voters of all pools. Build the image in the root of a clone of the repository:
 #   docker build --file deploy/docker/voters.Dockerfile --tag registry.example/graft-voters:1 .
-FROM node:22-slim AS build
+FROM node:24-slim AS build
 WORKDIR /source
 # The dependencies get a layer of their own, which is reused when only the source changes.
 COPY package.json package-lock.json .npmrc ./
@@ -8,7 +8,7 @@ RUN npm ci --ignore-scripts
 COPY . .
 RUN npm pack && mv graft-election-*.tgz package.tgz
 
-FROM node:22-slim
+FROM node:24-slim
 COPY --from=build /source/package.tgz /tmp/package.tgz
 RUN npm install --global /tmp/package.tgz nats@2 prom-client@15 && npm cache clean --force
 USER node

@@ -62,3 +62,11 @@ test('the build context of the images has every file of the package', () => {
     expect.arrayContaining(manifest.files.filter((path) => path !== 'dist' && !path.startsWith('!'))),
   );
 });
+
+test('the images run the newest version of Node.js that CI tests', () => {
+  const read = (path) => readFileSync(join(root, path), 'utf8');
+  const [, tested] = /use_tools node(\d+)/.exec(read('.ci/run'));
+  const images = ['deploy/docker/kv.Dockerfile', 'deploy/docker/voters.Dockerfile', 'docs/operations/deploying.md'];
+  for (const path of images)
+    expect(new Set(read(path).match(/(?<=^FROM node:)\d+/gm)), path).toEqual(new Set([tested]));
+});
