@@ -1,4 +1,5 @@
-import { Worker } from 'node:worker_threads';
+import { once } from 'node:events';
+import { parentPort, Worker } from 'node:worker_threads';
 
 export interface Job {
   readonly name: string;
@@ -7,32 +8,35 @@ export interface Job {
 
 /**
  * Explores configurations, `atOnce` of them at a time.
- * @param worker is the module that explores one of them, and posts what it came to.
+ * A thread takes one after another, because compiling the model again costs more than a small configuration does.
+ * @param module calls {@link serveJobs}.
  * @returns what each came to, in the order asked for.
  */
 export async function exploreAll<Checked>(
-  worker: URL,
+  module: URL,
   jobs: readonly Job[],
   atOnce: number,
 ): Promise<readonly Checked[]> {
   const results: Checked[] = [];
-  let next = 0;
-  const lane = async () => {
-    for (let at = next++; at < jobs.length; at = next++) {
-      const job = jobs[at];
-      if (job !== undefined) results[at] = await exploreInThread<Checked>(worker, job);
+  const queue = jobs.entries();
+  const lane = async (): Promise<void> => {
+    const worker = new Worker(module);
+    const exited = new AbortController();
+    worker.once('exit', () => exited.abort());
+    try {
+      for (const [at, job] of queue) {
+        worker.postMessage(job);
+        [results[at]] = await once(worker, 'message', { signal: exited.signal });
+      }
+    } finally {
+      await worker.terminate();
     }
   };
   await Promise.all(Array.from({ length: Math.min(atOnce, jobs.length) }, lane));
   return results;
 }
 
-function exploreInThread<Checked>(module: URL, job: Job): Promise<Checked> {
-  return new Promise((resolve, reject) => {
-    const worker = new Worker(module, { workerData: job });
-    worker.once('message', resolve);
-    worker.once('error', reject);
-    // Without effect once the promise is settled.
-    worker.once('exit', () => reject(new Error(`the exploration of ${job.name} ended without a word`)));
-  });
+/** Answers each job that this worker thread receives with the result of its exploration. */
+export function serveJobs(explore: (job: Job) => unknown): void {
+  parentPort?.on('message', (job: Job) => parentPort?.postMessage(explore(job)));
 }

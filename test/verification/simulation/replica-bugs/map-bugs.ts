@@ -28,6 +28,7 @@ const BUGS: readonly MapBug[] = [
     replaces: MACHINE,
     by: 'TransactsInPart',
     breaks: ['linearizable'],
+    likelySeed: 7,
   },
   {
     name: 'a condition checked at the proposer',
@@ -35,6 +36,7 @@ const BUGS: readonly MapBug[] = [
     replaces: STORE,
     by: 'ChecksConditionsAtTheProposer',
     breaks: ['linearizable'],
+    likelySeed: 7,
   },
   {
     name: 'the size limit is ignored',
@@ -43,6 +45,7 @@ const BUGS: readonly MapBug[] = [
     by: 'IgnoresTheLimit',
     breaks: ['the size limit holds'],
     fits: ({ features }) => features?.limits.maxBytes !== undefined,
+    likelySeed: 79,
   },
   {
     name: 'expiry by the local clock',
@@ -56,7 +59,7 @@ const BUGS: readonly MapBug[] = [
     rule: '49',
     replaces: STORE,
     by: 'HidesByItsOwnClock',
-    likelySeed: 244,
+    likelySeed: 13,
     breaks: ['linearizable'],
     fits: hasClockAhead,
   },
@@ -67,6 +70,7 @@ const BUGS: readonly MapBug[] = [
     replaces: MACHINE,
     by: 'SnapshotsNoDeadlines',
     breaks: ['no impossible error', 'linearizable'],
+    likelySeed: 13,
   },
   {
     name: 'the leader removes no keys',
