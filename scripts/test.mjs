@@ -10,9 +10,9 @@ const runsAll = given.includes('--all');
 // vitest runs the projects that match any filter, so ours would undo the caller's.
 const choosesProjects = runsAll || given.some((one) => one.startsWith('--project'));
 const args = [...(choosesProjects ? [] : ['--project=!long*']), ...given.filter((one) => one !== '--all')];
-// Files or folders that are named run even if they are expensive.
+// Expensive files run if they or their folders are named, and count for the coverage.
 const namesFiles = given.some((one) => /^(\.\/)?test\//.test(one));
-const mode = runsAll ? 'all' : namesFiles ? 'named' : 'quick';
+const mode = runsAll ? 'all' : namesFiles || given.includes('--coverage') ? 'named' : 'quick';
 
 try {
   ensureDependencies();
