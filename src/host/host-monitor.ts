@@ -1,15 +1,9 @@
-import {
-  type Footprint,
-  type HostVitals,
-  MAX_STUCK_GROUPS,
-  type SizedGroup,
-  UNLIMITED_BYTES,
-} from '../base/host-vitals.js';
+import { type Footprint, type HostVitals, type SizedGroup, UNLIMITED_BYTES } from '../base/host-vitals.js';
 import type { Incarnation } from '../base/messages.js';
-import { describe, type GroupNumber, type NodeId } from '../base/names.js';
+import { describe, type NodeId } from '../base/names.js';
 import type { Beat } from '../core/covers/messages.js';
-import { DISK_TIMEOUT_MS, faultOf, isBrokenGroup, type Symptoms } from '../core/host/condition.js';
-import { reportedVoters } from '../core/host/placement-stalls.js';
+import { DISK_TIMEOUT_MS, faultOf, preventsVoting, type Symptoms } from '../core/host/condition.js';
+import { CopyDiagnosis, type CopySymptoms, stuckAmong } from '../core/host/copy-diagnosis.js';
 import type { Readiness } from '../core/host/readiness.js';
 import { footprintOf, NO_FOOTPRINT, roomAfter, subtract, summarizeSizes } from '../core/host/room.js';
 import { SHORTAGE } from '../core/replication/disk-budget.js';
@@ -25,10 +19,11 @@ interface MonitoredHost extends HostParts<unknown> {
   readonly log: SharedLog;
   readonly limits: HostLimits;
   readonly readiness: Readiness;
-  /** The fault of this host or of a peer has changed. */
+  /** Reconciles every group. */
   allChanged(): void;
 }
 
+/** Its times are those of {@link HostMonitor.responsiveMs}. */
 interface WriteWatch {
   /** The number of completed writes. */
   writes: number;
@@ -40,10 +35,6 @@ interface WriteWatch {
 
 /** A measurement passes over all copies, so a host with thousands of them measures less often. */
 const MEASURE = { minIntervalMs: 1_000, intervalMsPerCopy: 1 } as const;
-/** A copy that neither votes nor has found a leader for this long after its start is stuck. */
-const STUCK_AFTER_MS = 10_000;
-/** A `start` that has opened no replica for this long counts as failed. */
-const START_TIMEOUT_MS = 60_000;
 /** Moves leave this share of a disk for the groups to grow into. */
 const DISK_HEADROOM = 0.05;
 
@@ -62,12 +53,25 @@ export class HostMonitor implements VitalsExchange {
   #own: HostVitals | undefined;
   #measureAtMs = Number.NEGATIVE_INFINITY;
   readonly #log: WriteWatch = { writes: 0, sinceMs: undefined, activeAtMs: 0 };
+  #copies: Symptoms['copies'] = 'none';
+  #lastCheck: { readonly atMs: number; readonly responsiveMs: number } | undefined;
   #hasFoundGroups: boolean | undefined;
   #hasBeenReady = false;
   #hasWarnedOfZone = false;
 
   constructor(host: MonitoredHost) {
     this.#host = host;
+  }
+
+  /**
+   * The clock that times writes. It stands still while a check is overdue, because a blocked event loop also delays the
+   * completion of a write, and an overloaded host would declare its disk failed.
+   */
+  get responsiveMs(): number {
+    if (this.#lastCheck === undefined) return 0;
+    const { clock, settings } = this.#host;
+    const { atMs, responsiveMs } = this.#lastCheck;
+    return responsiveMs + Math.min(clock.nowMs() - atMs, settings.catalogue.settings.timings.heartbeatIntervalMs);
   }
 
   vitalsOf(id: NodeId): HostVitals | undefined {
@@ -96,14 +100,17 @@ export class HostMonitor implements VitalsExchange {
 
   /** Call it at least once in every heartbeat interval. @returns whether it has taken a new measurement. */
   check(): boolean {
-    const { clock, groups } = this.#host;
+    const { clock, facts, groups } = this.#host;
     const nowMs = clock.nowMs();
-    const symptoms = this.#symptoms(nowMs);
-    const fault = faultOf(symptoms);
+    this.#lastCheck = { atMs: nowMs, responsiveMs: this.responsiveMs };
+    const symptoms = this.#symptoms();
     const before = this.#own;
-    if (fault === before?.fault && nowMs < this.#measureAtMs) return false;
+    if (faultOf(symptoms) === before?.fault && nowMs < this.#measureAtMs) return false;
     this.#measureAtMs = nowMs + Math.max(MEASURE.minIntervalMs, MEASURE.intervalMsPerCopy * groups.copies.size);
-    this.#own = { fault, writeMs: Math.ceil(symptoms.writeMs), stuck: this.#stuckCopies(nowMs), ...this.#capacity() };
+    const copies = Array.from(groups.copies.values(), (copy) => symptomsOf(copy, nowMs));
+    this.#copies = new CopyDiagnosis(facts).stateOf(copies);
+    const fault = faultOf({ ...symptoms, copies: this.#copies });
+    this.#own = { fault, writeMs: Math.ceil(symptoms.writeMs), stuck: stuckAmong(copies), ...this.#capacity() };
     this.#informed.clear();
     this.#checkZone();
     this.#announce(before, this.#own);
@@ -111,35 +118,23 @@ export class HostMonitor implements VitalsExchange {
   }
 
   #announce(before: HostVitals | undefined, after: HostVitals | undefined): void {
-    if (before?.fault !== after?.fault) this.#host.allChanged();
-    else if (JSON.stringify(before?.stuck) !== JSON.stringify(after?.stuck)) this.#host.reconciler.changed(undefined);
+    if (before?.fault === after?.fault && JSON.stringify(before?.stuck) === JSON.stringify(after?.stuck)) return;
+    this.#host.facts.noteConditions();
+    if (preventsVoting(before?.fault) === preventsVoting(after?.fault)) this.#host.reconciler.changed(undefined);
+    else this.#host.allChanged();
   }
 
-  #symptoms(nowMs: number): Symptoms {
+  /** Runs for every beat, so it takes the state of the copies from the last measurement. */
+  #symptoms(): Symptoms {
     const { catalogue, disk, groups } = this.#host;
     if (catalogue.isCurrent) this.#hasFoundGroups ??= catalogue.machine.listings.size > 0;
     return {
-      writeMs: this.#writeMs(nowMs),
+      writeMs: this.#writeMs(this.responsiveMs),
       isDiskExhausted: disk.budget?.shortage === SHORTAGE.exhausted,
-      copies: this.#stateOfCopies(nowMs),
+      copies: this.#copies,
       failedStarts: groups.failedStarts.size,
       isNewcomer: !groups.hasStartedCopy && (this.#hasFoundGroups ?? catalogue.machine.listings.size > 0),
     };
-  }
-
-  #stateOfCopies(nowMs: number): Symptoms['copies'] {
-    const { facts, groups } = this.#host;
-    let state: Symptoms['copies'] = 'none';
-    for (const { name, number, handle, failure, hasDiverged, run } of groups.copies.values()) {
-      // A replica also votes while `start` is waiting for it.
-      if (handle !== undefined || (failure === undefined && run?.replica?.isOpen)) return 'running';
-      const hangs = run !== undefined && run.replica === undefined && nowMs - run.startedAtMs >= START_TIMEOUT_MS;
-      if (state === 'failed' || (failure === undefined && !hangs)) continue;
-      const listing = facts.catalogue.listings.get(name);
-      // Without its diverged copies the host would look healthy, take others, and spoil those too.
-      state = hasDiverged || (listing && isBrokenGroup(facts, number, reportedVoters(listing))) ? 'excused' : 'failed';
-    }
-    return state;
   }
 
   /**
@@ -158,13 +153,6 @@ export class HostMonitor implements VitalsExchange {
     return isIdle ? 0 : Math.max(lastWriteMs, log.activeAtMs - (log.sinceMs ?? log.activeAtMs));
   }
 
-  #stuckCopies(nowMs: number): HostVitals['stuck'] {
-    const stuck: GroupNumber[] = [];
-    for (const copy of this.#host.groups.copies.values()) if (isStuck(copy, nowMs)) stuck.push(copy.number);
-    stuck.sort((one, other) => one - other);
-    return stuck.slice(0, MAX_STUCK_GROUPS).map((group) => ({ group }));
-  }
-
   #capacity(): Omit<HostVitals, 'fault' | 'writeMs' | 'stuck'> {
     const { catalogue, disk, facts, groups, limits, readiness } = this.#host;
     const { roomBytes, machineScale } = limits.heaps.capacity();
@@ -174,7 +162,9 @@ export class HostMonitor implements VitalsExchange {
       database: roomIn(limits.databases.tighterOf(undefined)),
     };
     const sizes: SizedGroup[] = [];
-    for (const { name, number, run } of groups.copies.values()) {
+    // While every group is on all hosts, no move can add a copy to any of them.
+    const needsSizes = catalogue.machine.loads.placed > 0;
+    for (const { name, number, run } of needsSizes ? groups.copies.values() : []) {
       const { heap, log, database } = run?.replica?.footprint(machineScale) ?? NO_FOOTPRINT;
       // A disk also needs space for the next snapshot, or for a backup of the database.
       const size = { heap, log: 2 * log, database: limits.databases.open.size > 0 ? 2 * database : 0 };
@@ -210,10 +200,19 @@ export class HostMonitor implements VitalsExchange {
   }
 }
 
-function isStuck({ failure, handle, run }: GroupCopy<unknown>, nowMs: number): boolean {
-  if (failure !== undefined) return true;
-  if (run === undefined || nowMs - run.startedAtMs < STUCK_AFTER_MS) return false;
-  return run.replica?.isFilling ? !run.replica.hasLeader : handle === undefined;
+function symptomsOf(
+  { name, number, handle, failure, hasDiverged, run }: GroupCopy<unknown>,
+  nowMs: number,
+): CopySymptoms {
+  return {
+    name,
+    number,
+    isServing: handle !== undefined,
+    hasFailed: failure !== undefined,
+    hasDiverged,
+    ageMs: run && nowMs - run.startedAtMs,
+    replica: run?.replica,
+  };
 }
 
 function roomIn(demand: SpaceDemand | undefined): number {

@@ -118,7 +118,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     const log = await parsed.storage.open({
       createStorageId: () => drawStorageId(rng),
       timers: clock,
-      nowMs: () => clock.nowMs(),
+      nowMs: () => (host === undefined ? 0 : host.#monitor.responsiveMs),
       report: (error) => host?.report(error),
       corrupt: (error) => host?.fail(error),
       needsSnapshot: (group) => host?.disk.compact(group),

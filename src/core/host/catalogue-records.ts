@@ -194,3 +194,7 @@ export function nameSome(names: readonly string[], format: (name: string) => str
 export function hasReports({ machineVersion = 1 }: CatalogueEntry): boolean {
   return machineVersion >= CATALOGUE_VERSION;
 }
+
+export function reportedVoters({ report }: Listing): readonly NodeId[] {
+  return report?.members.filter(({ role }) => role === 'voter').map(({ id }) => id) ?? [];
+}

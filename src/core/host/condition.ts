@@ -71,7 +71,12 @@ export function mayTakeLeadership(facts: HostFacts, id: NodeId): boolean {
 
 /** Whether this host can be part of a quorum. One with an exhausted disk still stores entries if its group depends on it. */
 export function canVote(facts: HostFacts, id: NodeId): boolean {
-  return !isDown(facts, id) || conditionOf(facts, id) === 'diskExhausted';
+  return facts.silentSinceMs(id) === undefined && !preventsVoting(facts.vitalsOf(id)?.fault);
+}
+
+/** The rules for a single group depend on a host's fault only through this. */
+export function preventsVoting(fault: number | undefined): boolean {
+  return fault === HOST_FAULT.diskFailed || fault === HOST_FAULT.copiesFailed;
 }
 
 /** Whether that host has last reported that its copy of this group makes no progress toward voting. */

@@ -30,7 +30,10 @@ export interface HostFacts {
   silentSinceMs(id: NodeId): number | undefined;
   /** Since when a host has been down without a break, for whichever reasons (rule G33, condition). */
   downSinceMs(id: NodeId): number | undefined;
-  /** What a host last measured about itself. Only a change of its `fault` or `stuck` is followed by a `changed` input. */
+  /**
+   * What a host last measured about itself. A change of its `fault` or `stuck` is followed by a `changed` input without a name.
+   * The names get one only if `preventsVoting` has changed.
+   */
   vitalsOf(id: NodeId): HostVitals | undefined;
   /** False if a host is short of disk space or heap. No `changed` input follows when this changes. */
   hasRoom(id: NodeId): boolean;

@@ -1,11 +1,11 @@
 import type { NodeId } from '../../base/names.js';
-import type { Listing, PlannedChange } from './catalogue-records.js';
+import { type Listing, type PlannedChange, reportedVoters } from './catalogue-records.js';
 import { chooseLeader, rankHosts } from './choosing.js';
 import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum, isBrokenGroup } from './condition.js';
 import type { HostFacts, Stalls } from './host-io.js';
 import type { HostLoads } from './host-loads.js';
 import { LeaderBalance } from './leader-balance.js';
-import { hasLeavingVoter, missingVoters, reportedVoters } from './placement-stalls.js';
+import { hasLeavingVoter, missingVoters } from './placement-stalls.js';
 import { HostRoom } from './room.js';
 import { availableHosts, isReachable } from './target.js';
 

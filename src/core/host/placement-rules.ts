@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/names.js';
 import { balanceAllowance, spendAllowance } from './balance-pace.js';
+import { reportedVoters } from './catalogue-records.js';
 import { conditionOf, isDown } from './condition.js';
 import type {
   ClusterState,
@@ -11,7 +12,7 @@ import type {
   Stalls,
 } from './host-io.js';
 import { PlacementPlan, type PlanInput } from './placement-plan.js';
-import { findStalls, reportedVoters, type StallInput } from './placement-stalls.js';
+import { findStalls, type StallInput } from './placement-stalls.js';
 import { availableHosts, isReachable, silentAmong, targetOf } from './target.js';
 
 /** A plan passes over all groups, so changes are collected before it: for 50 ms, and a further second for 20,000 groups. */

@@ -1,8 +1,8 @@
 import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { Listing } from './catalogue-records.js';
+import { type Listing, reportedVoters } from './catalogue-records.js';
 import { hasWorkingQuorum, isDown } from './condition.js';
 import type { HostFacts, HostStep, MoveWatch, Stalls } from './host-io.js';
-import { isReachable, votersAmong } from './target.js';
+import { isReachable } from './target.js';
 
 // Finds destinations that answer beats but whose copies do not come to vote (docs/internals/groups.md, rule G25, repair).
 
@@ -52,10 +52,6 @@ export function findStalls(facts: HostFacts, input: StallInput, step: HostStep):
 
 export function hasLeavingVoter({ catalogue }: HostFacts, group: Listing, lost: readonly NodeId[]): boolean {
   return reportedVoters(group).some((id) => lost.includes(id) || catalogue.retirements.has(id));
-}
-
-export function reportedVoters({ report }: Listing): readonly NodeId[] {
-  return votersAmong(report?.members ?? []);
 }
 
 export function missingVoters({ voters = [], report }: Listing): readonly NodeId[] {

@@ -6,7 +6,7 @@ import {
   UNLIMITED_BYTES,
 } from '../../base/host-vitals.js';
 import type { NodeId } from '../../base/names.js';
-import type { Listing } from './catalogue-records.js';
+import { type Listing, reportedVoters } from './catalogue-records.js';
 import { canVote } from './condition.js';
 import type { HostFacts } from './host-io.js';
 
@@ -28,8 +28,7 @@ export class HostRoom {
   /** A group always fits a host on which it votes already. */
   fits(group: Listing, id: NodeId): boolean {
     const left = this.#leftOn(id);
-    if (left === undefined || group.report?.members.some((each) => each.id === id && each.role === 'voter'))
-      return true;
+    if (left === undefined || reportedVoters(group).includes(id)) return true;
     const size = footprintOf(this.#facts, group);
     return size.heap <= left.heap && size.log <= left.log && size.database <= left.database;
   }

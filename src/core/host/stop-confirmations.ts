@@ -1,8 +1,7 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { Listing } from './catalogue-records.js';
+import { type Listing, reportedVoters } from './catalogue-records.js';
 import type { HostFacts } from './host-io.js';
-import { reportedVoters } from './placement-stalls.js';
 import { targetOf, targetVoters } from './target.js';
 
 // When a removed or replaced group can no longer have a leader (docs/internals/groups.md, rule G32, ending a group).
