@@ -6,6 +6,7 @@ import type {
   Listing,
 } from '../../../src/core/host/catalogue-records.js';
 import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
+import { CopyDiagnosis } from '../../../src/core/host/copy-diagnosis.js';
 import { CopyRules } from '../../../src/core/host/copy-rules.js';
 import type { LocalCopy, NameState } from '../../../src/core/host/host-io.js';
 import { LeaderRules } from '../../../src/core/host/leader-rules.js';
@@ -422,6 +423,19 @@ export const HOST_BUGS: readonly HostBug[] = [
     mutation: {
       CatalogueState: class extends CatalogueState {
         protected override isStillTargeted(): boolean {
+          return false;
+        }
+      },
+    },
+  },
+  {
+    name: 'repairs-diverged-copy',
+    rule: 'G33',
+    configuration: 'hosts-repair-unwell',
+    breaks: INVARIANTS.divergedKept,
+    mutation: {
+      CopyDiagnosis: class extends CopyDiagnosis {
+        protected override isExcused(): boolean {
           return false;
         }
       },

@@ -8,6 +8,8 @@ export interface HostConfiguration {
   readonly purpose: string;
   /** Whether the planner may give up on a destination that is slow to join. */
   readonly hasStalls?: boolean;
+  /** Whether hosts diagnose their failed copies and tell each other. Otherwise they behave like release 0.4. */
+  readonly hasVitals?: boolean;
   readonly hosts: number;
   /** These operations have finished in the first state. */
   readonly setup: readonly Operation[];
@@ -439,6 +441,29 @@ const ROWS: readonly (Omit<HostConfiguration, keyof typeof DEFAULTS> & Partial<H
     script: [{ kind: 'kill', hosts: 'a' }],
     faults: ['crash', 'delay', 'timeout', 'suspicion'],
     sometimes: ['place applied'],
+  },
+  {
+    name: 'hosts-repair-unwell',
+    purpose: 'a host answers while its copy has failed or diverged, and may recover during the repair',
+    hosts: 4,
+    hasVitals: true,
+    setup: copiesOn('abc'),
+    script: [],
+    slow: ['start'],
+    faults: ['failure', 'divergence'],
+    sometimes: ['place applied', 'failed copy deleted'],
+  },
+  {
+    name: 'hosts-repair-broken',
+    purpose: 'a second copy fails before or during the replacement of the first',
+    hosts: 4,
+    hasVitals: true,
+    setup: copiesOn('abc'),
+    script: [],
+    slow: ['start b', 'start c'],
+    faults: ['failure'],
+    mostFaults: 2,
+    sometimes: ['place applied', 'failed copy deleted'],
   },
   {
     name: 'hosts-repair-refill',

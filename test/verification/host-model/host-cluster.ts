@@ -55,6 +55,7 @@ export class HostCluster implements Explorable {
         hasStalls: configuration.hasStalls === true,
       }),
       script,
+      hasVitals: configuration.hasVitals === true,
       factKeys: new Interned(),
       reached: new Set(),
     };

@@ -53,6 +53,8 @@ export function checkLostVote(world: World, number: GroupNumber, id: NodeId, rem
 /** Call it when a plan has changed this listing. */
 export function checkPlannedChange(world: World, { copies, voters: before = [] }: Listing): void {
   const { voters: after = [] } = required(world.catalogue.state.listings.get(NAME));
+  if (before.some((id) => !after.includes(id) && world.host(id).diverged !== undefined))
+    world.violation ??= INVARIANTS.divergedKept;
   const added = after.filter((id) => !before.includes(id));
   if (after.length !== before.length || added.length > (copies === undefined ? 0 : 1))
     world.violation ??= `${INVARIANTS.plannedChange}: ${before} becomes ${after}`;

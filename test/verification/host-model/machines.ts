@@ -2,6 +2,7 @@ import { GraftError } from '../../../src/base/errors.js';
 import type { GroupNumber, NodeId } from '../../../src/base/names.js';
 import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.js';
 import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
+import { CopyDiagnosis } from '../../../src/core/host/copy-diagnosis.js';
 import { CopyRules } from '../../../src/core/host/copy-rules.js';
 import { HostCore } from '../../../src/core/host/host-core.js';
 import type {
@@ -19,7 +20,7 @@ import { RemovalRules } from '../../../src/core/host/removal-rules.js';
 import { RestoreRules } from '../../../src/core/host/restore-rules.js';
 import { type Configuration, Interned, NAME } from './state.js';
 
-const REAL_CLASSES = { CatalogueState, CopyRules, LeaderRules, RestoreRules, RemovalRules };
+const REAL_CLASSES = { CatalogueState, CopyDiagnosis, CopyRules, LeaderRules, RestoreRules, RemovalRules };
 /** The classes that a mutant replaces. */
 export type Mutation = Partial<typeof REAL_CLASSES>;
 
@@ -154,6 +155,10 @@ export class Machines {
     if (name !== undefined) core.names.set(NAME, { ...name, copies: name.copies.map((copy) => ({ ...copy })) });
     Object.assign(core.cluster, removal, removal.planner && { planner: { ...removal.planner } });
     return core;
+  }
+
+  diagnosis(facts: HostFacts): CopyDiagnosis {
+    return new this.#classes.CopyDiagnosis(facts);
   }
 
   /** Returns the core once the deadline that it has asked for has come. */

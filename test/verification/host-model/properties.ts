@@ -16,6 +16,7 @@ export const INVARIANTS = {
   underReplicated: 'missing voters are reported',
   removedHost: 'a removed host is no member',
   diverged: 'a diverged copy stays stopped',
+  divergedKept: 'a diverged copy is left to the operator',
   foundedOnce: 'a founding voter is created once',
   /** It follows that two groups of one name serve at once only with disjoint quorums. */
   oneReplica: 'a host runs one replica of a name',
@@ -30,6 +31,7 @@ export type Situation =
   | 'copy deleted'
   | `database ${'deleted' | 'kept'}`
   | 'diverged copy deleted'
+  | 'failed copy deleted'
   | 'member rejoined'
   | 'member replaced'
   | 'join denied'

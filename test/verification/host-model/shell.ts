@@ -93,6 +93,7 @@ function complete(world: World, host: Host, task: Task): void {
   else if (kind === 'stop') close(world, host, undefined);
   else {
     world.reach(host.diverged === number ? 'diverged copy deleted' : 'copy deleted');
+    if (host.failed === number) world.reach('failed copy deleted');
     deleteDatabase(world, host, number);
     erase(world, host, number);
     world.post(host, { kind: 'deleted', number });
@@ -128,6 +129,7 @@ function deleteDatabase(world: World, host: Host, number: GroupNumber): void {
 export function erase(world: World, host: Host, number: GroupNumber): void {
   if (world.copyOn(host.id, number) === undefined) return;
   host.copies = host.copies.filter((copy) => copy.number !== number);
+  if (host.failed === number) host.failed = undefined;
   if (host.diverged === number) host.diverged = undefined;
   world.update(number, { holders: world.group(number).holders.filter((id) => id !== host.id) });
 }
@@ -146,6 +148,7 @@ export function close(world: World, host: Host, retry: Retry | undefined): void 
   const { number, isRemoved } = required(host.replica);
   closeReplica(world, host);
   host.tasks = host.tasks.filter(({ kind }) => kind !== 'stop');
+  if (retry !== undefined && world.context.hasVitals) host.failed = number;
   if (retry === 'never') host.diverged = number;
   world.post(host, { kind: 'closed', number, isRemoved, retry });
 }

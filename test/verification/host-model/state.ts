@@ -102,6 +102,8 @@ export interface Host {
   flights: readonly Flight[];
   call: Call | undefined;
   diverged: GroupNumber | undefined;
+  /** The copy that has failed and not started again. Only configurations with `hasVitals` record it. */
+  failed: GroupNumber | undefined;
 }
 
 export interface Shared {
@@ -145,6 +147,7 @@ export function newProcess({
     flights: [],
     call: undefined,
     diverged: undefined,
+    failed: undefined,
   };
 }
 

@@ -1,4 +1,5 @@
 import type { GroupNumber, NodeId } from '../../../src/base/names.js';
+import { isDown } from '../../../src/core/host/condition.js';
 import type { HostEffect, HostFacts, HostInput, HostRequest, NameEvent } from '../../../src/core/host/host-io.js';
 import type { MembershipView } from '../../../src/core/membership/membership-view.js';
 import type { Operation } from './calls.js';
@@ -20,11 +21,13 @@ import {
   type Shared,
   type StoredCopy,
 } from './state.js';
+import { vitalsOf } from './vitals.js';
 
 /** What all states of one exploration have in common. */
 export interface Context {
   readonly machines: Machines;
   readonly script: readonly Operation[];
+  readonly hasVitals: boolean;
   readonly factKeys: Interned<string>;
   readonly reached: Set<Situation>;
 }
@@ -150,7 +153,7 @@ export class World {
   factsOf(host: Host, { state, hosts, isUpgraded }: Catalogue = this.catalogueOf(host)): HostFacts {
     const sinceMs = this.context.machines.cores.at(host.core).hasWaited ? Number.NEGATIVE_INFINITY : 0;
     const silentSinceMs = (id: NodeId) => (id !== host.id && this.#isSilent(this.host(id)) ? sinceMs : undefined);
-    return {
+    const facts: HostFacts = {
       id: host.id,
       catalogue: state,
       isCurrent: host.isCurrent,
@@ -160,15 +163,15 @@ export class World {
       hostsVersion: HOSTS.length - hosts.length,
       log: { storageId: FOUNDING_STORAGE, mark: host.mark },
       silentSinceMs,
-      // A host that is replaced while it runs is covered by the fault `suspicion`.
-      downSinceMs: silentSinceMs,
-      vitalsOf: () => undefined,
+      downSinceMs: (id) => (isDown(facts, id) ? sinceMs : undefined),
+      vitalsOf: (id) => vitalsOf(this, this.host(id)),
       savedIndex: host.savedIndex,
       // The model has no leases.
       grantsEndMs: () => 0,
       hasRoom: () => true,
       viewOf: (number) => this.#viewOf(host, number),
     };
+    return facts;
   }
 
   /** Identifies the facts whose change the shell announces, which are all but the high-water mark. */
@@ -182,6 +185,8 @@ export class World {
       +(this.catalogueLeader === id),
     ];
     for (const other of this.hosts) values.push(+this.#isSilent(other));
+    if (this.context.hasVitals)
+      for (const other of this.hosts) values.push(required(vitalsOf(this, other)).fault, other.failed ?? 0);
     if (replica !== undefined) {
       const { number, leader, term, inFlight } = this.group(replica.number);
       const { known, storageId } = required(this.copyOn(id, number));
@@ -249,6 +254,7 @@ export class World {
       const { number, role, rejoin, isWithheld } = effect;
       if (host.replica !== undefined) this.violation ??= INVARIANTS.oneReplica;
       if (host.diverged === number) this.violation ??= INVARIANTS.diverged;
+      host.failed = undefined;
       const hasApplied = this.group(number).origin === 'created';
       host.replica = { number, role, rejoin, isWithheld, isRemoved: false, hasApplied };
     } else if (effect.kind === 'create') {
