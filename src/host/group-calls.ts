@@ -5,7 +5,7 @@ import type { CheckedPlacement, Listing } from '../core/host/catalogue-records.j
 import { unknownGroup } from '../core/host/catalogue-state.js';
 import { obstacleOf, placementRefusal, refillRefusal, stalledRefill, upgradeRefusal } from '../core/host/refusals.js';
 import { discardRefusal } from '../core/host/restore-refusals.js';
-import { footprintOf, HostRoom, UNKNOWN_SIZE } from '../core/host/room.js';
+import { footprintOf, HostRoom } from '../core/host/room.js';
 import { choiceOf } from '../core/host/target.js';
 import { within } from '../runtime/timeouts.js';
 import { warn } from '../runtime/warnings.js';
@@ -108,7 +108,7 @@ export class GroupCalls<Group> {
   #warnUnlessItFits(name: string, placement: CheckedPlacement): void {
     const { catalogue, facts } = this.#host;
     const listing = catalogue.machine.listings.get(name);
-    if (listing === undefined || footprintOf(facts, listing) === UNKNOWN_SIZE) return;
+    if (listing === undefined || footprintOf(facts, listing) === undefined) return;
     const room = new HostRoom(facts);
     const small = [...catalogue.placementOf(placement).keys()].filter((id) => !room.fits(listing, id));
     if (small.length === 0) return;

@@ -1,7 +1,8 @@
 import { type Footprint, type HostVitals, type SizedGroup, UNLIMITED_BYTES } from '../base/host-vitals.js';
 import type { Incarnation } from '../base/messages.js';
-import { describe, type NodeId } from '../base/names.js';
+import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import type { Beat } from '../core/covers/messages.js';
+import { reportedVoters } from '../core/host/catalogue-records.js';
 import { DISK_TIMEOUT_MS, faultOf, preventsVoting, type Symptoms } from '../core/host/condition.js';
 import { CopyDiagnosis, type CopySymptoms, stuckAmong } from '../core/host/copy-diagnosis.js';
 import type { Readiness } from '../core/host/readiness.js';
@@ -162,6 +163,7 @@ export class HostMonitor implements VitalsExchange {
       database: roomIn(limits.databases.tighterOf(undefined)),
     };
     const sizes: SizedGroup[] = [];
+    let stored: ReadonlySet<GroupNumber> | undefined;
     // While every group is on all hosts, no move can add a copy to any of them.
     const needsSizes = catalogue.machine.loads.placed > 0;
     for (const { name, number, run } of needsSizes ? groups.copies.values() : []) {
@@ -173,7 +175,12 @@ export class HostMonitor implements VitalsExchange {
         continue;
       }
       const listing = catalogue.machine.listings.get(name);
-      if (listing?.number === number) room = roomAfter(room, subtract(footprintOf(facts, listing), size));
+      if (listing?.number !== number) continue;
+      stored ??= groupsWithData(this.#host.log);
+      // A stopped voter has its data on the disk already, and only needs its heap when it starts again.
+      const isOnDisk = !run?.replica?.isOpen && stored.has(number) && reportedVoters(listing).includes(facts.id);
+      const needed = footprintOf(facts, listing);
+      room = roomAfter(room, needed && subtract(needed, isOnDisk ? { ...needed, heap: 0 } : size));
     }
     const { largest, others } = summarizeSizes(sizes);
     // A copy votes before it has applied its log, so the bound waits for one more measurement.
@@ -213,6 +220,13 @@ function symptomsOf(
     ageMs: run && nowMs - run.startedAtMs,
     replica: run?.replica,
   };
+}
+
+function groupsWithData({ volume }: SharedLog): ReadonlySet<GroupNumber> {
+  const sizes = volume?.sizes() ?? [];
+  return new Set(
+    sizes.filter(({ entryBytes, snapshotBytes }) => entryBytes + snapshotBytes > 0).map(({ group }) => group),
+  );
 }
 
 function roomIn(demand: SpaceDemand | undefined): number {

@@ -13,7 +13,6 @@ import type { HostFacts } from './host-io.js';
 // Decides whether a copy fits a host before it is sent (docs/internals/groups.md, rule G23, planned moves).
 
 export const NO_FOOTPRINT: Footprint = Object.freeze({ heap: 0, log: 0, database: 0 });
-export const UNKNOWN_SIZE: Footprint = Object.freeze({ heap: UNLIMITED_BYTES, log: UNLIMITED_BYTES, database: 0 });
 
 /** The room of the hosts at one instant, less the moves that they do not know of yet. */
 export class HostRoom {
@@ -30,7 +29,7 @@ export class HostRoom {
     const left = this.#leftOn(id);
     if (left === undefined || reportedVoters(group).includes(id)) return true;
     const size = footprintOf(this.#facts, group);
-    return size.heap <= left.heap && size.log <= left.log && size.database <= left.database;
+    return size !== undefined && size.heap <= left.heap && size.log <= left.log && size.database <= left.database;
   }
 
   reserve(group: Listing, id: NodeId): void {
@@ -52,15 +51,15 @@ export class HostRoom {
   }
 }
 
-/** Estimates what a new copy of this group needs, from the vitals of its members. */
-export function footprintOf(facts: HostFacts, { number, report }: Listing): Footprint {
+/** Estimates what a new copy of this group needs, from the vitals of its members. Undefined until they know. */
+export function footprintOf(facts: HostFacts, { number, report }: Listing): Footprint | undefined {
   const all = (report?.members ?? []).flatMap(({ id }) => facts.vitalsOf(id) ?? []);
   const exact = all.flatMap(({ largest }) => largest.find(({ group }) => group === number)?.size ?? []);
   const sizes = exact.length > 0 ? exact : all.flatMap(({ others }) => others ?? []);
   // Hosts that are loading their copies will soon know. Those of an older release never tell, so their groups go unchecked.
   // Nor does a host that is down. A copy that waits for it must not reserve all room, which would stop every other repair.
   const willTell = ({ id }: { readonly id: NodeId }): boolean => facts.vitalsOf(id) !== undefined && canVote(facts, id);
-  return sizes.length === 0 && report?.members.some(willTell) ? UNKNOWN_SIZE : sizes.reduce(larger, NO_FOOTPRINT);
+  return sizes.length === 0 && report?.members.some(willTell) ? undefined : sizes.reduce(larger, NO_FOOTPRINT);
 }
 
 /** Reduces the sizes of any number of copies to what fits in a beat. */
@@ -71,8 +70,12 @@ export function summarizeSizes(groups: readonly SizedGroup[]): Pick<HostVitals, 
   return { largest: sorted.slice(0, MAX_SIZED_GROUPS), others };
 }
 
-/** A host learns on which disk its databases are from the first one, so it takes no second before it has measured that. */
-export function roomAfter(room: Footprint, size: Footprint): Footprint {
+/**
+ * A copy of unknown size takes all room. A host learns on which disk its databases are from the first one, so it takes no
+ * second before it has measured that.
+ */
+export function roomAfter(room: Footprint, size: Footprint | undefined): Footprint {
+  if (size === undefined) return NO_FOOTPRINT;
   const left = subtract(room, size);
   return room.database === UNLIMITED_BYTES && size.database > 0 ? { ...left, database: 0 } : left;
 }

@@ -2,8 +2,11 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { HostRoom, NO_FOOTPRINT, summarizeSizes } from '../../../src/core/host/room.js';
 import { HostHeaps } from '../../../src/host/host-heaps.js';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { HostMonitor } from '../../../src/host/host-monitor.js';
+import { Replica, ReplicatedMap } from '../../../src/host/index.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
+import { seededRng } from '../../../src/testing/index.js';
+import { FiniteHostStorage } from '../../verification/simulation/hosts/finite-storage.js';
 import { Hosts } from '../hosts.js';
 import { eventually } from '../operations/scenarios.js';
 import { ZonedHosts } from './clusters.js';
@@ -101,4 +104,56 @@ test('a move does not warn merely because the hosts have not measured the group 
   const warn = vi.spyOn(process, 'emitWarning').mockClear().mockReturnValue(undefined);
   await hosts.settle(hosts.host('a').move('g', { voters: ['b'] }));
   expect(warn).not.toHaveBeenCalled();
+});
+
+test.each([
+  ['no disk space for the data that it has', false],
+  ['disk space if its data was lost', true],
+])('a failed copy reserves %s', async (_, isLost) => {
+  const hosts = new ZonedHosts(['a', 'b', 'c'], { copies: 3 });
+  const installDisk = (seed: number): void => {
+    const disk = new FiniteHostStorage({ owner: { cluster: 'shop', id: 'c' }, rng: seededRng(seed) });
+    hosts.disks.set('c', Object.assign(disk, { capacityBytes: 4e6 }));
+  };
+  const received = vi.spyOn(HostMonitor.prototype, 'received');
+  const roomOnC = async (): Promise<number> => {
+    await hosts.clock.advance(8_000);
+    return received.mock.calls.findLast(([from, { vitals }]) => from === 'c' && vitals)[1].vitals.room.log;
+  };
+  installDisk(100);
+  await Promise.all(hosts.voters.map((id) => hosts.start(id)));
+  await hosts.fill(1);
+  await hosts.settle(hosts.mapOf('g0').set('k', '.'.repeat(100_000)));
+  const before = await roomOnC();
+  hosts.kill('c');
+  if (isLost) installDisk(101);
+  await hosts.start('c', { start: () => Promise.reject(new Error('no database')) });
+  expect(Math.abs((await roomOnC()) - before)).toBeLessThan(50_000);
+});
+
+test('a move to named voters ends although the estimate of the group includes other data of the program', async () => {
+  const limits = {};
+  const start = (options) => {
+    limits[options.id] = options.rpc.environment.limits;
+    const machine = { apply: () => undefined, snapshot: () => [], restore: () => undefined };
+    return Replica.start({ ...options, machine });
+  };
+  const hosts = await Hosts.start({ start });
+  for (const id of 'ab')
+    await hosts.settle(
+      hosts
+        .host(id)
+        .open(id, { voters: [id] })
+        .then((group) => group.propose(1)),
+    );
+  // Each group takes 1% of the heap, and each program then loads a cache that takes 40%.
+  for (const id of 'ab') {
+    const { heaps, caches } = limits[id];
+    for (const usage of [0.05, 0.45]) heaps.measured(id, { usage, limitBytes: 100 * caches.heapBytes.all });
+  }
+  await hosts.clock.advance(2_000);
+  const warn = vi.spyOn(process, 'emitWarning').mockClear().mockReturnValue(undefined);
+  await hosts.settle(hosts.host('a').move('a', { voters: ['b'] }));
+  expect(warn.mock.calls[0][0]).toContain('may not fit');
+  await eventually(hosts, () => hosts.host('a').status().local === 0);
 });
