@@ -265,6 +265,10 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     return this.#context.reconciler.core.admits(this.name, this.number, id);
   }
 
+  promotes(id: NodeId): boolean {
+    return this.#context.reconciler.core.promotes(this.name, this.number, id);
+  }
+
   mayBeOn(host: NodeId): boolean {
     const { number, voters, report } = this.#context.catalogue.machine.listings.get(this.name) ?? {};
     if (number !== this.number || voters === undefined || report === undefined) return true;

@@ -54,6 +54,7 @@ export interface RunListener {
   /** The replica's view may have changed. */
   onChange(): void;
   admits(id: NodeId): boolean;
+  promotes(id: NodeId): boolean;
   mayBeOn(host: NodeId): boolean;
   /** Never rejects. */
   onClosing(run: GroupRun): Promise<void>;
@@ -115,6 +116,10 @@ export class GroupRun implements DriverOwner {
 
   admits(id: NodeId): boolean {
     return this.#listener.admits(id);
+  }
+
+  promotes(id: NodeId): boolean {
+    return this.#listener.promotes(id);
   }
 
   mayBeOn(host: NodeId): boolean {

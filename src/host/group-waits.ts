@@ -1,7 +1,7 @@
 import type { NodeId } from '../base/names.js';
 import type { Listing } from '../core/host/catalogue-records.js';
 import { rankHosts } from '../core/host/choosing.js';
-import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum, isDown } from '../core/host/condition.js';
+import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum, isDown, slowsQuorum } from '../core/host/condition.js';
 import type { ClusterState, HostFacts } from '../core/host/host-io.js';
 import { PlacementRules } from '../core/host/placement-rules.js';
 import { knownVoters } from '../core/host/refusals.js';
@@ -66,7 +66,11 @@ export class GroupWaits extends PlacementRules {
   }
 
   /** Only the catalogue's leader times the moves, but every host can tell that a copy is not even a member. */
-  #fillingText({ number, report }: Listing, filling: readonly NodeId[]): string {
+  #fillingText(listing: Listing, filling: readonly NodeId[]): string {
+    const { number, report, copies } = listing;
+    const slow = copies && filling.find((id) => slowsQuorum(this.facts, knownVoters(this.facts, listing), id));
+    if (slow)
+      return `its copy on ${slow} would delay its writes as a voter: check the disk of that host, or add a host`;
     const stalled = filling.filter((id) => this.#timing.cluster.planner?.stalls?.moves[number]?.stalled.includes(id));
     if (stalled.length > 0) return `its copy on ${stalled.join(', ')} has stalled: look at the errors of that host`;
     const members = (this.facts.viewOf(number) ?? report)?.members ?? [];

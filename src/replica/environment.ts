@@ -42,6 +42,8 @@ export interface ReplicaEnvironment extends ReplicaConditions {
   applied(): void;
   /** Whether the replica, as leader, may add a member with this id now. */
   admits(id: NodeId): boolean;
+  /** Whether it may promote this staging member now. */
+  promotes(id: NodeId): boolean;
   /** Called when a proposal or a read begins. */
   called(): void;
   /** The fields that it adds to the replica's status, or replaces there. */
@@ -79,6 +81,7 @@ export function standaloneEnvironment(clock: Pick<Clock, 'nowMs' | 'afterPending
     stepped: () => true,
     applied: () => undefined,
     admits: () => true,
+    promotes: () => true,
     called: () => undefined,
     status: () => ({}),
     administered: (own) => own,

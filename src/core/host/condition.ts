@@ -66,7 +66,22 @@ export function isDown(facts: HostFacts, id: NodeId): boolean {
  */
 export function mayTakeLeadership(facts: HostFacts, id: NodeId): boolean {
   const [own = 0, other = 0] = [facts.id, id].map((each) => facts.vitalsOf(each)?.writeMs);
-  return !isDown(facts, id) && other <= Math.max(SLOW_DISK.minWriteMs, SLOW_DISK.ratio * own);
+  return !isDown(facts, id) && !isMuchSlower(other, own);
+}
+
+/**
+ * Whether commits would have to wait for a much slower disk if this host voted too. During a repair, the lost voter still
+ * counts, so the quorum needs all others until it is removed.
+ */
+export function slowsQuorum(facts: HostFacts, voters: readonly NodeId[], id: NodeId): boolean {
+  const writeMs = (host: NodeId): number => facts.vitalsOf(host)?.writeMs ?? 0;
+  const times = voters.filter((voter) => canVote(facts, voter)).map(writeMs);
+  const faster = times.filter((ms) => isMuchSlower(writeMs(id), ms)).length;
+  return faster >= quorumSize(voters.length) && faster < quorumSize(voters.length + 1);
+}
+
+function isMuchSlower(writeMs: number, otherMs: number): boolean {
+  return writeMs > Math.max(SLOW_DISK.minWriteMs, SLOW_DISK.ratio * otherMs);
 }
 
 /** Whether this host can be part of a quorum. One with an exhausted disk still stores entries if its group depends on it. */

@@ -70,6 +70,11 @@ export class HostCore {
     return state !== undefined && this.#rules.leader.admits(state, number, id);
   }
 
+  /** Whether the local leader of a group may promote a copy that has caught up. */
+  promotes(name: string, number: GroupNumber, id: NodeId): boolean {
+    return this.#rules.leader.promotes(name, number, id);
+  }
+
   /** Whether a `delete` effect includes the database of a persistent machine. The shell asks once it has read the copy's log. */
   mayDeleteDatabase(name: string, number: GroupNumber, log: LogCondition): boolean {
     const copy = this.names.get(name)?.copies.find((each) => each.number === number);

@@ -2,7 +2,7 @@ import type { GroupNumber, NodeId } from '../../base/names.js';
 import type { MemberRole, MemberStep, MembershipView } from '../membership/membership-view.js';
 import type { Listing, Reservation } from './catalogue-records.js';
 import { isNewerReport } from './catalogue-state.js';
-import { canVote, hasWorkingQuorum } from './condition.js';
+import { canVote, hasWorkingQuorum, slowsQuorum } from './condition.js';
 import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
 import { isReachable, type Target, targetOf, targetVoters, votersAmong } from './target.js';
 
@@ -29,6 +29,14 @@ export class LeaderRules {
     const [group, view] = [this.#groupOf(state, number), this.facts.viewOf(number)];
     if (group === undefined || view?.leaderTerm === undefined) return false;
     return this.hasReadInTerm(state, number, view) && targetOf(this.facts, group).has(id);
+  }
+
+  /** Whether it may promote a copy that has caught up. Hosts that the user has named are taken as they are. */
+  promotes(name: string, number: GroupNumber, id: NodeId): boolean {
+    const { facts } = this;
+    const listing = facts.catalogue.listings.get(name);
+    if (listing?.number !== number || listing.copies === undefined) return true;
+    return !slowsQuorum(facts, votersAmong(facts.viewOf(number)?.members ?? []), id);
   }
 
   nextRequest(state: NameState, step: HostStep): HostRequest | undefined {
@@ -89,7 +97,7 @@ export class LeaderRules {
       const others = voters.filter((voter) => voter !== id);
       if (id === listing.refilling && !this.leavesTwoVoters(others)) return false;
       const awaited = [...missing, ...this.refillingVoters(listing).filter((voter) => voter !== id)];
-      return missing.length < wanted.length && this.maySpare(listing, id, awaited) && hasWorkingQuorum(facts, others);
+      return missing.length < wanted.length && this.maySpare(listing, id, awaited) && this.leavesWorkingQuorum(others);
     });
     // Removing a live member first would bring the quorum closer to its limit. The leader goes last, since it has to transfer.
     const rank = ({ id }: MemberRole): number => Number(canVote(facts, id)) + Number(id === facts.id);
@@ -124,6 +132,11 @@ export class LeaderRules {
   /** Rule G17: a host that refills is out of the target only for a while, so the voter that it replaces has to wait for it. */
   protected refillingVoters({ voters, copies, refilling }: Listing): readonly NodeId[] {
     return targetVoters(targetOf(this.facts, { voters, copies })).filter((id) => id === refilling);
+  }
+
+  /** Rule G17: the group would refuse the change too, but each attempt drains the voter's calls and appends an entry. */
+  protected leavesWorkingQuorum(others: readonly NodeId[]): boolean {
+    return hasWorkingQuorum(this.facts, others);
   }
 
   /** Rule G24: another voter may have lost its copy since the refill was checked. */

@@ -1,6 +1,6 @@
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import { type Listing, reportedVoters } from './catalogue-records.js';
-import { hasWorkingQuorum, isDown } from './condition.js';
+import { hasWorkingQuorum, isDown, slowsQuorum } from './condition.js';
 import type { HostFacts, HostStep, MoveWatch, Stalls } from './host-io.js';
 import { isReachable } from './target.js';
 
@@ -38,9 +38,14 @@ export function findStalls(facts: HostFacts, input: StallInput, step: HostStep):
     const waiting = (canAdmit ? missingVoters(group) : [])
       .filter((id) => isReachable(facts, id) && id !== group.refilling)
       .map((id) => known?.waiting.find((each) => each.id === id) ?? { id, ...deadlines });
-    const hasJoined = (id: NodeId): boolean => group.report?.members.some((member) => member.id === id) === true;
+    const isCatchingUp = (id: NodeId): boolean =>
+      group.report?.members.some((member) => member.id === id) === true &&
+      !slowsQuorum(facts, reportedVoters(group), id);
     const stalled = waiting
-      .filter(({ id, joinsAtMs, votesAtMs }) => isDown(facts, id) || step.isDue(hasJoined(id) ? votesAtMs : joinsAtMs))
+      .filter(
+        ({ id, joinsAtMs, votesAtMs }) =>
+          isDown(facts, id) || (step.isDue(joinsAtMs) && (!isCatchingUp(id) || step.isDue(votesAtMs))),
+      )
       .map(({ id }) => id);
     for (const id of stalled) suspects.add(id);
     const tried = [...new Set([...(known?.tried ?? []), ...stalled])];

@@ -16,8 +16,8 @@ export interface MembershipOptions {
   readonly address: string | undefined;
   /** Whether hellos reach only the nodes whose addresses are known, as over HTTP and gRPC. */
   readonly needsAddresses?: boolean | undefined;
-  /** Decides whether this replica, as leader, may add a new id now. Default: it always may. */
-  readonly gate?: { admits(id: NodeId): boolean } | undefined;
+  /** Decides whether this replica, as leader, may add a new id or promote a staging member now. Default: it always may. */
+  readonly gate?: { admits(id: NodeId): boolean; promotes(id: NodeId): boolean } | undefined;
   /** Whether the interval between the hellos of an unlisted replica doubles, up to that of a listed one. Default: false. */
   readonly backsOff?: boolean | undefined;
 }

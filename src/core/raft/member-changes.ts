@@ -265,7 +265,7 @@ export class MemberChanges {
       const isAlive = heartbeats.isRecent(heartbeats.roundOf(id), nowMs);
       const next = withMember(rosterOf(list), { ...member, role: 'voter' });
       const isReady = hasCaughtUp && this.hasSurvivedCatchUp(member, heartbeats.roundOf(id), view) && isAlive;
-      if (isReady && this.mayPromote(member, next, view)) return next;
+      if (isReady && view.gate?.promotes(id) !== false && this.mayPromote(member, next, view)) return next;
       if (hasCaughtUp || !isAlive) this.#reportIfTooDistant(id, view);
     }
     return undefined;
