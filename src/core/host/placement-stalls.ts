@@ -1,8 +1,8 @@
 import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { Listing } from './catalogue-records.js';
-import { hasWorkingQuorum, isDown } from './condition.js';
+import { type Listing, reportedVoters } from './catalogue-records.js';
+import { hasWorkingQuorum, isDown, slowsQuorum } from './condition.js';
 import type { HostFacts, HostStep, MoveWatch, Stalls } from './host-io.js';
-import { isReachable, votersAmong } from './target.js';
+import { isReachable } from './target.js';
 
 // Finds destinations that answer beats but whose copies do not come to vote (docs/internals/groups.md, rule G25, repair).
 
@@ -38,9 +38,14 @@ export function findStalls(facts: HostFacts, input: StallInput, step: HostStep):
     const waiting = (canAdmit ? missingVoters(group) : [])
       .filter((id) => isReachable(facts, id) && id !== group.refilling)
       .map((id) => known?.waiting.find((each) => each.id === id) ?? { id, ...deadlines });
-    const hasJoined = (id: NodeId): boolean => group.report?.members.some((member) => member.id === id) === true;
+    const isCatchingUp = (id: NodeId): boolean =>
+      group.report?.members.some((member) => member.id === id) === true &&
+      !slowsQuorum(facts, reportedVoters(group), id);
     const stalled = waiting
-      .filter(({ id, joinsAtMs, votesAtMs }) => isDown(facts, id) || step.isDue(hasJoined(id) ? votesAtMs : joinsAtMs))
+      .filter(
+        ({ id, joinsAtMs, votesAtMs }) =>
+          isDown(facts, id) || (step.isDue(joinsAtMs) && (!isCatchingUp(id) || step.isDue(votesAtMs))),
+      )
       .map(({ id }) => id);
     for (const id of stalled) suspects.add(id);
     const tried = [...new Set([...(known?.tried ?? []), ...stalled])];
@@ -52,10 +57,6 @@ export function findStalls(facts: HostFacts, input: StallInput, step: HostStep):
 
 export function hasLeavingVoter({ catalogue }: HostFacts, group: Listing, lost: readonly NodeId[]): boolean {
   return reportedVoters(group).some((id) => lost.includes(id) || catalogue.retirements.has(id));
-}
-
-export function reportedVoters({ report }: Listing): readonly NodeId[] {
-  return votersAmong(report?.members ?? []);
 }
 
 export function missingVoters({ voters = [], report }: Listing): readonly NodeId[] {
