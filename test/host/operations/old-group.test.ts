@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Catalogue } from '../../../src/host/catalogue.js';
 import { CopyStore } from '../../../src/host/copy-store.js';
+import { GroupRun } from '../../../src/host/group-run.js';
 import { HostRequests } from '../../../src/host/host-requests.js';
 import { LocalGroups } from '../../../src/host/local-groups.js';
 import { ZonedHosts } from '../placement/clusters.js';
@@ -76,6 +77,24 @@ describe.each([
     await restartCutOff(hosts, leader);
     expect(hosts.leadersOf('g0')).toEqual(isMutant ? [id, leader].sort() : [id]);
   });
+});
+
+test.each([
+  ['a restore with force outlasts the lease of a leader that was cut off', false],
+  ['mutant: two lead if a restore with force does not wait for the former cluster', true],
+])('%s', async (_claim, isMutant) => {
+  const { hosts, leader, id, caller } = await startWithGroup('a b c d');
+  const backup = await backupOf(hosts, leader, 'g0');
+  if (isMutant) {
+    vi.spyOn(GroupRun.prototype, 'checkOptions').mockImplementation(function (this: GroupRun) {
+      this.hasNoPredecessor = true;
+    });
+  }
+  beforeCommand('stage', () => hosts.network.isolate(leader));
+  const replacing = caller.restore('g0', backup, { replace: true, force: true, voters: [id] });
+  await hosts.until(() => hosts.leadersOf('g0').includes(id));
+  expect(hosts.leadersOf('g0')).toEqual(isMutant ? [id, leader].sort() : [id]);
+  await hosts.settle(replacing);
 });
 
 test('after an abandoned restore, a host starts the old group without the catalogue again', async () => {
