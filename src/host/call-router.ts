@@ -10,7 +10,7 @@ import { CallBudget } from './call-budget.js';
 import { CALL_KIND, CallCodec } from './call-codec.js';
 import { type CallParts, type CallServer, IS_FOLLOWER } from './call-server.js';
 import type { GroupCalls } from './group-calls.js';
-import { optionalWaitMs, settlingMs } from './host-parts.js';
+import { admissionWaitMs, optionalWaitMs, settlingMs } from './host-parts.js';
 import { type OpenOptions, parsePlacement } from './options.js';
 import type { RequestOutcome } from './request-sessions.js';
 
@@ -109,7 +109,8 @@ export class CallRouter<Group> {
   /** Lets the calls of this host finish, and then those that it serves. The groups must keep running meanwhile. */
   async drain(): Promise<void> {
     const { clock, requests, server, settings } = this.#host;
-    const { timeoutMs } = settings.catalogue;
+    // The timeout of `serve` begins only when the call has been admitted.
+    const timeoutMs = admissionWaitMs(settings) + settings.catalogue.timeoutMs;
     this.#closesAtMs = clock.nowMs() + settlingMs(settings);
     await within(clock, timeoutMs, this.#waiting.untilEmpty());
     const served = requests.drain().then(() => server.running.untilEmpty());

@@ -5,7 +5,7 @@ import type { ReplicaControl } from '../replica/replica-control.js';
 import { CallBudget } from './call-budget.js';
 import { CALL_KIND, CallCodec } from './call-codec.js';
 import type { GroupCopy } from './group-copy.js';
-import { type HostParts, settlingMs } from './host-parts.js';
+import { admissionWaitMs, type HostParts, settlingMs } from './host-parts.js';
 import { type HostRequests, notRun } from './host-requests.js';
 import type { ServeOptions } from './options.js';
 import { RANK } from './rationed-queue.js';
@@ -40,9 +40,7 @@ export class CallServer<Group> {
     this.serve = serve;
     this.#codec = new CallCodec(host.requests);
     this.#settledAtMs = host.clock.nowMs() + settlingMs(host.settings);
-    // The caller needs time to try other hosts. On release 0.4, it also counts this wait toward the timeout of `serve`.
-    const maxWaitMs = host.settings.catalogue.timeoutMs / 4;
-    host.requests.handle(CALL_KIND, (request) => this.#onCall(request), { maxWaitMs });
+    host.requests.handle(CALL_KIND, (request) => this.#onCall(request), { maxWaitMs: admissionWaitMs(host.settings) });
     host.requests.handle(DRAIN_KIND, (request) => this.#onDrain(request));
   }
 

@@ -45,6 +45,14 @@ export function optionalWaitMs(settings: HostSettings): number {
   return Math.min(settlingMs(settings), settings.catalogue.timeoutMs / 2);
 }
 
+/**
+ * How long a call may wait for its admission on the host that serves it. The caller needs time to try other hosts. On release
+ * 0.4, it also counts this wait toward the timeout of `serve`.
+ */
+export function admissionWaitMs({ catalogue }: HostSettings): number {
+  return catalogue.timeoutMs / 4;
+}
+
 /** Waits until a host that was stopped just before this call no longer counts as reachable. */
 export async function confirmReachability<Group>(host: HostParts<Group>, { signal }: Waiting = {}): Promise<void> {
   const sinceMs = host.clock.nowMs();

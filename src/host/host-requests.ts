@@ -1,7 +1,7 @@
 import { causeText } from '../base/errors.js';
 import type { Incarnation } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
-import { type BeatRoundTrips, LinkWindow } from '../replica/link-window.js';
+import { LinkWindow } from '../replica/link-window.js';
 import type { Clock } from '../runtime/clock.js';
 import { onAbort, type Waiting } from '../runtime/timeouts.js';
 import {
@@ -15,6 +15,7 @@ import {
   type SessionMessage,
 } from '../wire/host/codec.js';
 import type { BundleLane } from './bundles.js';
+import type { HostPace } from './pace.js';
 import { RequestAdmission } from './request-admission.js';
 import { type RequestOutcome, RequestSessions, type SessionRequest } from './request-sessions.js';
 import { type OutboxMessage, SessionOutbox } from './session-outbox.js';
@@ -27,7 +28,7 @@ export interface HostRequestsOptions {
   readonly incarnation: Incarnation;
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
   readonly electionTimeoutMinMs: number;
-  readonly roundTrips: BeatRoundTrips;
+  readonly roundTrips: Pick<HostPace, 'shortestMs' | 'latestMs'>;
   readonly lane: Pick<BundleLane, 'send' | 'longestPayload'>;
   /** A host that answers no beats for this long is not waited for. */
   readonly silenceMs: number;
@@ -253,14 +254,14 @@ export class HostRequests {
 
   /** Call it once in every heartbeat interval. */
   tick(): void {
-    const { id, clock, silenceMs, isReachable } = this.#options;
+    const { id, clock, silenceMs, isReachable, roundTrips } = this.#options;
     const nowMs = clock.nowMs();
     this.sessions.tick();
     for (const receiver of this.#receivers.values()) {
       const isRemote = receiver.id !== id;
       if (isRemote && nowMs - receiver.heardAtMs >= silenceMs) giveUp(receiver, 'has become unreachable');
       const isAnswering = isRemote && isReachable(receiver.id);
-      if (isAnswering) receiver.outbox.tick();
+      if (isAnswering) receiver.outbox.tick(roundTrips.latestMs(receiver.id));
       for (const sent of receiver.pending.values()) {
         const { sinceMs, timeoutMs, sentAtMs = nowMs, outgoing } = sent;
         if (nowMs - sinceMs >= timeoutMs) sent.finish(unknown(`has not responded for ${timeoutMs} ms`));

@@ -55,6 +55,11 @@ export class HostPace {
     return this.#peers.get(peer)?.bestMs ?? Number.POSITIVE_INFINITY;
   }
 
+  /** The round trip of the last beat to that host; `Infinity` if it is unknown. */
+  latestMs(peer: NodeId): number {
+    return Math.max(this.#peers.get(peer)?.latestMs ?? 0, this.shortestMs(peer));
+  }
+
   /** Forgets a host that is not reachable any more. */
   forget(id: NodeId): void {
     this.#peers.delete(id);

@@ -28,6 +28,8 @@ class Queue {
 
 /** Below this, responses merely wait for their turn behind another queue's message, and calls are not the cause. */
 const BACKLOG_BYTES = 32 * 1_024;
+/** The base is the shortest round trip of this many beats. Another sender's queue rarely lasts that long without a gap. */
+const BEATS_PER_BASE = 100;
 
 interface Probe {
   readonly serial: number;
@@ -57,6 +59,8 @@ export class SessionOutbox implements LinkSender {
   #sentOffset = 0;
   /** The bytes up to here have arrived or are lost. */
   #confirmedOffset = 0;
+  /** The round trips of the beats since the base was set, or a message last waited for the window. */
+  #quietRoundTripsMs: number[] = [];
 
   constructor(window: LinkWindow, owner: OutboxOwner) {
     this.#window = window;
@@ -96,9 +100,20 @@ export class SessionOutbox implements LinkSender {
   }
 
   /** Repeats the newest probe in case it was lost. Call it once in every heartbeat interval. */
-  tick(): void {
+  tick(beatRoundTripMs: number): void {
+    this.#updateBase(beatRoundTripMs);
     const newest = this.#probes.at(-1);
     if (newest !== undefined) this.#owner.sendProbe(newest.serial);
+  }
+
+  /**
+   * Without this, a route that has become longer would look congested for ever. Beats do not count while messages wait, or
+   * the base would rise with this sender's own queue until leases expire.
+   */
+  #updateBase(beatRoundTripMs: number): void {
+    if (Object.values(this.#queues).some(({ messages }) => messages.size > 0)) this.#quietRoundTripsMs = [];
+    else if (this.#quietRoundTripsMs.push(beatRoundTripMs) >= BEATS_PER_BASE)
+      this.#window.setBase(Math.min(...this.#quietRoundTripsMs.splice(0)));
   }
 
   /** A response also stands for the earlier probes, but does not measure them. */

@@ -110,6 +110,11 @@ export class LinkWindow {
     void this.#probe(sender, 'base');
   }
 
+  /** For a sender that measures the base by other means than probes. */
+  setBase(roundTripMs: number): void {
+    this.#baseRoundTripMs = roundTripMs;
+  }
+
   wait(sender: LinkSender): void {
     this.#waiting.add(sender);
   }

@@ -31,7 +31,11 @@ class Pair {
     const lane = { send: (to, _group, frame) => this.inFlight.push({ from: id, to, frame }) };
     const clock = { nowMs: () => this.nowMs, setTimer: () => ({ cancel: () => undefined }) };
     this.#incarnations[id] = incarnation;
-    const timing = { silenceMs: 2_000, electionTimeoutMinMs: 500, roundTrips: { shortestMs: () => 0 } };
+    const timing = {
+      silenceMs: 2_000,
+      electionTimeoutMinMs: 500,
+      roundTrips: { shortestMs: () => 0, latestMs: () => 0 },
+    };
     this[id] = new HostRequests({ id, incarnation, clock, lane, ...timing, isReachable: () => true });
     this[id].handle('echo', async ({ payload }) => {
       if (this.refuses) return notRun('refuses');
