@@ -2,6 +2,8 @@ import { GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import { nameSome } from '../core/host/catalogue-state.js';
 import { obstacleOf } from '../core/host/refusals.js';
+import { restoreWeight } from '../replica/transfer-permits.js';
+import type { SavedGroup } from './backup-directory.js';
 import { assertOpen, type HostParts } from './host-parts.js';
 
 const MAX_FOREIGN_COPIES = 15;
@@ -12,13 +14,17 @@ const MAX_FOREIGN_COPIES = 15;
  */
 export class ForeignCopies<Group> {
   readonly #host: HostParts<Group>;
+  readonly #bytesOf: ReadonlyMap<string, number>;
   /** A restore counts from its beginning, since its target is chosen only after the first copy is written. */
   readonly #counted = new Set<string>();
   readonly #running = new Set<string>();
+  /** The admission of the last restore in line. A failure ends the whole call, so it passes to those behind. */
+  #admitted: Promise<void> = Promise.resolve();
 
   /** Also counts what an earlier call or process has left. The catalogue must be current. */
-  constructor(host: HostParts<Group>) {
+  constructor(host: HostParts<Group>, groups: readonly SavedGroup[]) {
     this.#host = host;
+    this.#bytesOf = new Map(groups.map(({ name, bytes }) => [name, bytes]));
     for (const { name, copies, seats } of host.catalogue.machine.listings.values()) {
       if (copies !== undefined && seats.length === 0 && this.#isForeign(name)) this.#counted.add(name);
     }
@@ -26,6 +32,18 @@ export class ForeignCopies<Group> {
 
   /** Calls `restore` when there is room. @throws GraftError `BUSY` if no restore runs, and no copy leaves for `timeoutMs`. */
   async admit<Result>(name: string, signal: AbortSignal | undefined, restore: () => Promise<Result>): Promise<Result> {
+    // Only the first in line checks for room, which takes a pass over the copies after every change of the catalogue.
+    this.#admitted = this.#admitted.then(() => this.#reserve(name, signal));
+    await this.#admitted;
+    try {
+      return await restore();
+    } finally {
+      this.#running.delete(name);
+      this.#host.reconciler.wake(undefined);
+    }
+  }
+
+  async #reserve(name: string, signal: AbortSignal | undefined): Promise<void> {
     const { reconciler, settings } = this.#host;
     const limits = { signal, timeoutMs: settings.catalogue.timeoutMs };
     while (!this.#hasRoom()) {
@@ -36,17 +54,16 @@ export class ForeignCopies<Group> {
     }
     this.#counted.add(name);
     this.#running.add(name);
-    try {
-      return await restore();
-    } finally {
-      this.#running.delete(name);
-      reconciler.wake(undefined);
-    }
   }
 
   #hasRoom(): boolean {
-    for (const name of this.#counted) if (!this.#isForeign(name)) this.#counted.delete(name);
-    return this.#counted.size < MAX_FOREIGN_COPIES;
+    const { timings } = this.#host.settings.catalogue.settings;
+    let weight = 0;
+    for (const name of this.#counted) {
+      if (this.#isForeign(name)) weight += restoreWeight(this.#bytesOf.get(name), timings);
+      else this.#counted.delete(name);
+    }
+    return weight < MAX_FOREIGN_COPIES;
   }
 
   #isForeign(name: string): boolean {

@@ -266,6 +266,9 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   }
 
   mayBeOn(host: NodeId): boolean {
+    // The other copies of a pending restore are joining too, and cannot admit this one.
+    const pending = this.#context.catalogue.machine.pendingOf(this.name);
+    if (pending?.number === this.number) return host === pending.by;
     const { number, voters, report } = this.#context.catalogue.machine.listings.get(this.name) ?? {};
     if (number !== this.number || voters === undefined || report === undefined) return true;
     return voters.includes(host) || report.members.some(({ id }) => id === host);

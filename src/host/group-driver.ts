@@ -20,7 +20,7 @@ export interface DriverOwner extends ReplicaEnvironment {
   onDriverClosed(): void;
   /** A caller on another host waits for this group. */
   onAwaited(): void;
-  /** False if the local catalogue says that this host has no replica of the group. */
+  /** False if the local catalogue says that this host has no replica that could admit this one. */
   mayBeOn(host: NodeId): boolean;
 }
 

@@ -213,7 +213,8 @@ export class GroupRun implements DriverOwner {
       else this.#headStart = clock.setTimer(headStartMs, () => elections.request(this, this.rank));
       if (this.#hasHadLeader && replica.hasCallers) this.driver.sendAwaited();
     }
-    return elections.isActive(this) || !replica.isOpen;
+    // A copy that joins a restore cannot campaign, and has to repeat its hello if the first copy was not running yet.
+    return elections.isActive(this) || !replica.isOpen || (this.isWithheld && replica.isFilling);
   }
 
   called(): void {

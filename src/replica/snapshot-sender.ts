@@ -19,10 +19,10 @@ import { LiveSnapshot } from './persistent/live-snapshot.js';
 import type { ReplicaConditions } from './policy.js';
 import { toGraftError } from './replica-log.js';
 import { BACKOFF_MS, type CatchingUp, type SnapshotDeps } from './snapshots.js';
-import type { TransferPermit } from './transfer-permits.js';
+import { restoreWeight, type TransferPermit } from './transfer-permits.js';
 
 export interface SenderDeps extends SnapshotDeps {
-  readonly environment: Pick<ReplicaConditions, 'isReachable'>;
+  readonly environment: Pick<ReplicaConditions, 'isReachable' | 'isWithheld'>;
 }
 
 /** A transfer gives up its permit after this long without a response. It is over twice the longest interval of probes. */
@@ -76,12 +76,15 @@ export class SnapshotSender implements CatchingUp {
 
   /** Sends the newest snapshot, or continues the transfer of an earlier term. The result is posted as the input `snapshotSent`. */
   async begin(to: NodeId): Promise<void> {
-    const { clock, environment, group, limits } = this.#deps;
+    const { clock, environment, group, limits, log, persistence } = this.#deps;
     const { term } = group.elector;
     const earlier = this.#outgoing.get(to);
     if (earlier !== undefined && earlier.term !== term && isUnderway(earlier)) return;
     this.#cancel(to);
-    const permit = limits.sending.request(to, 'beginning');
+    // All transfers of a restore leave one host, whereas moves and repairs have many senders and compete with clients.
+    const isRestoredFile = environment.isWithheld && persistence === undefined;
+    const weight = isRestoredFile ? restoreWeight(log.snapshot?.bytes, group.elector.settings.timings) : 1;
+    const permit = limits.sending.request(to, 'beginning', weight);
     const mustWait = !permit.isHeld;
     this.#beginning.set(to, permit);
     if (mustWait) await permit.settled;

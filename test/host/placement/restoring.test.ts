@@ -8,9 +8,12 @@ import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
 import { LeaderRules } from '../../../src/core/host/leader-rules.js';
 import { BackupDirectory } from '../../../src/host/backup-directory.js';
 import { checkGaps } from '../../../src/host/force-new-cluster.js';
+import { HostLinks } from '../../../src/host/host-links.js';
 import { recoverHost } from '../../../src/host/host-recovery.js';
 import { ReplicatedMap, type RestoreAllOptions } from '../../../src/host/index.js';
 import { LiveFacts } from '../../../src/host/live-facts.js';
+import { TransferPermits } from '../../../src/replica/transfer-permits.js';
+import { timePassed } from '../../../src/runtime/timeouts.js';
 import { seededRng } from '../../../src/testing/index.js';
 import { UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
 import { backupOf, eventually, problemsOf } from '../operations/scenarios.js';
@@ -70,6 +73,35 @@ describe('placement', () => {
     expect(most).toBe(15);
     await hosts.expectData();
   });
+
+  test.each([
+    ['four small groups count as one', 0, { copies: 16, transfers: 8 }],
+    ['large groups count in full', 140_000, { copies: 15, transfers: 2 }],
+  ])('with relaxed timings, %s', async (_claim, paddingBytes, expected) => {
+    const hosts = await ZonedHosts.start('a', { copies: 1, maxGroups: 1, timings: 'relaxed' });
+    await hosts.settle(hosts.place('own'));
+    hosts.options.maxGroups = 100;
+    await hosts.join('b');
+    const directory = await backupOfGroups(16, paddingBytes);
+    hosts.network.setConditions({ delayMs: 10 });
+    const permits = vi.spyOn(TransferPermits.prototype, 'request').mock;
+    const most = { copies: 0, transfers: 0 };
+    await restoreAll(hosts, 'a', directory, {}, () => {
+      most.copies = Math.max(most.copies, hosts.any.status().local - 1);
+      most.transfers = Math.max(most.transfers, permits.results.filter(({ value }) => value.isHeld).length);
+    });
+    expect(most).toEqual(expected);
+    await hosts.expectData();
+  });
+
+  test('a joining copy does not send its first hellos to hosts outside its group', async () => {
+    const [hosts, directory] = [await ZonedHosts.start('a b c d e'), await backupOfGroups(1)];
+    const frames = vi.spyOn(HostLinks.prototype, 'send').mock;
+    await restoreAll(hosts, 'a', directory, { copies: 3 });
+    await hosts.expectData();
+    const outsiders = hosts.ids.filter((id) => id !== 'a' && !hosts.layout[0].includes(id));
+    expect(frames.calls.slice(0, 8).filter(([, to]) => outsiders.includes(to))).toEqual([]);
+  });
 });
 
 describe('the wait for a former cluster', () => {
@@ -86,6 +118,15 @@ describe('the wait for a former cluster', () => {
     const hosts = await ZonedHosts.start('a b c d', { timings });
     expect(await restoreMs(hosts, 8, { copies: 3 })).toBeLessThan(timings.electionTimeoutMinMs);
     await hosts.expectData();
+  });
+
+  test('is not replaced by a wait of the copies whose first hello came too early', async () => {
+    const start = async (options) => {
+      if (options.id === 'a') await timePassed(options.clock, 50);
+      return await ReplicatedMap.start(options);
+    };
+    const hosts = await ZonedHosts.start('a b c', { timings, start });
+    expect(await restoreMs(hosts, 1, { copies: 3 })).toBeLessThan(timings.electionTimeoutMinMs);
   });
 
   test('outlasts the leases of a group on other hosts that is replaced by force', async () => {
