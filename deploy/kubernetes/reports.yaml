@@ -101,6 +101,14 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
+          # The service listens only after it has loaded its state. That may take up to ten minutes before the pod is restarted.
+          startupProbe:
+            httpGet:
+              path: /alive
+              port: http
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
           # Fails once the node has closed itself after a fatal error. Restarting a pod that only has no leader does not help.
           livenessProbe:
             httpGet:
