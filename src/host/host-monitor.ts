@@ -184,10 +184,10 @@ export class HostMonitor implements VitalsExchange {
     }
     const { largest, others } = summarizeSizes(sizes);
     // A copy votes before it has applied its log, so the bound waits for one more measurement.
-    const isLoaded = this.#hasBeenReady;
+    const isSized = needsSizes && (this.#hasBeenReady || this.#hasFoundGroups === false);
     this.#hasBeenReady ||= readiness.isReady();
     const catalogueIndex = catalogue.isCurrent ? catalogue.machine.index : 0;
-    return { room, catalogueIndex, largest, others: isLoaded || this.#hasFoundGroups === false ? others : undefined };
+    return { room, catalogueIndex, largest, others: isSized ? others : undefined };
   }
 
   /** Merging such zones would move copies, and the catalogue of an older release would choose differently. */

@@ -63,6 +63,18 @@ test('a repair takes what fits the heap, and continues when there is more room',
   await hosts.expectData();
 });
 
+test('groups that have just been given copies do not count as empty before they are sized', async () => {
+  const hosts = await Hosts.start();
+  const names = await hosts.create(4);
+  await hosts.untilResting();
+  vi.spyOn(HostHeaps.prototype, 'capacity').mockReturnValue({ roomBytes: 0, machineScale: 1 });
+  await hosts.clock.advance(2_000);
+  await hosts.settle(Promise.all(names.map((name) => hosts.host('a').move(name, { copies: 3 }))));
+  await hosts.start('d');
+  await hosts.clock.advance(5_000);
+  expect(hosts.host('d').status().local).toBe(0);
+});
+
 test('a program whose own data fills most of the heap still has room for small groups', () => {
   const heaps = new HostHeaps({}, { heapBytes: { all: 1e6, machines: 0, defaultMaps: 1e6, largestGrowing: 0 } });
   heaps.measured('a', { usage: 0.75, limitBytes: 1e9 });
