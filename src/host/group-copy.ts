@@ -266,7 +266,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   }
 
   promotes(id: NodeId): boolean {
-    return this.#context.reconciler.core.promotes(this.name, this.number, id);
+    return this.#context.reconciler.core.promotes(this.name, this.number, id, this.#context.clock.nowMs());
   }
 
   mayBeOn(host: NodeId): boolean {

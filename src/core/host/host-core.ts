@@ -71,8 +71,8 @@ export class HostCore {
   }
 
   /** Whether the local leader of a group may promote a copy that has caught up. */
-  promotes(name: string, number: GroupNumber, id: NodeId): boolean {
-    return this.#rules.leader.promotes(name, number, id);
+  promotes(name: string, number: GroupNumber, id: NodeId, nowMs: number): boolean {
+    return this.#rules.leader.promotes(name, number, id, nowMs);
   }
 
   /** Whether a `delete` effect includes the database of a persistent machine. The shell asks once it has read the copy's log. */

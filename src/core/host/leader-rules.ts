@@ -4,6 +4,7 @@ import type { Listing, Reservation } from './catalogue-records.js';
 import { isNewerReport } from './catalogue-state.js';
 import { canVote, hasWorkingQuorum, slowsQuorum } from './condition.js';
 import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
+import { joinTimeoutMs } from './placement-stalls.js';
 import { isReachable, type Target, targetOf, targetVoters, votersAmong } from './target.js';
 
 /** How long the preferred host must have covered a group before it gets the leadership (rule G13, balance). */
@@ -32,11 +33,17 @@ export class LeaderRules {
   }
 
   /** Whether it may promote a copy that has caught up. Hosts that the user has named are taken as they are. */
-  promotes(name: string, number: GroupNumber, id: NodeId): boolean {
+  promotes(name: string, number: GroupNumber, id: NodeId, nowMs: number): boolean {
     const { facts } = this;
     const listing = facts.catalogue.listings.get(name);
     if (listing?.number !== number || listing.copies === undefined) return true;
-    return !slowsQuorum(facts, votersAmong(facts.viewOf(number)?.members ?? []), id);
+    const voters = votersAmong(facts.viewOf(number)?.members ?? []);
+    // The planner gets time to find a faster host. After that, slow writes are better than losing the quorum with the next host.
+    const repairAfterMs = this.#options.placement?.repairAfterMs ?? 0;
+    const limitMs = repairAfterMs + 2 * joinTimeoutMs(repairAfterMs);
+    const mustBeReplaced = (voter: NodeId): boolean =>
+      facts.catalogue.retirements.has(voter) || nowMs - (facts.downSinceMs(voter) ?? nowMs) >= limitMs;
+    return !slowsQuorum(facts, voters, id) || voters.some(mustBeReplaced);
   }
 
   nextRequest(state: NameState, step: HostStep): HostRequest | undefined {

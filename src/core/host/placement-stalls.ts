@@ -18,11 +18,15 @@ export interface StallInput {
   readonly repairAfterMs: number;
 }
 
+/** Removals have to get past a stalled destination even if repairs are turned off. */
+export function joinTimeoutMs(repairAfterMs: number): number {
+  return Number.isFinite(repairAfterMs) ? Math.max(repairAfterMs, MIN_JOIN_MS) : DEFAULT_REPAIR_AFTER_MS;
+}
+
 /** Returns undefined if there is nothing to remember. */
 export function findStalls(facts: HostFacts, input: StallInput, step: HostStep): Stalls | undefined {
   const { before, lost, repairAfterMs } = input;
-  // Removals have to get past a stalled destination even if repairs are turned off.
-  const joinMs = Number.isFinite(repairAfterMs) ? Math.max(repairAfterMs, MIN_JOIN_MS) : DEFAULT_REPAIR_AFTER_MS;
+  const joinMs = joinTimeoutMs(repairAfterMs);
   const deadlines = { joinsAtMs: step.nowMs + joinMs, votesAtMs: step.nowMs + CATCH_UP_FACTOR * joinMs };
   const moves: Record<GroupNumber, MoveWatch> = {};
   const suspects = new Set(before?.suspects);

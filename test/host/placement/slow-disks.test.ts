@@ -10,11 +10,11 @@ function slowDown(hosts: ZonedHosts, id: string, syncMs: number): void {
   hosts.beforeWrite.set(id, (step) => step.startsWith('sync') && timePassed(hosts.clock, syncMs));
 }
 
-/** Writes to the group every half second, and returns the longest latency. */
-async function writeFor(hosts: ZonedHosts, durationMs: number): Promise<number> {
+/** Writes to the group at intervals, and returns the longest latency. */
+async function writeFor(hosts: ZonedHosts, durationMs: number, intervalMs = 500): Promise<number> {
   const { clock } = hosts;
   let longestMs = 0;
-  for (const endMs = clock.nowMs() + durationMs; clock.nowMs() < endMs; await clock.advance(500)) {
+  for (const endMs = clock.nowMs() + durationMs; clock.nowMs() < endMs; await clock.advance(intervalMs)) {
     const startMs = clock.nowMs();
     await hosts.settle(Promise.allSettled([hosts.any.peek('g0').set('k', 1)]));
     longestMs = Math.max(longestMs, clock.nowMs() - startMs);
@@ -34,7 +34,9 @@ test.each([
   ['the disk recovers', 'abd', (hosts) => hosts.beforeWrite.delete('d') && writeFor(hosts, 4_000)],
   ['the group is idle', 'abd', (hosts) => hosts.clock.advance(25_000)],
   ['another host takes over', 'abe', (hosts) => Promise.all([hosts.start('e'), writeFor(hosts, 65_000)])],
-])('a repair onto a slow disk delays no write, and ends when %s', async (_, members, proceed) => {
+  ['no other host has taken over in time', 'abd', (hosts) => writeFor(hosts, 120_000, 3_000)],
+  ['the lost host is removed', 'abd', (hosts) => Promise.all([hosts.any.members.remove('c'), writeFor(hosts, 11_000)])],
+])('a repair onto a slow disk delays no write while it waits, and ends when %s', async (_, members, proceed) => {
   const hosts = await groupLedByA();
   await hosts.join('d');
   slowDown(hosts, 'd', 200);
