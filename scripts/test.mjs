@@ -1,5 +1,7 @@
 // `npm test` and `npm run test:all`, which also work in an empty clone. Arguments after `--` go to vitest:
 // `npm test -- test/core/election`.
+import { join } from 'node:path';
+import { builtPackage } from './built-package.mjs';
 import { ensureDependencies } from './ensure-dependencies.mjs';
 import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from './ensure-nats-server.mjs';
 import { runVitest } from './run-vitest.mjs';
@@ -20,8 +22,9 @@ try {
   console.error(`nats-server ${version}: ${path}`);
   // Installing one takes longer than a test may.
   if (runsAll) await ensureNatsServer({ atLeast: FOR_JETSTREAM_CLUSTERS });
+  const built = runsAll && !namesFiles ? { GRAFT_TEST_DIST: join(await builtPackage(), 'dist') } : {};
   // GRAFT_TESTS is read by vitest.config.ts and test/support/rounds.ts.
-  process.exitCode = await runVitest(args, { GRAFT_NATS_SERVER: path, GRAFT_TESTS: mode });
+  process.exitCode = await runVitest(args, { GRAFT_NATS_SERVER: path, GRAFT_TESTS: mode, ...built });
 } catch (error) {
   console.error(error.message);
   process.exitCode = 1;

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { compiledSourceDir } from '../support/compiled.js';
+import { entryPointsDir } from '../support/compiled.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const execute = promisify(execFile);
@@ -47,7 +47,7 @@ export class UserProject implements AsyncDisposable {
     const installed = join(folder, 'node_modules/graft-election');
     await mkdir(installed, { recursive: true });
     await symlink(join(root, 'package.json'), join(installed, 'package.json'));
-    await symlink(await compiledSourceDir(), join(installed, 'dist'));
+    await symlink(await entryPointsDir(), join(installed, 'dist'));
     return new UserProject(folder);
   }
 

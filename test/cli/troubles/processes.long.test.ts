@@ -10,7 +10,7 @@ import { ensureFaketime } from '../../../scripts/ensure-faketime.mjs';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ClusterClient } from '../../../src/client/index.js';
 import { NatsInquirer } from '../../../src/transport/nats/index.js';
-import { compiledSourceDir } from '../../support/compiled.js';
+import { entryPointsDir } from '../../support/compiled.js';
 import { WallClock } from '../../support/wall-clock.js';
 import { GraftProcess, graft } from '../graft-process.js';
 import { overlaps } from '../live/lives.js';
@@ -47,7 +47,7 @@ test('three graft run and three services outlive every trouble around them, and 
   const clock = new WallClock(join(folder, 'clock'), 'library' in found ? found.library : undefined);
   const { env } = clock;
   const { url } = keep(await NatsServer.start());
-  const sourceDir = await compiledSourceDir();
+  const sourceDir = await entryPointsDir();
   const logOf = (kind: string, id: string) => join(folder, `${kind}-${id}.json`);
   const placeOf = async (kind: string) => {
     const orders = join(folder, `${kind}-orders`);

@@ -3,14 +3,14 @@ import { execFile, execSync } from 'node:child_process';
 import { chmod, chown, mkdir, readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { compiledSourceDir } from '../../support/compiled.js';
+import { entryPointsDir } from '../../support/compiled.js';
 import { unprivileged } from '../log-process.js';
 import { scratchDirectory } from '../scratch.js';
 
 const user = process.getuid() === 0 ? unprivileged : { uid: process.getuid(), gid: process.getgid() };
 
 async function service(isHost = false) {
-  const [folder, library] = [await scratchDirectory(), await compiledSourceDir()];
+  const [folder, library] = [await scratchDirectory(), await entryPointsDir()];
   const [directory, home] = [join(folder, "the service's"), join(folder, 'home')];
   for (const path of [directory, home]) await mkdir(path).then(() => chown(path, user.uid, user.gid));
   const run = (step: string, options = {}, wrapper: string[] = []) =>

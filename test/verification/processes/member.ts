@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import type { NodeOptions } from '../../../src/index.js';
 import type { ThreadOptions } from '../../../src/thread/index.js';
-import { compiledSourceDir } from '../../support/compiled.js';
+import { entryPointsDir } from '../../support/compiled.js';
 import type { Commands, Entry, ErrorEntry, ReplyError, StateEntry } from './entries.js';
 import type { Life } from './history.js';
 
@@ -58,7 +58,7 @@ export class Member implements Life {
 
   /** Starts the process, with `env` beside this one's environment; what becomes of it, `entries` tell. */
   static async spawn(name: string, options: MemberOptions, env: NodeJS.ProcessEnv = {}): Promise<Member> {
-    return new Member(name, { sourceDir: await compiledSourceDir(), ...options }, env);
+    return new Member(name, { sourceDir: await entryPointsDir(), ...options }, env);
   }
 
   get pid(): number {

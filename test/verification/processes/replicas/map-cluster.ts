@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Subprocess } from '../../../../scripts/harness/subprocess.mjs';
 import type { RegisterOperation } from '../../../../src/testing/index.js';
-import { compiledSourceDir } from '../../../support/compiled.js';
+import { entryPointsDir } from '../../../support/compiled.js';
 import { type ClientEntry, operationsIn } from './client-entries.js';
 
 /** Something that a member has said, with the time by the clock that all processes share, in microseconds. */
@@ -72,7 +72,7 @@ export class MapCluster implements AsyncDisposable {
 
   static async start(servers: string): Promise<MapCluster> {
     const home = await mkdtemp(join(tmpdir(), 'graft-map-'));
-    const cluster = new MapCluster(home, servers, await compiledSourceDir());
+    const cluster = new MapCluster(home, servers, await entryPointsDir());
     for (const id of ['a', 'b', 'c']) cluster.start(id);
     return cluster;
   }
