@@ -21,12 +21,14 @@ test.each([{ slots: 2, count: 6 }, ...(runsAll ? [{ slots: 128, count: 140 }] : 
   { timeout: 300_000 },
   async ({ slots, count }) => {
     if (slots === 2) keepTwoSlots();
-    const hosts = await Hosts.start({}, ['a', 'b']);
-    await hosts.create(count);
+    // Host c has no copies, but answers beats. Without any answers, the number of slots would not grow.
+    const hosts = await Hosts.start();
+    const create = async (_, at) => (await hosts.host('a').open(`g${at}`, { voters: ['a', 'b'] })).set('k', at);
+    await hosts.settle(Promise.all(Array.from({ length: count }, create)));
     // A group with a pending call gets an extra slot, and a new map makes calls of its own.
     await hosts.clock.advance(2_000);
     hosts.kill('b');
-    await hosts.until(() => hosts.host('a').election.leader === undefined);
+    await hosts.clock.advance(1_000);
     const asking = new Set();
     vi.spyOn(GroupDriver.prototype, 'broadcast').mockImplementation(function ({ kind }) {
       if (kind === 'preVoteRequest') asking.add(this);
