@@ -86,11 +86,15 @@ describe('docs/reference/options.md', () => {
 
 describe('docs/reference/cli.md', () => {
   // The flags are documented by --help, from which the API report is read.
-  test('lists every command of the API report, and no other', async () => {
+  test('lists every command of the API report, and no other command or flag', async () => {
     const surface = await readFile(new URL('../compatibility/api/surface.txt', import.meta.url), 'utf8');
     const { text } = await readPage('docs/reference/cli.md');
     const listed = text.slice(0, text.indexOf('\n## ')).match(/(?<=`)graft [a-z-]+(?=`)/g);
     expect(new Set(listed)).toEqual(new Set(surface.match(/(?<=^command )graft [a-z-]+/gm)));
+    const flagsIn = (source: string) => source.match(/(?<![\w-])--[a-z][a-z-]*/g);
+    const known = new Set(flagsIn(surface));
+    expect(flagsIn(text).filter((flag) => !known.has(flag))).toEqual([]);
+    for (const variable of surface.match(/\b(?:GRAFT|NATS)_[A-Z]+\b/g) ?? []) expect(text).toContain(variable);
   });
 });
 
