@@ -65,7 +65,7 @@ export class HostMonitor implements VitalsExchange {
   }
 
   /**
-   * The clock that times writes. It stands still while a check is overdue, because a blocked event loop also delays the
+   * The clock that times writes. It pauses while a check is overdue, because a blocked event loop also delays the
    * completion of a write, and an overloaded host would declare its disk failed.
    */
   get responsiveMs(): number {
