@@ -22,7 +22,7 @@ export interface GroupsSource {
 
 export type ShownGroup = GroupsSource & GroupDescription;
 
-/** The client's side of host/group-admin.ts. Its methods reject as {@link AdminClient.request} does. */
+/** The client's side of host/operations/group-admin.ts. Its methods reject as {@link AdminClient.request} does. */
 export class RemoteGroups {
   readonly #admin: AdminClient;
 

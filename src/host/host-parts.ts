@@ -2,13 +2,13 @@ import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Waiting } from '../runtime/timeouts.js';
-import type { Catalogue } from './catalogue.js';
-import type { HostDisk } from './host-disk.js';
-import type { HostLimits } from './host-limits.js';
-import type { LiveFacts } from './live-facts.js';
-import type { LocalGroups } from './local-groups.js';
+import type { HostDisk } from './capacity/host-disk.js';
+import type { HostLimits } from './capacity/host-limits.js';
+import type { Catalogue } from './catalogue/catalogue.js';
+import type { LiveFacts } from './catalogue/live-facts.js';
+import type { Reconciler } from './catalogue/reconciler.js';
+import type { LocalGroups } from './local/local-groups.js';
 import type { HostSettings } from './options.js';
-import type { Reconciler } from './reconciler.js';
 
 /** The parts of a host that its calls work on. A call checks the facts, proposes a command, and waits for a condition. */
 export interface HostParts<Group> {

@@ -5,36 +5,42 @@ import { grantDurationMs } from '../core/election/grants.js';
 import { mayTakeLeadership } from '../core/host/condition.js';
 import type { HostRequest } from '../core/host/host-io.js';
 import { Readiness } from '../core/host/readiness.js';
-import { shortageStatus } from '../replica/backpressure.js';
+import { shortageStatus } from '../replica/capacity/backpressure.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/environment.js';
+import { drawStorageId } from '../replica/log/replica-log.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
-import { drawStorageId } from '../replica/replica-log.js';
 import type { Clock } from '../runtime/clock.js';
 import { drawIncarnation } from '../runtime/process-identity.js';
 import { Runtime } from '../runtime/runtime.js';
 import { within } from '../runtime/timeouts.js';
 import type { SharedLog } from '../storage/shared/host-storage.js';
-import type { LaneName } from './bundles.js';
-import { CallRouter } from './call-router.js';
-import { CallServer } from './call-server.js';
-import { Catalogue, type CatalogueListener } from './catalogue.js';
-import { CatalogueMachine } from './catalogue-machine.js';
-import { GroupAdmin } from './group-admin.js';
-import { GroupBackups } from './group-backups.js';
-import { GroupCalls } from './group-calls.js';
-import { GroupRestores } from './group-restores.js';
-import type { GroupRun } from './group-run.js';
-import { HostDisk } from './host-disk.js';
-import { HostLimits } from './host-limits.js';
-import { HostLinks, type LinkListener } from './host-links.js';
-import { HostMembers } from './host-members.js';
-import { HostMonitor } from './host-monitor.js';
+import { GroupBackups } from './backup/group-backups.js';
+import { GroupRestores } from './backup/group-restores.js';
+import { CallRouter } from './calls/call-router.js';
+import { CallServer } from './calls/call-server.js';
+import { HostDisk } from './capacity/host-disk.js';
+import { HostLimits } from './capacity/host-limits.js';
+import type { HostTask } from './capacity/rationed-queue.js';
+import { RANK, type Ration, RationedQueue } from './capacity/rationed-queue.js';
+import { Catalogue, type CatalogueListener } from './catalogue/catalogue.js';
+import { CatalogueMachine } from './catalogue/catalogue-machine.js';
+import { HostVersions } from './catalogue/host-versions.js';
+import { LiveFacts } from './catalogue/live-facts.js';
+import { PlacementCensus } from './catalogue/placement-census.js';
+import { type CopyEffect, type Performer, Reconciler } from './catalogue/reconciler.js';
+import { StrangerWatch } from './catalogue/stranger-watch.js';
 import { settlingMs } from './host-parts.js';
-import type { HostRequests } from './host-requests.js';
-import { summarizeGroups } from './host-status.js';
-import { HostVersions } from './host-versions.js';
-import { LiveFacts } from './live-facts.js';
-import { LocalGroups } from './local-groups.js';
+import type { LaneName } from './links/bundles.js';
+import { HostLinks, type LinkListener } from './links/host-links.js';
+import type { HostRequests } from './links/host-requests.js';
+import type { GroupRun } from './local/group-run.js';
+import { LocalGroups } from './local/local-groups.js';
+import { GroupAdmin } from './operations/group-admin.js';
+import { GroupCalls } from './operations/group-calls.js';
+import { HostMembers } from './operations/host-members.js';
+import { HostMonitor } from './operations/host-monitor.js';
+import { summarizeGroups } from './operations/host-status.js';
+import { RemovalConfirmations } from './operations/removal-confirmations.js';
 import {
   type GroupOptions,
   type HostOptions,
@@ -42,12 +48,6 @@ import {
   parseHostOptions,
   type ServeOptions,
 } from './options.js';
-import { PlacementCensus } from './placement-census.js';
-import type { HostTask } from './rationed-queue.js';
-import { RANK, type Ration, RationedQueue } from './rationed-queue.js';
-import { type CopyEffect, type Performer, Reconciler } from './reconciler.js';
-import { RemovalConfirmations } from './removal-confirmations.js';
-import { StrangerWatch } from './stranger-watch.js';
 
 export type StartGroup<Group> = (options: GroupOptions, name: string) => Promise<Group>;
 

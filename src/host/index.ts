@@ -29,7 +29,19 @@ export type { ReplicaSeat, Roster, RosterMember, SeatList, StorageId } from '../
 export type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../core/replication/log.js';
 export type { ElectionNode } from '../node/election-node.js';
 export type { Handler } from '../node/handler.js';
-export type { SnapshotOptions } from '../replica/backups.js';
+export type { SnapshotOptions } from '../replica/backup/backups.js';
+export type { RecoveredGroups, Recovery } from '../replica/backup/recovering-log.js';
+export {
+  type ForceNewClusterOptions,
+  type RestoreSnapshotOptions,
+  restoreSnapshot,
+  type VerifiedSnapshot,
+  verifySnapshot,
+} from '../replica/backup/recovery.js';
+export {
+  type PersistentSnapshot,
+  PersistentStateMachine,
+} from '../replica/machine/persistent/persistent-state-machine.js';
 export type { MapChange, MapChanges, VersionedChange } from '../replica/map/change-history.js';
 export type { MapWatcher } from '../replica/map/change-readers.js';
 export type { KeyVersion } from '../replica/map/commands.js';
@@ -46,18 +58,9 @@ export type { MapUsage } from '../replica/map/map-size.js';
 export type { MapEntry, MapPage } from '../replica/map/map-state.js';
 export { ReplicatedMap } from '../replica/map/replicated-map.js';
 export { mapScheduleStore } from '../replica/map/schedule-store.js';
-export type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from '../replica/members.js';
 export type { ReplicaOptions, ReplicationOptions } from '../replica/options.js';
-export { type PersistentSnapshot, PersistentStateMachine } from '../replica/persistent/persistent-state-machine.js';
-export type { RecoveredGroups, Recovery } from '../replica/recovering-log.js';
-export {
-  type ForceNewClusterOptions,
-  type RestoreSnapshotOptions,
-  restoreSnapshot,
-  type VerifiedSnapshot,
-  verifySnapshot,
-} from '../replica/recovery.js';
 export { Replica } from '../replica/replica.js';
+export type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from '../replica/requests/members.js';
 export type { CommandCodec, Entry, StateMachine } from '../replica/state-machine.js';
 export type { LoggerLike } from '../runtime/logger.js';
 export type { CronLike } from '../runtime/schedule/cron.js';
@@ -78,9 +81,9 @@ export type {
 export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
 export type { RpcDriver } from '../transport/rpc-driver.js';
-export type { GroupFailure, HostBackup, HostRestore, SavedGroup } from './backup-directory.js';
-export type { GroupLocation } from './call-router.js';
-export { forceNewCluster } from './force-new-cluster.js';
+export type { GroupFailure, HostBackup, HostRestore, SavedGroup } from './backup/backup-directory.js';
+export { forceNewCluster } from './backup/force-new-cluster.js';
+export type { GroupLocation } from './calls/call-router.js';
 export type {
   BackupOptions,
   GroupOptions,

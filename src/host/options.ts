@@ -24,8 +24,8 @@ import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
 import type { LogStorage } from '../storage/segments/log-storage.js';
 import { DirectoryHostStorage } from '../storage/shared/directory-host-storage.js';
 import type { HostStorage } from '../storage/shared/host-storage.js';
-import type { CatalogueSettings } from './catalogue.js';
-import type { CatalogueMachine } from './catalogue-machine.js';
+import type { CatalogueSettings } from './catalogue/catalogue.js';
+import type { CatalogueMachine } from './catalogue/catalogue-machine.js';
 
 /** What a host gives to its `start` function. Pass all of it on to `Replica.start` or `ReplicatedMap.start`. */
 export interface GroupOptions extends ReplicationOptions {}

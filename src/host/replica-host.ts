@@ -5,14 +5,14 @@ import type { NodeId } from '../base/names.js';
 import type { NodeEvents } from '../base/node-events.js';
 import type { GroupsStatus } from '../base/states.js';
 import type { ElectionNode } from '../node/election-node.js';
-import { SNAPSHOT_OPTIONS, type SnapshotOptions } from '../replica/backups.js';
+import { SNAPSHOT_OPTIONS, type SnapshotOptions } from '../replica/backup/backups.js';
 import { defaultMaxBytes } from '../replica/map/map-size.js';
 import { ReplicatedMap } from '../replica/map/replicated-map.js';
-import type { ReplicaMembers } from '../replica/members.js';
+import type { ReplicaMembers } from '../replica/requests/members.js';
 import type { Listener } from '../runtime/events.js';
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
-import type { HostBackup, HostRestore } from './backup-directory.js';
-import type { GroupLocation } from './call-router.js';
+import type { HostBackup, HostRestore } from './backup/backup-directory.js';
+import type { GroupLocation } from './calls/call-router.js';
 import { assertOpen } from './host-parts.js';
 import { HostShell, type StartGroup } from './host-shell.js';
 import {

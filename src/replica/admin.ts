@@ -4,8 +4,8 @@ import type { JsonObject } from '../base/json.js';
 import { describe, type NodeId, parseNodeId } from '../base/names.js';
 import { invalidOption } from '../base/options.js';
 import type { AdminReply } from '../transport/rpc-driver.js';
-import type { Backups, SnapshotOptions } from './backups.js';
-import type { ReplicaMembers } from './members.js';
+import type { Backups, SnapshotOptions } from './backup/backups.js';
+import type { ReplicaMembers } from './requests/members.js';
 
 /** The requests that only a host serves. `args` is unchecked JSON. */
 export interface AdministeredGroups {

@@ -4,9 +4,8 @@ import type { CoverPort } from '../core/election/cover-port.js';
 import type { NodeStatus } from '../node/status.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Administered } from './admin.js';
-import type { DiskShareDeps } from './disk-share.js';
-import { DiskSpace, type ReplicaSpace } from './disk-space.js';
-import { ownLimits, type ReplicaLimits } from './limits.js';
+import { DiskSpace, type DiskSpaceDeps, type ReplicaSpace } from './capacity/disk-space.js';
+import { ownLimits, type ReplicaLimits } from './limits/limits.js';
 import type { ReplicaConditions, ReplicaPolicy } from './policy.js';
 import type { ReplicaControl } from './replica-control.js';
 
@@ -30,7 +29,7 @@ export interface ReplicaEnvironment extends ReplicaConditions {
   /** Called before anything is opened. @throws GraftError `INVALID_OPTION`. */
   checkOptions(options: StartedOptions): void;
   /** Creates what guards the replica's disk (rule 51, disk space). */
-  createSpace(deps: DiskShareDeps): ReplicaSpace;
+  createSpace(deps: DiskSpaceDeps): ReplicaSpace;
   /** Called once, before the first input. */
   attach(replica: ReplicaControl): void;
   /**

@@ -28,10 +28,10 @@ import type { LogStorage } from '../storage/segments/log-storage.js';
 import type { ChannelDriver } from '../transport/channel-driver.js';
 import type { PeerChannelDriver } from '../transport/peer-channel-driver.js';
 import type { RpcDriver } from '../transport/rpc-driver.js';
-import { checkedStorage } from './checked-storage.js';
-import { jsonCodec } from './json-codec.js';
-import { managedDatabaseOf, withMigrations } from './persistent/managed-database.js';
-import { isPersistent, type PersistentStateMachine } from './persistent/persistent-state-machine.js';
+import { checkedStorage } from './log/checked-storage.js';
+import { jsonCodec } from './machine/json-codec.js';
+import { managedDatabaseOf, withMigrations } from './machine/persistent/managed-database.js';
+import { isPersistent, type PersistentStateMachine } from './machine/persistent/persistent-state-machine.js';
 import { type CommandCodec, isMachineVersion, type StateMachine, tagOf } from './state-machine.js';
 
 /** The options of a replica, whatever state it holds. */

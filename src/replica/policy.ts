@@ -1,5 +1,5 @@
 import type { NodeId } from '../base/names.js';
-import type { ReplicatedState } from './replicated-state.js';
+import type { ReplicatedState } from './machine/replicated-state.js';
 
 /** The behaviour that differs between a replica on its own and one of thousands. */
 export interface ReplicaPolicy {

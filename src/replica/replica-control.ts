@@ -12,8 +12,8 @@ import type { Shell } from '../node/shell.js';
 import { type Clock, instantOf } from '../runtime/clock.js';
 import type { Reporter } from '../runtime/reporter.js';
 import type { Waiting } from '../runtime/timeouts.js';
-import type { Backups } from './backups.js';
-import type { MemberRequests } from './members.js';
+import type { Backups } from './backup/backups.js';
+import type { MemberRequests } from './requests/members.js';
 
 /** The parts of a `ReplicaShell` that its control uses. */
 interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {

@@ -13,16 +13,16 @@ import type { ScheduledJob, ScheduleOptions } from '../runtime/schedule/options.
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
-import type { Backpressure, SizedMap } from './backpressure.js';
-import { SNAPSHOT_OPTIONS, type SnapshotOptions } from './backups.js';
+import { SNAPSHOT_OPTIONS, type SnapshotOptions } from './backup/backups.js';
+import type { Backpressure, SizedMap } from './capacity/backpressure.js';
 import { EnvironmentDriver, type ReplicaEnvironment } from './environment.js';
-import type { ReplicaMembers } from './members.js';
+import { managedDatabaseOf } from './machine/persistent/managed-database.js';
+import { MigrationGate } from './machine/persistent/migration-gate.js';
+import type { PersistentStateMachine } from './machine/persistent/persistent-state-machine.js';
 import { type AnyReplicaOptions, parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
-import { managedDatabaseOf } from './persistent/managed-database.js';
-import { MigrationGate } from './persistent/migration-gate.js';
-import type { PersistentStateMachine } from './persistent/persistent-state-machine.js';
 import type { ReplicaControl } from './replica-control.js';
 import { ReplicaShell } from './replica-shell.js';
+import type { ReplicaMembers } from './requests/members.js';
 import { type BasicMachine, describeRefused, type StateMachine, toBytes } from './state-machine.js';
 
 /**

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { causeText, GraftError } from '../base/errors.js';
-import type { Migration } from '../replica/persistent/managed-database.js';
+import type { Migration } from '../replica/machine/persistent/managed-database.js';
 import type { Entry } from '../replica/state-machine.js';
 import type { NativeDatabase } from './driver.js';
 import { type ScriptStatement, splitScript } from './sql-text.js';

@@ -1,7 +1,10 @@
 import { GraftError } from '../base/errors.js';
 import { checkOptions, checkValue, type OptionTable, ofType, required } from '../base/options.js';
-import { type DatabaseOwner, isMigration, manageDatabase } from '../replica/persistent/managed-database.js';
-import { type PersistentSnapshot, PersistentStateMachine } from '../replica/persistent/persistent-state-machine.js';
+import { type DatabaseOwner, isMigration, manageDatabase } from '../replica/machine/persistent/managed-database.js';
+import {
+  type PersistentSnapshot,
+  PersistentStateMachine,
+} from '../replica/machine/persistent/persistent-state-machine.js';
 import { describeRefused, type Entry } from '../replica/state-machine.js';
 import { DatabaseFolder, databaseClosed } from './database-folder.js';
 import { loadSqliteDriver, type SqliteDriver } from './driver.js';

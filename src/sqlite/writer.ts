@@ -1,5 +1,5 @@
 import { GraftError } from '../base/errors.js';
-import type { CommandPosition } from '../replica/persistent/managed-database.js';
+import type { CommandPosition } from '../replica/machine/persistent/managed-database.js';
 import { describeRefused, type Entry, isThenable } from '../replica/state-machine.js';
 import { DeterministicFunctions } from './deterministic-functions.js';
 import { isLocalFailure, type NativeDatabase, type NativeStatement, type SqliteDriver } from './driver.js';

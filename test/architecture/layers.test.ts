@@ -1,5 +1,5 @@
 // The layers of src/ (docs/internals/architecture.md): no import runs upward or sideways, and there are no cycles.
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { readSource, readSources, type SourceFile } from './source-file.js';
 
@@ -43,6 +43,33 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   'index.ts': [...SHARED, 'node'],
 };
 
+/** The layers inside the two largest folders, from the lowest. Each may import only those before it. */
+const INNER_LAYERS: Readonly<Record<string, readonly string[]>> = {
+  replica: [
+    ...['state-machine.ts', 'limits', 'log', 'machine', 'options.ts', 'policy.ts', 'peers', 'snapshots', 'capacity'],
+    ...[
+      'requests',
+      'backup',
+      'admin.ts',
+      'replica-control.ts',
+      'environment.ts',
+      'replica-shell.ts',
+      'replica.ts',
+      'map',
+    ],
+  ],
+  host: [
+    ...['catalogue', 'options.ts', 'capacity', 'links', 'local', 'host-parts.ts', 'operations', 'calls', 'backup'],
+    ...['host-shell.ts', 'replica-host.ts', 'index.ts'],
+  ],
+};
+
+/** The position of a file among the inner layers of its folder: -1 if it is in none, and 0 if the folder has none. */
+function rankOf(path: string): number {
+  const [, folder = '', inner = ''] = path.split('/');
+  return INNER_LAYERS[folder]?.indexOf(inner) ?? 0;
+}
+
 function layerOf(path: string): string | undefined {
   if (path === 'src/version.ts') return 'base';
   return Object.keys(LAYERS).find((layer) => path === `src/${layer}` || path.startsWith(`src/${layer}/`));
@@ -54,10 +81,12 @@ function importsOf({ imports }: SourceFile): readonly string[] {
 
 function forbiddenImports(file: SourceFile): readonly string[] {
   const layer = layerOf(file.path);
-  if (layer === undefined) return [`${file.path} is in no layer`];
-  const allowed = ['base', layer, ...(LAYERS[layer] ?? [])];
+  if (layer === undefined || rankOf(file.path) < 0) return [`${file.path} is in no layer`];
+  const allowed = ['base', ...(LAYERS[layer] ?? [])];
   return importsOf(file)
-    .filter((target) => !allowed.includes(layerOf(target) ?? ''))
+    .filter((target) =>
+      layerOf(target) === layer ? rankOf(target) > rankOf(file.path) : !allowed.includes(layerOf(target) ?? ''),
+    )
     .map((target) => `${file.path} imports ${target}`);
 }
 
@@ -95,6 +124,9 @@ test('the host reaches the inside of a replica only through its control', () => 
 
 test('every layer exists', () => {
   expect(new Set(files.map(({ path }) => layerOf(path)))).toEqual(new Set(Object.keys(LAYERS)));
+  for (const [folder, layers] of Object.entries(INNER_LAYERS)) {
+    expect(new Set(readdirSync(`src/${folder}`))).toEqual(new Set(layers));
+  }
 });
 
 test('there are no import cycles', () => {
@@ -112,8 +144,12 @@ describe('the check finds', () => {
     ['src/transport/a.ts', '../storage/a.js'],
     ['src/pool/a.ts', '../node/node.js'],
     ['src/node/a.ts', '../replica/replica.js'],
-    ['src/replica/a.ts', '../host/replica-host.js'],
-    ['src/replica/a.ts', '../core/host/host-core.js'],
+    ['src/replica/replica.ts', '../host/replica-host.js'],
+    ['src/replica/replica.ts', '../core/host/host-core.js'],
+    ['src/replica/log/a.ts', '../machine/apply-queue.js'],
+    ['src/replica/requests/a.ts', '../replica-shell.js'],
+    ['src/replica/a.ts', '../base/errors.js'],
+    ['src/host/links/a.ts', '../local/group-run.js'],
     ['src/client/a.ts', '../cli/main.js'],
     ['src/node/a.ts', '../testing/index.js'],
     ['src/index.ts', './thread/index.js'],

@@ -1,6 +1,6 @@
 // Hosts of different releases apply one catalogue log, and diverge unless they choose the same hosts (rule G22, choosing).
 import { expect, test } from 'vitest';
-import { CatalogueMachine } from '../../src/host/catalogue-machine.js';
+import { CatalogueMachine } from '../../src/host/catalogue/catalogue-machine.js';
 import { readFixture } from './stored-data-fixtures.js';
 
 const linesOf = (file) => `${readFixture(`stored-catalogue-choices/${file}`)}`.trim().split(/\r?\n/);

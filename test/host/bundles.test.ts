@@ -1,6 +1,6 @@
 // How a lane packs and unpacks the frames of its groups (rule G4, bundles).
 import { expect, test } from 'vitest';
-import { BundleLane } from '../../src/host/bundles.js';
+import { BundleLane } from '../../src/host/links/bundles.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 import { decodeBundle } from '../../src/wire/host/codec.js';
 

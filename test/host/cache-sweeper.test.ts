@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { CacheSweeper } from '../../src/host/cache-sweeper.js';
+import { CacheSweeper } from '../../src/host/capacity/cache-sweeper.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 
 function sweeperOf(count) {

@@ -1,7 +1,7 @@
 // call() and locate() in simulated time (docs/internals/groups.md, rule G28). Hosts a to e; the group `g` is on a, b and c.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { CallRouter } from '../../src/host/call-router.js';
-import { CallServer } from '../../src/host/call-server.js';
+import { CallRouter } from '../../src/host/calls/call-router.js';
+import { CallServer } from '../../src/host/calls/call-server.js';
 import { GraftError, ReplicatedMap } from '../../src/host/index.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { Hosts } from './hosts.js';

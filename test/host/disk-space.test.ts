@@ -1,8 +1,8 @@
 // Rules G10 and 51 on a host. Segments have 128 KiB instead of 4 MiB, and the other sizes are scaled with them.
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test, vi } from 'vitest';
-import { HostDisk } from '../../src/host/host-disk.js';
-import { DiskShare } from '../../src/replica/disk-share.js';
+import { HostDisk } from '../../src/host/capacity/host-disk.js';
+import { DiskShare } from '../../src/replica/capacity/disk-share.js';
 import { DEFAULT_CLEANING } from '../../src/storage/shared/cleaner.js';
 import { SegmentedSharedLog } from '../../src/storage/shared/shared-log.js';
 import { SharedVolume } from '../../src/storage/shared/shared-volume.js';

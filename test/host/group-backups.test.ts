@@ -3,8 +3,8 @@ import { copyFile, readdir, readFile, rm, stat, truncate, writeFile } from 'node
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { HostPace } from '../../src/host/capacity/pace.js';
 import { Replica, ReplicatedMap, verifySnapshot } from '../../src/host/index.js';
-import { HostPace } from '../../src/host/pace.js';
 import { scratchDirectory } from '../storage/scratch.js';
 import { Hosts } from './hosts.js';
 import { settle } from './real-files.js';

@@ -1,7 +1,7 @@
 // A new cluster from one surviving host (docs/internals/groups.md, rule G19).
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { recoverHost } from '../../src/host/host-recovery.js';
+import { recoverHost } from '../../src/host/backup/host-recovery.js';
 import { ReplicatedMap } from '../../src/host/index.js';
 import { ReplicaControl } from '../../src/replica/replica-control.js';
 import { seededRng } from '../../src/testing/index.js';

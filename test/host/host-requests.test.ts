@@ -1,8 +1,8 @@
 // Requests between hosts (docs/internals/groups.md, rule G28), over a channel whose every delivery the test decides.
 import { afterEach, expect, test, vi } from 'vitest';
-import { HostRequests, notRun } from '../../src/host/host-requests.js';
-import { RequestSessions } from '../../src/host/request-sessions.js';
-import { SessionOutbox } from '../../src/host/session-outbox.js';
+import { HostRequests, notRun } from '../../src/host/links/host-requests.js';
+import { RequestSessions } from '../../src/host/links/request-sessions.js';
+import { SessionOutbox } from '../../src/host/links/session-outbox.js';
 import { seededRng } from '../../src/testing/index.js';
 import { decodeSessionMessage, encodeSessionMessage, SESSION_SLOTS } from '../../src/wire/host/codec.js';
 

@@ -1,9 +1,9 @@
 // The memory of a host's groups is bounded as a whole (docs/internals/groups.md, rule G12, bounds).
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test, vi } from 'vitest';
-import { CacheSweeper } from '../../src/host/cache-sweeper.js';
-import { HostDisk } from '../../src/host/host-disk.js';
-import { HostHeaps } from '../../src/host/host-heaps.js';
+import { CacheSweeper } from '../../src/host/capacity/cache-sweeper.js';
+import { HostDisk } from '../../src/host/capacity/host-disk.js';
+import { HostHeaps } from '../../src/host/capacity/host-heaps.js';
 import { Replica, ReplicatedMap } from '../../src/host/index.js';
 import { verdictOf } from '../support/verdict.js';
 import { Hosts, startKeepingDriver } from './hosts.js';

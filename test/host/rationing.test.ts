@@ -1,8 +1,8 @@
 // A host lets only so many groups campaign at once (docs/internals/groups.md, rule G11, rationing).
 
 import { afterEach, expect, test, vi } from 'vitest';
-import { GroupDriver } from '../../src/host/group-driver.js';
-import { HostPace } from '../../src/host/pace.js';
+import { HostPace } from '../../src/host/capacity/pace.js';
+import { GroupDriver } from '../../src/host/local/group-driver.js';
 import { runsAll } from '../support/rounds.js';
 import { Hosts, startKeepingDriver } from './hosts.js';
 import { shellOf } from './shells.js';

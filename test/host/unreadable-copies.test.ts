@@ -2,9 +2,9 @@
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test, vi } from 'vitest';
 import { diagnose } from '../../src/base/remedies.js';
-import { checkGaps } from '../../src/host/force-new-cluster.js';
-import { recoverHost } from '../../src/host/host-recovery.js';
-import { RecoveringLog } from '../../src/replica/recovering-log.js';
+import { checkGaps } from '../../src/host/backup/force-new-cluster.js';
+import { recoverHost } from '../../src/host/backup/host-recovery.js';
+import { RecoveringLog } from '../../src/replica/backup/recovering-log.js';
 import { frameState, SnapshotFile, StateDigest } from '../../src/storage/segments/snapshot-format.js';
 import { recordWarnings } from '../support/warnings.js';
 import { Hosts } from './hosts.js';

@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest';
 import type { LogEntry } from '../../src/core/replication/log.js';
-import { ApplyQueue } from '../../src/replica/apply-queue.js';
-import { ownLimits } from '../../src/replica/limits.js';
+import { ownLimits } from '../../src/replica/limits/limits.js';
+import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 
 /** A queue whose entries come from a disk that a test lets answer. */

@@ -1,7 +1,7 @@
 // Rule 42, backups.
 import { afterEach, expect, test, vi } from 'vitest';
 import type { BackupProgress, SnapshotStream } from '../../src/host/index.js';
-import { Backups } from '../../src/replica/backups.js';
+import { Backups } from '../../src/replica/backup/backups.js';
 import { decodeSnapshotFile, splitChunks } from '../support/snapshot-files.js';
 import { SimulatedReplicas, Tally } from '../verification/replica-worlds/simulated-replicas.js';
 import { SimulatedMaps } from './map/simulated-maps.js';

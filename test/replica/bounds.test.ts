@@ -2,11 +2,11 @@
 
 import { afterEach, expect, test, vi } from 'vitest';
 import type { ReplicaMessage } from '../../src/core/replication/messages.js';
-import { Backpressure, UnappliedBytes } from '../../src/replica/backpressure.js';
+import { Backpressure, UnappliedBytes } from '../../src/replica/capacity/backpressure.js';
 import { standaloneEnvironment } from '../../src/replica/environment.js';
-import { ownLimits } from '../../src/replica/limits.js';
-import { Proposals } from '../../src/replica/proposals.js';
-import { Reads } from '../../src/replica/reads.js';
+import { ownLimits } from '../../src/replica/limits/limits.js';
+import { Proposals } from '../../src/replica/requests/proposals.js';
+import { Reads } from '../../src/replica/requests/reads.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 import { A, B, C, EMPTY_LOG, replicatorOf } from '../core/replication/one-replicator.js';
 

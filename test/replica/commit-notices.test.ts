@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type CommitNotice, CommitNotices, NOTICE_DELAY_MS } from '../../src/replica/commit-notices.js';
+import { type CommitNotice, CommitNotices, NOTICE_DELAY_MS } from '../../src/replica/peers/commit-notices.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 import { A, B, C } from '../core/replication/one-replicator.js';
 

@@ -1,7 +1,7 @@
 // The backoff and the waits of `Compactor`. test/core/replication/compaction-plan.test.ts has its decisions.
 import { afterEach, expect, test, vi } from 'vitest';
-import { Compactor } from '../../src/replica/compactor.js';
-import { SnapshotTaker } from '../../src/replica/snapshots.js';
+import { Compactor } from '../../src/replica/snapshots/compactor.js';
+import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,11 +1,11 @@
 // Rule 51, disk space. Segments have 32 KiB instead of 4 MiB, and all other sizes are scaled with them.
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Replica } from '../../src/host/index.js';
-import { Backups } from '../../src/replica/backups.js';
-import { DiskGuard } from '../../src/replica/disk-guard.js';
-import { DiskSpace } from '../../src/replica/disk-space.js';
+import { Backups } from '../../src/replica/backup/backups.js';
+import { DiskGuard } from '../../src/replica/capacity/disk-guard.js';
+import { DiskSpace } from '../../src/replica/capacity/disk-space.js';
 import { ReplicaShell } from '../../src/replica/replica-shell.js';
-import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
+import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.js';
 import { SegmentedLog } from '../../src/storage/segments/segmented-log.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import { SmallDisk } from '../storage/small-disk.js';

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
-import { jsonCodec } from '../../src/replica/json-codec.js';
+import { jsonCodec } from '../../src/replica/machine/json-codec.js';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,6 +1,6 @@
 // Rule 49, expiry: the conditions of `LeaderDate`, each with a mutant. map/clock-steps.test.ts has whole clusters.
 import { expect, test } from 'vitest';
-import { LeaderDate } from '../../src/replica/leader-date.js';
+import { LeaderDate } from '../../src/replica/requests/leader-date.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 import { clockWithWrongDate } from '../support/settable-clock.js';
 

@@ -1,11 +1,11 @@
 // Rule 32, batches: a request that is abandoned while others are being retried.
 
 import { afterEach, expect, test, vi } from 'vitest';
-import { Backpressure } from '../../src/replica/backpressure.js';
+import { Backpressure } from '../../src/replica/capacity/backpressure.js';
 import { standaloneEnvironment } from '../../src/replica/environment.js';
-import { LeaderRequests } from '../../src/replica/leader-requests.js';
-import { ownLimits } from '../../src/replica/limits.js';
-import { Proposals } from '../../src/replica/proposals.js';
+import { ownLimits } from '../../src/replica/limits/limits.js';
+import { LeaderRequests } from '../../src/replica/requests/leader-requests.js';
+import { Proposals } from '../../src/replica/requests/proposals.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 
 afterEach(() => void vi.restoreAllMocks());

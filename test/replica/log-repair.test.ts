@@ -2,7 +2,7 @@
 // integrity/repair.test.ts has whole clusters.
 import { expect, test } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
-import { LogRepair } from '../../src/replica/log-repair.js';
+import { LogRepair } from '../../src/replica/snapshots/log-repair.js';
 
 /** Returns what a replica with the entries after 3 does about each failed read. By default it has applied entry 7. */
 function actionsFor(reads, mutation = {}): string[] {

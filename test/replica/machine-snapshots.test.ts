@@ -1,11 +1,11 @@
 // Rule 28, snapshots: however a snapshot or a backup ends, the state machine's iterator is closed.
 
 import { expect, test } from 'vitest';
-import { Backups } from '../../src/replica/backups.js';
-import { jsonCodec } from '../../src/replica/json-codec.js';
-import { ownLimits } from '../../src/replica/limits.js';
-import { ReplicatedState } from '../../src/replica/replicated-state.js';
-import { SnapshotTaker } from '../../src/replica/snapshots.js';
+import { Backups } from '../../src/replica/backup/backups.js';
+import { ownLimits } from '../../src/replica/limits/limits.js';
+import { jsonCodec } from '../../src/replica/machine/json-codec.js';
+import { ReplicatedState } from '../../src/replica/machine/replicated-state.js';
+import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.js';
 
 const nothing = (): undefined => undefined;
 const succeed = async (): Promise<void> => undefined;

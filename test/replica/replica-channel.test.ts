@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { parseClusterName } from '../../src/base/names.js';
 import type { AppendRequest, ReplicaMessage } from '../../src/core/replication/messages.js';
-import { BundleLane } from '../../src/host/bundles.js';
-import { GroupDriver } from '../../src/host/group-driver.js';
-import { ReplicaChannel, type ReplicaChannelOptions } from '../../src/replica/replica-channel.js';
+import { BundleLane } from '../../src/host/links/bundles.js';
+import { GroupDriver } from '../../src/host/local/group-driver.js';
+import { ReplicaChannel, type ReplicaChannelOptions } from '../../src/replica/peers/replica-channel.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 import { decodeReplicaMessage, encodeReplicaMessage } from '../../src/wire/replica/codec.js';
 import { A, B, C } from '../core/replication/one-replicator.js';

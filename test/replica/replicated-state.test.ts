@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { jsonCodec } from '../../src/replica/json-codec.js';
-import { type ProposalOutcome, ReplicatedState } from '../../src/replica/replicated-state.js';
+import { jsonCodec } from '../../src/replica/machine/json-codec.js';
+import { type ProposalOutcome, ReplicatedState } from '../../src/replica/machine/replicated-state.js';
 import type { StateMachine } from '../../src/replica/state-machine.js';
 import { encodeCommandBatches } from '../../src/wire/replica/codec.js';
 import { streamOf } from '../support/snapshot-files.js';

@@ -1,8 +1,8 @@
 // Rule 28, snapshots: a join that makes progress needs one snapshot, however slow it is and whoever leads meanwhile.
 import { describe, expect, test } from 'vitest';
-import { ApplyQueue } from '../../src/replica/apply-queue.js';
-import { Persistence } from '../../src/replica/persistent/persistence.js';
-import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
+import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
+import { Persistence } from '../../src/replica/machine/persistent/persistence.js';
+import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { Cluster } from './members/cluster.js';
 import { inMemory, Ledger, memberWith, mutate } from './persistent/ledger.js';

@@ -4,10 +4,10 @@ import { describe, expect, test, vi } from 'vitest';
 import { Electorate } from '../../src/core/membership/electorate.js';
 import { SnapshotBarriers } from '../../src/core/replication/snapshot-barriers.js';
 import { SnapshotInbox } from '../../src/core/replication/snapshot-inbox.js';
-import { ownLimits } from '../../src/replica/limits.js';
-import { SnapshotReceiver } from '../../src/replica/snapshot-receiver.js';
-import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
-import { TransferPermits } from '../../src/replica/transfer-permits.js';
+import { ownLimits } from '../../src/replica/limits/limits.js';
+import { TransferPermits } from '../../src/replica/limits/transfer-permits.js';
+import { SnapshotReceiver } from '../../src/replica/snapshots/snapshot-receiver.js';
+import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
 import { rounds } from '../support/rounds.js';
 

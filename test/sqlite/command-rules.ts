@@ -1,6 +1,6 @@
 // What SqliteStateMachine promises about commands, migrations and reads.
 import { expect, vi } from 'vitest';
-import { managedDatabaseOf } from '../../src/replica/persistent/managed-database.js';
+import { managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.js';
 import { Database } from './example-copy.js';
 import { drain, insert, migration, NOW, type Rule } from './machines.js';
 

@@ -2,8 +2,12 @@ import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { Replica } from '../../src/host/index.js';
-import { jsonCodec } from '../../src/replica/json-codec.js';
-import { encodeMigration, managedDatabaseOf, withMigrations } from '../../src/replica/persistent/managed-database.js';
+import { jsonCodec } from '../../src/replica/machine/json-codec.js';
+import {
+  encodeMigration,
+  managedDatabaseOf,
+  withMigrations,
+} from '../../src/replica/machine/persistent/managed-database.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import { copyExample, type Edit } from './example-copy.js';
 

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import type { Pieces } from '../../replica/backup-stream.js';
+import type { Pieces } from '../../replica/backup/backup-stream.js';
 import { isDataFile } from '../../storage/files/ownership.js';
 import { UsageError } from '../exit.js';
 

@@ -1,7 +1,7 @@
 import type { LogIndex } from './log.js';
 
 // What a compaction does next, and how much of the log it keeps (docs/internals/replication.md, rules 28 and 51).
-// replica/compactor.ts performs the actions, and compaction.ts limits every removal to what is safe.
+// replica/snapshots/compactor.ts performs the actions, and compaction.ts limits every removal to what is safe.
 
 export type CompactionReason =
   | 'user'

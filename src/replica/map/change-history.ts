@@ -3,7 +3,7 @@
 
 import { GraftError } from '../../base/errors.js';
 import type { MapChange, MapChanges, VersionedChange } from '../../runtime/map-calls.js';
-import { MIN_RANDOM_INDEX } from '../first-index.js';
+import { MIN_RANDOM_INDEX } from '../machine/first-index.js';
 
 export type { MapChange, MapChanges, VersionedChange } from '../../runtime/map-calls.js';
 

@@ -2,7 +2,7 @@
 //
 //   commands --> MapMachine --> MapState (two SortedTrees) --> MapView --> listings, snapshots
 //                    +--------> ChangeHistory --> ChangeCursor --> readers of changes
-import { FOUNDING_VERSION, SKIP_TIME } from '../first-index.js';
+import { FOUNDING_VERSION, SKIP_TIME } from '../machine/first-index.js';
 import type { Entry, StateMachine } from '../state-machine.js';
 import { ChangeHistory, removalOf } from './change-history.js';
 import {

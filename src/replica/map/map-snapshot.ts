@@ -1,7 +1,7 @@
 // The chunks of a map's snapshot (docs/internals/formats.md). Each is a JSON array of rows. Release 03c27d7 reads the first
 // three fields of a row and ignores the others. The object before them is written only at machine version 2.
-import { stringifyData } from '../json-codec.js';
-import { withOwnBuffers } from '../machine-snapshots.js';
+import { stringifyData } from '../machine/json-codec.js';
+import { withOwnBuffers } from '../machine/machine-snapshots.js';
 import { type ChangeRecord, removalOf } from './change-history.js';
 import type { ExpiryClockState } from './expiry.js';
 import { MapState, type MapView, type StoredEntry, storedEntry } from './map-state.js';

@@ -1,5 +1,5 @@
 import type { MapEntry, MapPage } from '../../runtime/map-calls.js';
-import { hashNumber } from '../checksums.js';
+import { hashNumber } from '../machine/checksums.js';
 import { DEADLINE_BYTES, ENTRY_BYTES, freezeAndMeasure } from './map-size.js';
 import { SharedNames } from './shared-names.js';
 import { SortedTree, type TreeView } from './sorted-tree.js';

@@ -3,8 +3,8 @@ import { type Clock, calendarMs } from '../../runtime/clock.js';
 import { deferred } from '../../runtime/deferred.js';
 import { Runtime } from '../../runtime/runtime.js';
 import { nextTurn, timePassed, untilAborted, type Waiting } from '../../runtime/timeouts.js';
-import type { Backpressure } from '../backpressure.js';
-import { jsonCodec, stringifyData } from '../json-codec.js';
+import type { Backpressure } from '../capacity/backpressure.js';
+import { jsonCodec, stringifyData } from '../machine/json-codec.js';
 import { Replica } from '../replica.js';
 import type { ChangeCursor, CursorOptions } from './change-history.js';
 import {

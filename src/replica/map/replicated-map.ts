@@ -23,8 +23,8 @@ import {
 } from '../../runtime/map-calls.js';
 import { Runtime } from '../../runtime/runtime.js';
 import { checkWaiting, type Waiting } from '../../runtime/timeouts.js';
-import type { SnapshotOptions } from '../backups.js';
-import { JsonCheck } from '../json-codec.js';
+import type { SnapshotOptions } from '../backup/backups.js';
+import { JsonCheck } from '../machine/json-codec.js';
 import { DEFAULT_TIMEOUT_MS } from '../options.js';
 import { Replica } from '../replica.js';
 import type { MapChange } from './change-history.js';

@@ -1,7 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { causeText } from '../../base/errors.js';
 import type { Rng } from '../../base/random.js';
-import { type PersistentSnapshot, PersistentStateMachine } from '../../replica/persistent/persistent-state-machine.js';
+import {
+  type PersistentSnapshot,
+  PersistentStateMachine,
+} from '../../replica/machine/persistent/persistent-state-machine.js';
 import { describeRefused, type Entry, isThenable } from '../../replica/state-machine.js';
 import { never } from '../disk/write-faults.js';
 import type { InvariantLabel } from '../engine/monitor.js';

@@ -1,7 +1,10 @@
 import { inspect } from 'node:util';
 import { causeText, rawMessage } from '../../base/errors.js';
 import type { Rng } from '../../base/random.js';
-import { isPersistent, type PersistentStateMachine } from '../../replica/persistent/persistent-state-machine.js';
+import {
+  isPersistent,
+  type PersistentStateMachine,
+} from '../../replica/machine/persistent/persistent-state-machine.js';
 import { type CommandCodec, type Entry, isThenable, type StateMachine } from '../../replica/state-machine.js';
 import type { InvariantLabel } from '../engine/monitor.js';
 

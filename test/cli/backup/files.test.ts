@@ -9,7 +9,7 @@ import { openStreamTarget } from '../../../src/cli/backup/stream-target.js';
 import { AdminClient } from '../../../src/client/admin-client.js';
 import { downloadSnapshot } from '../../../src/client/backups.js';
 import { ReplicatedMap, restoreSnapshot, verifySnapshot } from '../../../src/host/index.js';
-import { Backups } from '../../../src/replica/backups.js';
+import { Backups } from '../../../src/replica/backup/backups.js';
 import { inheritedFile, resolveFile } from '../../../src/storage/files/named-files.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { streamOf } from '../../support/snapshot-files.js';

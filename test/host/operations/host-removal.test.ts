@@ -1,6 +1,6 @@
 // Removing a host is refused, finishes, or names the groups in the way (docs/internals/groups.md).
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Catalogue } from '../../../src/host/catalogue.js';
+import { Catalogue } from '../../../src/host/catalogue/catalogue.js';
 import { variants } from '../../support/rounds.js';
 import { Hosts } from '../hosts.js';
 import {

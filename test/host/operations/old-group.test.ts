@@ -1,10 +1,10 @@
 // A group that is removed or replaced has no leader afterwards, and never runs again (docs/internals/groups.md, rule G32).
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Catalogue } from '../../../src/host/catalogue.js';
-import { CopyStore } from '../../../src/host/copy-store.js';
-import { GroupRun } from '../../../src/host/group-run.js';
-import { HostRequests } from '../../../src/host/host-requests.js';
-import { LocalGroups } from '../../../src/host/local-groups.js';
+import { Catalogue } from '../../../src/host/catalogue/catalogue.js';
+import { HostRequests } from '../../../src/host/links/host-requests.js';
+import { CopyStore } from '../../../src/host/local/copy-store.js';
+import { GroupRun } from '../../../src/host/local/group-run.js';
+import { LocalGroups } from '../../../src/host/local/local-groups.js';
 import { ZonedHosts } from '../placement/clusters.js';
 import { backupOf } from './scenarios.js';
 

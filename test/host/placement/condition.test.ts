@@ -2,8 +2,8 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import { Readiness } from '../../../src/core/host/readiness.js';
-import { HostMonitor } from '../../../src/host/host-monitor.js';
 import { ReplicatedMap } from '../../../src/host/index.js';
+import { HostMonitor } from '../../../src/host/operations/host-monitor.js';
 import { verdictOf } from '../../support/verdict.js';
 import { eventually } from '../operations/scenarios.js';
 import { REPAIR_AFTER_MS, ZonedHosts } from './clusters.js';

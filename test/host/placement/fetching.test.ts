@@ -1,7 +1,7 @@
 // One host backs up the whole cluster (docs/internals/groups.md, rule G29). The hosts are simulated, and the files are real.
 import { readdir } from 'node:fs/promises';
 import { afterEach, expect, test, vi } from 'vitest';
-import { HostRequests } from '../../../src/host/host-requests.js';
+import { HostRequests } from '../../../src/host/links/host-requests.js';
 import { ReplyStream } from '../../../src/transport/control/reply-stream.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { eventually, FAILOVER_MS, holdersOf } from '../operations/scenarios.js';

@@ -1,10 +1,10 @@
 // A recovery from a host whose replica was still catching up (docs/internals/groups.md, rule G19).
 import { afterEach, expect, test, vi } from 'vitest';
 import { SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
-import { checkGaps } from '../../../src/host/force-new-cluster.js';
-import { recoverHost } from '../../../src/host/host-recovery.js';
-import { RecoveringLog } from '../../../src/replica/recovering-log.js';
-import { ReplicaChannel } from '../../../src/replica/replica-channel.js';
+import { checkGaps } from '../../../src/host/backup/force-new-cluster.js';
+import { recoverHost } from '../../../src/host/backup/host-recovery.js';
+import { RecoveringLog } from '../../../src/replica/backup/recovering-log.js';
+import { ReplicaChannel } from '../../../src/replica/peers/replica-channel.js';
 import { backUp, errorWith, restoreAll } from './backups.js';
 import { ZonedHosts } from './clusters.js';
 

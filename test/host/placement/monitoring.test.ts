@@ -1,10 +1,10 @@
 // Watching the hosts' condition must not add to an overload (docs/internals/groups.md, rule G33, condition).
 import { afterEach, expect, test, vi } from 'vitest';
 import { HOST_FAULT } from '../../../src/base/host-vitals.js';
-import { GroupCopy } from '../../../src/host/group-copy.js';
-import { HostMonitor } from '../../../src/host/host-monitor.js';
+import { Reconciler } from '../../../src/host/catalogue/reconciler.js';
 import { ReplicatedMap } from '../../../src/host/index.js';
-import { Reconciler } from '../../../src/host/reconciler.js';
+import { GroupCopy } from '../../../src/host/local/group-copy.js';
+import { HostMonitor } from '../../../src/host/operations/host-monitor.js';
 import { ReplicaControl } from '../../../src/replica/replica-control.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { Hosts } from '../hosts.js';

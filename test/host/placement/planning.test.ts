@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { PlacementPlan } from '../../../src/core/host/placement-plan.js';
 import { PlacementRules } from '../../../src/core/host/placement-rules.js';
-import { CatalogueMachine } from '../../../src/host/catalogue-machine.js';
+import { CatalogueMachine } from '../../../src/host/catalogue/catalogue-machine.js';
 import { Planner, REPAIR_AFTER_MS } from './planner.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,8 +1,8 @@
 // Backups and restores that meet a second fault, databases or calls (docs/internals/groups.md, rules G27, G29 and G30).
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { BackupDirectory } from '../../../src/host/backup-directory.js';
-import { Catalogue } from '../../../src/host/catalogue.js';
-import { recoverHost } from '../../../src/host/host-recovery.js';
+import { BackupDirectory } from '../../../src/host/backup/backup-directory.js';
+import { recoverHost } from '../../../src/host/backup/host-recovery.js';
+import { Catalogue } from '../../../src/host/catalogue/catalogue.js';
 import { Replica } from '../../../src/host/index.js';
 import { fileIn, Ledger } from '../../replica/persistent/ledger.js';
 import { backupOf, eventually } from '../operations/scenarios.js';

@@ -1,6 +1,6 @@
 // docs/internals/groups.md, rule G22, choosing.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { CatalogueMachine } from '../../../src/host/catalogue-machine.js';
+import { CatalogueMachine } from '../../../src/host/catalogue/catalogue-machine.js';
 import { ReplicatedMap } from '../../../src/host/index.js';
 import { FAILOVER_MS, problemsOf } from '../operations/scenarios.js';
 import { ZonedHosts, zonesOf } from './clusters.js';

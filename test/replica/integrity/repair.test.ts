@@ -1,7 +1,7 @@
 // Rule 30, damage: a running replica replaces what it cannot read by a snapshot from memory.
 import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { LogRepair } from '../../../src/replica/log-repair.js';
+import { LogRepair } from '../../../src/replica/snapshots/log-repair.js';
 import { openSimulatedLog } from '../../../src/testing/disk/simulated-log-storage.js';
 import { entry, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
 import { flip, killedLog, owner } from '../../storage/segments/killed-log.js';

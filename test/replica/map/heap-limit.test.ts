@@ -12,7 +12,7 @@ async function sizesWith(flags: string, resourceLimits?: object) {
   const folder = pathToFileURL(await compiledSourceDir());
   const report = `(async () => {
     const young = require('node:v8').getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
-    const { HeapGauge } = await import('${folder}/host/heap-gauge.js');
+    const { HeapGauge } = await import('${folder}/host/capacity/heap-gauge.js');
     const { defaultMaxBytes } = await import('${folder}/replica/map/map-size.js');
     const gauge = new HeapGauge({});
     gauge.close();

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import { MemberChanges } from '../../../src/core/raft/member-changes.js';
 import { WriteProbe } from '../../../src/core/raft/write-probe.js';
 import { EntrySender } from '../../../src/core/replication/entry-sender.js';
-import { ReplicatedState } from '../../../src/replica/replicated-state.js';
+import { ReplicatedState } from '../../../src/replica/machine/replicated-state.js';
 import { Cluster, isLog, type Member } from './cluster.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -2,9 +2,9 @@
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { forceNewCluster, restoreSnapshot } from '../../../src/host/index.js';
-import { Database } from '../../../src/replica/persistent/database.js';
-import { DatabaseView } from '../../../src/replica/persistent/database-view.js';
-import { Persistence } from '../../../src/replica/persistent/persistence.js';
+import { Database } from '../../../src/replica/machine/persistent/database.js';
+import { DatabaseView } from '../../../src/replica/machine/persistent/database-view.js';
+import { Persistence } from '../../../src/replica/machine/persistent/persistence.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { seededRng } from '../../../src/testing/index.js';

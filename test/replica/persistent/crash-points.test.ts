@@ -1,12 +1,12 @@
 // The replica's own state after a crash at every commit, inside entries too (rule 52, persistent machines).
 import { expect, test } from 'vitest';
 import { listOf } from '../../../src/core/membership/roster.js';
-import { ApplyQueue } from '../../../src/replica/apply-queue.js';
-import { jsonCodec } from '../../../src/replica/json-codec.js';
-import { Persistence } from '../../../src/replica/persistent/persistence.js';
-import { PersistentState } from '../../../src/replica/persistent/persistent-state.js';
-import { ReplicatedState } from '../../../src/replica/replicated-state.js';
-import { encodeState } from '../../../src/replica/state-stream.js';
+import { ApplyQueue } from '../../../src/replica/machine/apply-queue.js';
+import { jsonCodec } from '../../../src/replica/machine/json-codec.js';
+import { Persistence } from '../../../src/replica/machine/persistent/persistence.js';
+import { PersistentState } from '../../../src/replica/machine/persistent/persistent-state.js';
+import { ReplicatedState } from '../../../src/replica/machine/replicated-state.js';
+import { encodeState } from '../../../src/replica/machine/state-stream.js';
 import { decodeStateHeader, encodeCommandBatches, encodeMachineVersion } from '../../../src/wire/replica/codec.js';
 import { DatabaseFile, diskFull, inMemory, Ledger, mutate } from './ledger.js';
 

@@ -1,9 +1,9 @@
 // The databases of a host's groups (rule 52, persistent machines).
 
 import { expect, test } from 'vitest';
-import { GroupDatabases } from '../../../src/host/group-databases.js';
-import { recoverHost } from '../../../src/host/host-recovery.js';
+import { recoverHost } from '../../../src/host/backup/host-recovery.js';
 import { Replica } from '../../../src/host/index.js';
+import { GroupDatabases } from '../../../src/host/local/group-databases.js';
 import { Hosts } from '../../host/hosts.js';
 import { backupOf } from '../../host/operations/scenarios.js';
 import { diskFull, fileIn, Ledger, mutate } from './ledger.js';

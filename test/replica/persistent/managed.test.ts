@@ -2,14 +2,14 @@
 import { expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import { Replica } from '../../../src/host/index.js';
-import { DatabaseSpace } from '../../../src/replica/persistent/database-space.js';
+import { DatabaseSpace } from '../../../src/replica/limits/database-space.js';
 import {
   encodeMigration,
   isMigration,
   manageDatabase,
   withMigrations,
-} from '../../../src/replica/persistent/managed-database.js';
-import { MigrationGate } from '../../../src/replica/persistent/migration-gate.js';
+} from '../../../src/replica/machine/persistent/managed-database.js';
+import { MigrationGate } from '../../../src/replica/machine/persistent/migration-gate.js';
 import { SimulatedHostStorage, seededRng } from '../../../src/testing/index.js';
 import { Hosts } from '../../host/hosts.js';
 import { Cluster, codeOf } from '../members/cluster.js';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener, request } from 'node:http';
 import { describe, expect, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { openPeerChannel } from '../../../src/replica/replica-channel.js';
+import { openPeerChannel } from '../../../src/replica/peers/replica-channel.js';
 import { channelFrame, channelPayloads } from '../../../src/transport/http/protocol.js';
 import { ChannelQueue } from '../../../src/transport/peers/queues.js';
 import { encodeReplicaMessage } from '../../../src/wire/replica/codec.js';

@@ -3,7 +3,7 @@ import { freePort } from '../../../scripts/harness/ports.mjs';
 import type { GraftError } from '../../../src/base/errors.js';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
-import { openPeerChannel } from '../../../src/replica/replica-channel.js';
+import { openPeerChannel } from '../../../src/replica/peers/replica-channel.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { channelFrame, channelPayloads } from '../../../src/transport/http/protocol.js';
 import { decodeReplicaMessage, encodeReplicaMessage } from '../../../src/wire/replica/codec.js';

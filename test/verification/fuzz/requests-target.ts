@@ -1,9 +1,9 @@
 import { deepStrictEqual, ok } from 'node:assert';
 import { buffer } from 'node:stream/consumers';
 import { GraftError } from '../../../src/base/errors.js';
-import { BackupTransfers } from '../../../src/host/backup-transfers.js';
-import { CallCodec } from '../../../src/host/call-codec.js';
-import { CallServer } from '../../../src/host/call-server.js';
+import { BackupTransfers } from '../../../src/host/backup/backup-transfers.js';
+import { CallCodec } from '../../../src/host/calls/call-codec.js';
+import { CallServer } from '../../../src/host/calls/call-server.js';
 import { decodeAdminResponse } from '../../../src/transport/control/admin.js';
 import { decodeSessionMessage, encodeSessionMessage } from '../../../src/wire/host/codec.js';
 import { mutateBytes } from './mutate-bytes.js';

@@ -1,8 +1,8 @@
 // Rule 32, batches: commands that come together share an entry, and nothing else.
 import { afterEach, expect, test, vi } from 'vitest';
-import { ApplyQueue } from '../../../src/replica/apply-queue.js';
-import { ReplicaLog } from '../../../src/replica/replica-log.js';
-import { ReplicatedState } from '../../../src/replica/replicated-state.js';
+import { ReplicaLog } from '../../../src/replica/log/replica-log.js';
+import { ApplyQueue } from '../../../src/replica/machine/apply-queue.js';
+import { ReplicatedState } from '../../../src/replica/machine/replicated-state.js';
 import { decodeStateHeader, encodeStateHeader } from '../../../src/wire/replica/codec.js';
 import { type SimulatedReplica, SimulatedReplicas } from './simulated-replicas.js';
 

@@ -1,6 +1,6 @@
 // The messages that proposals and reads cost. `npm run bench -- replicas` measures the time.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { CommitNotices } from '../../../src/replica/commit-notices.js';
+import { CommitNotices } from '../../../src/replica/peers/commit-notices.js';
 import { publishedIn } from '../../../src/testing/network/memory-channel.js';
 import { decodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { SimulatedReplicas } from './simulated-replicas.js';

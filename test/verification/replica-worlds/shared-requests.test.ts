@@ -4,10 +4,10 @@ import { getEventListeners } from 'node:events';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
 import type { ReplicationOptions } from '../../../src/host/index.js';
-import { Callers } from '../../../src/replica/callers.js';
-import { MAX_LINGER_MS } from '../../../src/replica/proposal-pacer.js';
-import { Reads } from '../../../src/replica/reads.js';
-import { ReplicaChannel } from '../../../src/replica/replica-channel.js';
+import { ReplicaChannel } from '../../../src/replica/peers/replica-channel.js';
+import { Callers } from '../../../src/replica/requests/callers.js';
+import { MAX_LINGER_MS } from '../../../src/replica/requests/proposal-pacer.js';
+import { Reads } from '../../../src/replica/requests/reads.js';
 import { NodeClock } from '../../../src/testing/index.js';
 import { type SimulatedReplica, SimulatedReplicas } from './simulated-replicas.js';
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isNodeId, type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import type { CommandBatch, ReplicaMessage } from '../../../src/core/replication/messages.js';
-import { openPeerChannel } from '../../../src/replica/replica-channel.js';
+import { openPeerChannel } from '../../../src/replica/peers/replica-channel.js';
 import { decodeWrite } from '../../../src/storage/segments/records.js';
 import { WireWriter } from '../../../src/wire/protobuf.js';
 import {

@@ -25,7 +25,7 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'a new replica skips the wait',
     rule: 'G3',
-    replaces: { module: 'src/host/group-run', className: 'GroupRun' },
+    replaces: { module: 'src/host/local/group-run', className: 'GroupRun' },
     by: { module: `${HERE}/group-runs`, className: 'ForgetsEarlierGrants' },
     breaks: ['leases never overlap'],
     isSoughtIn: has('recreate'),
@@ -34,7 +34,7 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'every group begins in term 1',
     rule: 'G3',
-    replaces: { module: 'src/host/catalogue-machine', className: 'CatalogueMachine' },
+    replaces: { module: 'src/host/catalogue/catalogue-machine', className: 'CatalogueMachine' },
     by: { module: `${HERE}/catalogue-machines`, className: 'BeginsInTermOne' },
     breaks: ['tokens rise'],
     isSoughtIn: has('recreate'),

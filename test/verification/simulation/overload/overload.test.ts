@@ -1,9 +1,9 @@
 // Rule 29, bounds: an overloaded cluster slows down, refuses the excess, says so, and recovers.
 import { afterEach, expect, test, vi } from 'vitest';
-import { ApplyLoad } from '../../../../src/replica/apply-load.js';
-import { Backpressure } from '../../../../src/replica/backpressure.js';
-import { LinkWindow } from '../../../../src/replica/link-window.js';
-import { ProposalWindow } from '../../../../src/replica/proposal-window.js';
+import { Backpressure } from '../../../../src/replica/capacity/backpressure.js';
+import { ProposalWindow } from '../../../../src/replica/capacity/proposal-window.js';
+import { ApplyLoad } from '../../../../src/replica/limits/apply-load.js';
+import { LinkWindow } from '../../../../src/replica/limits/link-window.js';
 import { runsAll } from '../../../support/rounds.js';
 import { CHEAP, finiteHosts, finiteReplicas, TIMEOUT_MS } from './clusters.js';
 import { violationsUnder } from './load.js';

@@ -16,7 +16,11 @@ const STORE = { module: 'src/replica/map/map-store', className: 'MapStore', muta
 const TIMER = { module: 'src/replica/map/expiry', className: 'ExpiryTimer', mutants: 'expiries' };
 const CLOCK = { ...TIMER, className: 'ExpiryClock' };
 const HISTORY = { module: 'src/replica/map/change-history', className: 'ChangeHistory', mutants: 'change-histories' };
-const VERSIONS = { module: 'src/replica/machine-versions', className: 'MachineVersions', mutants: 'machine-versions' };
+const VERSIONS = {
+  module: 'src/replica/peers/machine-versions',
+  className: 'MachineVersions',
+  mutants: 'machine-versions',
+};
 
 const hasClockAhead = ({ schedule }: MemberPlan): boolean =>
   schedule.some((fault) => fault.kind === 'wallJump' && fault.byMs > 30_000);

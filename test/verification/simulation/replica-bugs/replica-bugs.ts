@@ -12,14 +12,14 @@ const RECEIVER: ClassAt = { module: 'src/core/replication/entry-receiver', class
 const FLUSHED: ClassAt = { module: 'src/core/replication/replication-state', className: 'FlushedEntries' };
 const CONFIGURATION: ClassAt = { module: 'src/core/membership/configuration', className: 'Configuration' };
 const COMMANDS: ClassAt = { module: 'src/core/replication/recent-proposals', className: 'RecentProposals' };
-const LOG: ClassAt = { module: 'src/replica/replica-log', className: 'ReplicaLog' };
+const LOG: ClassAt = { module: 'src/replica/log/replica-log', className: 'ReplicaLog' };
 const GROUP: ClassAt = { module: 'src/core/raft/raft-group', className: 'RaftGroup' };
 const ELIGIBILITY: ClassAt = { module: 'src/node/eligibility', className: 'Eligibility' };
 const CHANGES: ClassAt = { module: 'src/core/raft/member-changes', className: 'MemberChanges' };
 const EXCHANGE: ClassAt = { module: 'src/core/replication/configuration-exchange', className: 'ConfigurationExchange' };
 const SENDER_CHECK: ClassAt = { module: 'src/core/election/sender-check', className: 'SenderCheck' };
 const FOLLOWER: ClassAt = { module: 'src/core/election/follower-role', className: 'FollowerRole' };
-const STATE: ClassAt = { module: 'src/replica/replicated-state', className: 'ReplicatedState' };
+const STATE: ClassAt = { module: 'src/replica/machine/replicated-state', className: 'ReplicatedState' };
 const RECOVERY: ClassAt = { module: 'src/core/raft/recovery', className: 'recoveryRecords' };
 
 const HERE = 'test/verification/simulation/replica-bugs';

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { Catalogue } from '../../../../../src/host/catalogue.js';
+import { Catalogue } from '../../../../../src/host/catalogue/catalogue.js';
 import { action, storyPlan } from './stories.js';
 import { OperatorWorld } from './world.js';
 

@@ -4,7 +4,7 @@ import { GraftError } from '../../../../../src/base/errors.js';
 import { Succession } from '../../../../../src/core/raft/succession.js';
 import { ConfigurationExchange } from '../../../../../src/core/replication/configuration-exchange.js';
 import { ReplicatedMap } from '../../../../../src/host/index.js';
-import { SnapshotSender } from '../../../../../src/replica/snapshot-sender.js';
+import { SnapshotSender } from '../../../../../src/replica/snapshots/snapshot-sender.js';
 import { CALM_NETWORK } from '../../../../../src/testing/engine/plan.js';
 import { runScenario } from '../../../../../src/testing/engine/runner.js';
 import { EXCUSES } from './invariants.js';

@@ -1,0 +1,40 @@
+import { APPLY_TURN_MS } from '../../replica/limits/limits.js';
+import type { Clock } from '../../runtime/clock.js';
+
+/** One time slice for applying entries in each turn of the event loop, which the groups use in rotation. */
+export class ApplyTurns {
+  readonly #clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>;
+  #spentMs = 0;
+  #isTurnRequested = false;
+  /** The groups that have found the slice used up. They go before those that have used it. */
+  #passedOver: (() => void)[] = [];
+  #interrupted: (() => void)[] = [];
+
+  constructor(clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Calls `apply` with the end of the slice, if some of it is left. `apply` returns whether it is done.
+   * @returns undefined if it is done. Otherwise a promise that resolves when it is time to call again.
+   */
+  use(apply: (endsAtMs: number) => boolean): Promise<void> | undefined {
+    this.#requestTurn();
+    if (this.#spentMs >= APPLY_TURN_MS) return new Promise((resolve) => this.#passedOver.push(resolve));
+    const startMs = this.#clock.nowMs();
+    const isDone = apply(startMs + APPLY_TURN_MS - this.#spentMs);
+    this.#spentMs += this.#clock.nowMs() - startMs;
+    return isDone ? undefined : new Promise((resolve) => this.#interrupted.push(resolve));
+  }
+
+  #requestTurn(): void {
+    if (this.#isTurnRequested) return;
+    this.#isTurnRequested = true;
+    this.#clock.afterPendingInput(() => {
+      const waiting = [...this.#passedOver.splice(0), ...this.#interrupted.splice(0)];
+      this.#isTurnRequested = false;
+      this.#spentMs = 0;
+      for (const resume of waiting) resume();
+    });
+  }
+}

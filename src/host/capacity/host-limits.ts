@@ -1,0 +1,39 @@
+import { ApplyLoad } from '../../replica/limits/apply-load.js';
+import { DatabaseSpace } from '../../replica/limits/database-space.js';
+import type { ReplicaLimits } from '../../replica/limits/limits.js';
+import { TransferPermits } from '../../replica/limits/transfer-permits.js';
+import type { Clock } from '../../runtime/clock.js';
+import { Permits } from '../../runtime/concurrency.js';
+import { ApplyTurns } from './apply-turns.js';
+import { CacheSweeper } from './cache-sweeper.js';
+import { HostHeaps } from './host-heaps.js';
+
+/** How many snapshots a host writes at once, and how many it sends. */
+const MAX_SNAPSHOTS = 2;
+
+/**
+ * The bounds of rule 29, shared by all groups of a host (docs/internals/groups.md, rule G12, bounds). With bounds of their
+ * own, 300 groups could hold 300 times the memory, and delay the beats by 300 time slices.
+ */
+export class HostLimits implements ReplicaLimits {
+  /** The bytes of this host's commands that wait for their outcome. */
+  readonly pending = { bytes: 0 };
+  /** The bytes that its leaders have appended and not yet applied. */
+  readonly unapplied = { bytes: 0 };
+  /** Rises with the calls, proposals and waiting reads of its groups. Balancing slows down while it does (rule G23). */
+  clientRequests = 0;
+  readonly load: ApplyLoad;
+  readonly turns: ApplyTurns;
+  readonly taking = new Permits(MAX_SNAPSHOTS);
+  readonly sending = new TransferPermits(MAX_SNAPSHOTS);
+  readonly caches: CacheSweeper;
+  readonly heaps: HostHeaps;
+  readonly databases = new DatabaseSpace();
+
+  constructor(clock: Clock) {
+    this.caches = new CacheSweeper(clock);
+    this.heaps = new HostHeaps(clock, this.caches);
+    this.load = new ApplyLoad(clock);
+    this.turns = new ApplyTurns(clock);
+  }
+}

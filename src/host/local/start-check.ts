@@ -1,0 +1,48 @@
+import { GraftError, type GraftErrorCode } from '../../base/errors.js';
+import type { StartedOptions } from '../../replica/environment.js';
+import type { GroupOptions } from '../options.js';
+
+/**
+ * The options on which the host's rules rely. With longer timings than the host's, for example, a group's lease would
+ * outlast the promise of a beat, and two replicas could lead.
+ */
+const FIXED = ['id', 'cluster', 'storage', 'timings', 'clock', 'join', 'role', 'rejoin'] as const;
+/** How a replica rejects options that did not come from a host. Their usual advice would mislead here. */
+const WITHOUT_OPTIONS: ReadonlySet<GraftErrorCode> = new Set(['INVALID_CLUSTER', 'INVALID_ID', 'MISSING_DRIVER']);
+const ADVICE = 'write (options) => Replica.start({ ...options, machine: new Machine() })';
+
+/** Checks one call of the user's `start` function (docs/internals/groups.md, rule G1, ordinary replicas). */
+export class StartCheck {
+  readonly #given: GroupOptions;
+  readonly #usedMachines: WeakSet<object>;
+
+  /** @param usedMachines the state machines that this host's replicas have had. */
+  constructor(given: GroupOptions, usedMachines: WeakSet<object>) {
+    this.#given = given;
+    this.#usedMachines = usedMachines;
+  }
+
+  /** @throws GraftError `INVALID_OPTION`. */
+  checkOptions(options: StartedOptions): void {
+    const changed = FIXED.find((name) => options[name] !== this.#given[name]);
+    if (changed !== undefined) throw wrongStart(`has changed or left out ${changed}, which the host sets`);
+    const { machine } = options;
+    // The replica rejects anything else.
+    if (typeof machine !== 'object' || machine === null) return;
+    if (this.#usedMachines.has(machine)) {
+      const text = 'start() has used one machine twice, which would mix the states of two replicas';
+      throw new GraftError('INVALID_OPTION', `${text}: create a new one in each call`);
+    }
+    this.#usedMachines.add(machine);
+  }
+}
+
+/** Returns the error to show for one that `start` has thrown. */
+export function explainStartFailure(cause: unknown): unknown {
+  if (!(cause instanceof GraftError && WITHOUT_OPTIONS.has(cause.code))) return cause;
+  return wrongStart('has not passed on its options', cause);
+}
+
+export function wrongStart(what: string, cause?: GraftError): GraftError {
+  return new GraftError('INVALID_OPTION', `start() ${what}: ${ADVICE}`, cause && { cause });
+}

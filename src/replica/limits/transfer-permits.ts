@@ -1,0 +1,95 @@
+import type { NodeId } from '../../base/names.js';
+import type { Timings } from '../../base/timings.js';
+import { deferred } from '../../runtime/deferred.js';
+
+const SMALL_GROUP = { maxBytes: 128 * 1_024, weight: 1 / 4, minElectionTimeoutMs: 2_000 } as const;
+
+/**
+ * How much a group counts toward the limits on concurrent restores and their transfers. A small one spends its time waiting for
+ * round trips and syncs, which concurrent groups share. But on a slow link each transfer delays the beats by up to 250 ms, so
+ * four of them would cost the leases unless the election timeout is long.
+ */
+export function restoreWeight(bytes: number | undefined, { electionTimeoutMinMs }: Timings): number {
+  const isSmall = bytes !== undefined && bytes <= SMALL_GROUP.maxBytes;
+  return isSmall && electionTimeoutMinMs >= SMALL_GROUP.minElectionTimeoutMs ? SMALL_GROUP.weight : 1;
+}
+
+/** The right to send a snapshot, or a place in the queue for it. */
+export interface TransferPermit {
+  readonly isHeld: boolean;
+  /** Resolves when the wait has ended, by a grant or by {@link release}. */
+  readonly settled: Promise<void>;
+  /** Returns the permit, or leaves the queue. Calling it twice is harmless. */
+  release(): void;
+}
+
+interface Receiver {
+  held: number;
+  /** Each function grants one request. A group has at most one request for each receiver. */
+  readonly resuming: Set<() => void>;
+  readonly beginning: Set<() => void>;
+}
+
+/**
+ * Limits the snapshots that are sent at once (docs/internals/groups.md, rule G12, bounds). A receiver that has no transfer
+ * may always have one, so it never waits for another receiver. Further transfers need the total to be below the limit.
+ */
+export class TransferPermits {
+  readonly #limit: number;
+  readonly #receivers = new Map<NodeId, Receiver>();
+  #held = 0;
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  /** Each transfer's fraction of the limit on unacknowledged bytes. */
+  get share(): number {
+    return 1 / Math.max(1, this.#held);
+  }
+
+  /** Whether these are the permits of a host. A stand-alone replica has no limit. */
+  get isShared(): boolean {
+    return Number.isFinite(this.#limit);
+  }
+
+  /**
+   * Transfers that are `resuming` go first, since they hold files open on both sides.
+   * @param weight the fraction of a transfer that this one counts as.
+   */
+  request(to: NodeId, queue: 'beginning' | 'resuming', weight = 1): TransferPermit {
+    const receiver: Receiver = this.#receivers.get(to) ?? { held: 0, resuming: new Set(), beginning: new Set() };
+    const { promise: settled, resolve: settle } = deferred();
+    const setHeld = (isHeld: boolean): void => {
+      const change = weight * (Number(isHeld) - Number(permit.isHeld));
+      receiver.held += change;
+      this.#held += change;
+      permit.isHeld = isHeld;
+      receiver[queue].delete(grant);
+      settle();
+    };
+    const grant = (): void => setHeld(true);
+    const release = (): void => {
+      setHeld(false);
+      this.#grantFree();
+    };
+    const permit = { isHeld: false, settled, release };
+    this.#receivers.set(to, receiver);
+    receiver[queue].add(grant);
+    this.#grantFree();
+    return permit;
+  }
+
+  #grantFree(): void {
+    for (const [id, receiver] of this.#receivers) {
+      while (receiver.held < 1 && receiver.resuming.size + receiver.beginning.size > 0) grantNext(receiver);
+      if (receiver.held === 0) this.#receivers.delete(id);
+    }
+    for (const receiver of this.#receivers.values()) if (this.#held < this.#limit) grantNext(receiver);
+  }
+}
+
+function grantNext({ resuming, beginning }: Receiver): void {
+  const [grant] = resuming.size > 0 ? resuming : beginning;
+  grant?.();
+}

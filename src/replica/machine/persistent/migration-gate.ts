@@ -1,0 +1,57 @@
+import { GraftError } from '../../../base/errors.js';
+import { untilAborted } from '../../../runtime/timeouts.js';
+import { encodeMigration, type Migration } from './managed-database.js';
+
+interface MigrationGateDeps {
+  /** A linearizable read. */
+  readMissing(): Promise<readonly Migration[]>;
+  propose(command: Uint8Array): Promise<unknown>;
+}
+
+/** The limit for the calls that wait, and what each counts besides its command. */
+const WAITING = { maxBytes: 32 * 1_048_576, callBytes: 256 } as const;
+
+/**
+ * Holds back a replica's first calls until the cluster has applied this instance's migrations. Doing that in `start()` would
+ * need a quorum there, and would make a host migrate all its groups at once.
+ */
+export class MigrationGate {
+  isOpen = false;
+  readonly #deps: MigrationGateDeps;
+  readonly #waiting: { run(): void; reject(error: unknown): void }[] = [];
+  #waitingBytes = 0;
+
+  constructor(deps: MigrationGateDeps) {
+    this.#deps = deps;
+  }
+
+  /** Makes the calls in their order once the gate opens. `call` must not throw, and must check `signal` itself. */
+  async pass<Result>(call: () => Promise<Result>, bytes: number, signal: AbortSignal | undefined): Promise<Result> {
+    signal?.throwIfAborted();
+    if (this.#waitingBytes >= WAITING.maxBytes) throw stillMigrating();
+    this.#waitingBytes += bytes + WAITING.callBytes;
+    const result = new Promise<Result>((resolve, reject) => this.#waiting.push({ run: () => resolve(call()), reject }));
+    if (this.#waiting.length === 1) void this.#migrate();
+    return await untilAborted(result, signal);
+  }
+
+  async #migrate(): Promise<void> {
+    const { propose, readMissing } = this.#deps;
+    try {
+      for (const migration of await readMissing()) await propose(encodeMigration(migration));
+      this.isOpen = true;
+      for (const { run } of this.#waiting.splice(0)) run();
+    } catch (cause) {
+      const code = cause instanceof GraftError ? cause.code : undefined;
+      // Whatever has become of the migration, the commands that wait for it were not sent.
+      const error = code === 'OUTCOME_UNKNOWN' || code === 'NO_ANSWER' ? stillMigrating(cause) : cause;
+      for (const { reject } of this.#waiting.splice(0)) reject(error);
+    }
+    this.#waitingBytes = 0;
+  }
+}
+
+function stillMigrating(cause?: unknown): GraftError {
+  const text = 'the call was not made, because this replica has not seen its migrations applied yet: try again';
+  return new GraftError('BUSY', text, { cause });
+}

@@ -1,0 +1,219 @@
+import { GraftError } from '../../base/errors.js';
+import type { NodeId } from '../../base/names.js';
+import type { RaftGroup } from '../../core/raft/raft-group.js';
+import type { PostedRaftInput } from '../../core/raft/raft-io.js';
+import { removableUpTo } from '../../core/replication/compaction.js';
+import {
+  type FollowerPosition,
+  lastUnwanted,
+  type Retention,
+  retainedAfter,
+} from '../../core/replication/compaction-plan.js';
+import type { LogIndex, LogPosition } from '../../core/replication/log.js';
+import type { Clock } from '../../runtime/clock.js';
+import type { StepLoop } from '../../runtime/step-loop.js';
+import type { SnapshotReader } from '../../storage/segments/log-storage.js';
+import { writeSnapshot } from '../../storage/segments/snapshot-streams.js';
+import type { ReplicaLimits } from '../limits/limits.js';
+import type { ReplicaLog } from '../log/replica-log.js';
+import type { ApplyQueue } from '../machine/apply-queue.js';
+import type { Capture } from '../machine/machine-snapshots.js';
+import type { Persistence } from '../machine/persistent/persistence.js';
+import type { ReplicatedState } from '../machine/replicated-state.js';
+import { decodeState, encodeState } from '../machine/state-stream.js';
+import type { ReplicaChannel } from '../peers/replica-channel.js';
+
+// Log compaction (docs/internals/replication.md, rule 28, snapshots): a replica takes its own snapshots. A leader sends its
+// newest one to followers that are far behind (snapshot-sender.ts), and those install it (snapshot-receiver.ts).
+
+export interface SnapshotDeps {
+  readonly clock: Clock;
+  readonly group: RaftGroup;
+  readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
+  readonly log: ReplicaLog;
+  readonly channel: ReplicaChannel;
+  readonly queue: ApplyQueue;
+  readonly state: Pick<
+    ReplicatedState<unknown, unknown>,
+    'capture' | 'commandIndex' | 'isCaptureRepeatable' | 'restore'
+  >;
+  readonly reporter: { report(error: GraftError): void };
+  readonly limits: Pick<ReplicaLimits, 'taking' | 'sending'>;
+  /** Set for a persistent state machine, whose own snapshots are only checkpoints (rule 52). */
+  readonly persistence?: Persistence | undefined;
+}
+
+/** The followers that are catching up from a snapshot. */
+export interface CatchingUp {
+  /** Returns the entry after which they need the log; `Infinity` if there are none. Called once for each snapshot. */
+  neededAfter(newest: LogIndex): LogIndex;
+  /** Closes all but one of the snapshots before `newest`, whose removed files take space while they are being sent. */
+  releaseReplaced(newest: LogIndex): void;
+}
+
+/** The backoff after a snapshot could not be written or installed. */
+export const BACKOFF_MS = 10_000;
+const PIECE_BYTES = 1_048_576;
+
+/** Writes snapshots and removes entries for the `Compactor`, which decides when, and what to keep. */
+export class SnapshotTaker {
+  /** A command index that the snapshot on disk is known to include. 0 until this process has taken one. */
+  savedCommandIndex = 0;
+  /** The size of the last snapshot that this process took, divided by that of the one before. */
+  growthRatio = 1;
+  readonly #deps: SnapshotDeps;
+  readonly #afterBytes: number;
+  readonly #catchingUp: CatchingUp;
+  #taking: Promise<void> | undefined;
+  /** The size of the log after the last snapshot. */
+  #bytesBefore = 0;
+  /** The last snapshot that was read back for a trimming. A tight disk is trimmed every second. */
+  #verified: LogIndex = 0;
+  /** The entry after which the last snapshot has kept the log for followers that are catching up. */
+  #retained: LogIndex = Number.POSITIVE_INFINITY;
+
+  constructor(deps: SnapshotDeps, afterBytes: number, catchingUp: CatchingUp) {
+    this.#deps = deps;
+    this.#afterBytes = afterBytes;
+    this.#catchingUp = catchingUp;
+  }
+
+  get isTaking(): boolean {
+    return this.#taking !== undefined;
+  }
+
+  /** How much the log has grown since the last snapshot. */
+  get grownBytes(): number {
+    return this.#deps.log.diskBytes - this.#bytesBefore;
+  }
+
+  /** Resolves when the snapshot in progress has been written, or has failed. */
+  async settled(): Promise<void> {
+    await this.#taking?.catch(() => undefined);
+  }
+
+  /** Removes the entries that the newest snapshot covers, except those of `keeps` (rule 51, disk space). */
+  async trim(keeps: Retention): Promise<void> {
+    const { log } = this.#deps;
+    const index = log.snapshot?.index ?? 0;
+    if (index !== this.#verified && index > 0 && !(await log.isSnapshotIntact()))
+      return await this.#replaceCorrupt(index);
+    this.#verified = index;
+    const before = log.diskBytes;
+    const wanted = lastUnwanted(keeps, { snapshot: index, previous: index, retained: this.#retained });
+    await this.#drop(wanted, index);
+    const freed = Math.max(0, before - log.diskBytes);
+    this.#bytesBefore = wanted === index ? 0 : Math.max(0, this.#bytesBefore - freed);
+  }
+
+  /** The entries may be the only intact copy on this disk, so they stay until the next trimming. */
+  async #replaceCorrupt(index: LogIndex): Promise<void> {
+    const { log, reporter } = this.#deps;
+    // This removes only the spares, whose space the snapshot may need.
+    await log.dropPrefix(0);
+    await this.take();
+    const text = `the snapshot of entry ${index} could not be read back, so this replica replaces it from memory`;
+    reporter.report(new GraftError('LOG_CORRUPT', `${text}: keep it running, and check its disk`));
+  }
+
+  async #drop(wanted: LogIndex, snapshot: LogIndex): Promise<void> {
+    const { group, log, loop, persistence, queue } = this.#deps;
+    const commitIndex = group.replicator?.commitIndex ?? 0;
+    // After a restart, a database is ahead of what the core knows to be committed.
+    const upTo = removableUpTo(persistence === undefined ? wanted : Math.min(wanted, commitIndex), {
+      snapshot,
+      applied: queue.applied,
+      commitIndex,
+      isTruncating: log.isTruncating,
+    });
+    if (upTo > 0) await log.dropPrefix(upTo, () => loop.post({ kind: 'compact', upTo }));
+  }
+
+  /** Takes a snapshot, after the one in progress. Rejects when it could not be written. */
+  async take(keeps: Retention = 'sincePrevious'): Promise<void> {
+    while (this.#taking !== undefined) await this.#taking.catch(() => undefined);
+    const { taking } = this.#deps.limits;
+    const take = (release: () => void): Promise<void> => this.#take(keeps).finally(release);
+    const permit = taking.tryAcquire();
+    this.#taking = (permit === undefined ? taking.acquire().then(take) : take(permit)).finally(() => {
+      this.#taking = undefined;
+    });
+    await this.#taking;
+  }
+
+  async #take(keeps: Retention): Promise<void> {
+    const { clock, log, persistence, queue } = this.#deps;
+    // With nothing applied since, a snapshot is written only to replace a corrupt one (rule 30, damage) or a redundant one.
+    const mustReplace =
+      queue.applied === log.snapshot?.index && (persistence?.hasRedundantSnapshot || !(await log.isSnapshotIntact()));
+    const { commandIndex } = this.#deps.state;
+    const captured = await (persistence?.checkpoint() ?? queue.betweenEntries(() => captureSnapshot(this.#deps)));
+    const previous = log.snapshot?.index ?? 0;
+    if (captured === undefined) return;
+    try {
+      const mustWrite = captured.index > previous || mustReplace;
+      if (mustWrite) {
+        if (log.volume !== undefined && persistence === undefined) this.#catchingUp.releaseReplaced(previous);
+        const previousBytes = log.snapshot?.bytes;
+        await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
+        this.growthRatio = (log.snapshot?.bytes ?? 0) / (previousBytes || 1);
+        if (persistence !== undefined) persistence.checkpointIndex = captured.index;
+      }
+      this.savedCommandIndex = commandIndex;
+      if (!mustWrite && keeps === 'sincePrevious') return;
+    } finally {
+      captured.chunks.close();
+    }
+    this.#retained = this.#retainedAfter(captured.index);
+    const wanted = lastUnwanted(keeps, { snapshot: captured.index, previous, retained: this.#retained });
+    await this.#drop(wanted, Math.max(previous, captured.index));
+    this.#bytesBefore = log.diskBytes;
+  }
+
+  #retainedAfter(newest: LogIndex): LogIndex {
+    const { group, log, persistence } = this.#deps;
+    return retainedAfter({
+      logBytes: log.diskBytes,
+      snapshotBytes: log.snapshot?.bytes ?? 0,
+      databaseBytes: persistence?.stateBytes ?? 0,
+      afterBytes: this.#afterBytes,
+      catchingUpAfter: this.#catchingUp.neededAfter(newest),
+      followers: persistence === undefined ? [] : followersOf(group),
+    });
+  }
+}
+
+/** Empty unless the replica leads. */
+export function followersOf({ replicator }: RaftGroup): readonly (FollowerPosition & { readonly id: NodeId })[] {
+  if (replicator === undefined) return [];
+  return replicator.configuration.peers.flatMap((id) => {
+    const matchIndex = replicator.progressOf(id)?.matchIndex;
+    return matchIndex === undefined ? [] : { id, matchIndex, isInLog: replicator.termOf(matchIndex) !== undefined };
+  });
+}
+
+/** A state after the entry at this position. Whoever has captured it closes the chunks. */
+export interface CapturedSnapshot extends LogPosition {
+  readonly chunks: Capture;
+}
+
+/** Captures the state, which must be between two entries. Undefined if there is none, or its term is unknown. */
+export function captureSnapshot(
+  { group, queue, state }: Pick<SnapshotDeps, 'group' | 'queue' | 'state'>,
+  replicator: RaftGroup['replicator'] = group.replicator,
+): CapturedSnapshot | undefined {
+  const index = queue.applied;
+  // Right after a snapshot from the leader was installed, the log does not have that entry yet.
+  const term = replicator?.termOf(index);
+  return term === undefined || index === 0 ? undefined : { term, index, chunks: state.capture() };
+}
+
+/** Replaces the state by an open snapshot, unless the state is further already, and then closes the snapshot. */
+export async function restoreFrom(
+  { clock, queue, state }: Pick<SnapshotDeps, 'clock' | 'queue' | 'state'>,
+  snapshot: SnapshotReader,
+): Promise<void> {
+  const { index, term } = snapshot;
+  await queue.replace(index, () => state.restore(decodeState(clock, snapshot.read()), index, term));
+  await snapshot.close();
+}
