@@ -65,6 +65,8 @@ export class Admission {
   #servedAtMs = Number.NEGATIVE_INFINITY;
   #servedInTerm: Term = 0;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
+  /** Whether the next hello would only repeat the last one, and no deadline input has found it due yet. */
+  #awaitsDeadline = false;
   /** Counted only with `backsOff`. */
   #hellos = 0;
   /** When {@link tick} has work, unless something else happens before. */
@@ -91,7 +93,7 @@ export class Admission {
 
   /** Records that the leader of `term` has sent entries or a probe. */
   onServed(term: Term, nowMs: number): void {
-    if (term !== this.#servedInTerm) this.#notBeforeMs = nowMs;
+    if (term !== this.#servedInTerm) this.#endBackoff(nowMs);
     this.#servedInTerm = term;
     this.#servedAtMs = nowMs;
   }
@@ -106,6 +108,19 @@ export class Admission {
     this.#notBeforeMs = nowMs + UNSERVED_MS;
   }
 
+  #endBackoff(nowMs: number): void {
+    this.#notBeforeMs = nowMs;
+    this.#awaitsDeadline = false;
+  }
+
+  /**
+   * A member repeats its hello only on a deadline input, which a host can suspend (rule G11, rationing). If a peer's hello
+   * could trigger it, leaderless groups whose messages are a second late would keep each other retrying for good.
+   */
+  onDeadline(nowMs: number): void {
+    if (nowMs >= this.nextDeadlineMs) this.#awaitsDeadline = false;
+  }
+
   /** Returns a hello if one is due. */
   tick(log: OwnLog, leads: boolean, nowMs: number): AdmissionEffect | undefined {
     const { configuration } = log;
@@ -117,7 +132,8 @@ export class Admission {
     if (leads || this.#isRemoved) return undefined;
     const isSettled = member !== undefined && this.#admittedVersion > 0 && (this.#isAddressListed || !hasRoles);
     this.nextDeadlineMs = isSettled ? Math.max(this.#notBeforeMs, this.#servedAtMs + UNSERVED_MS) : this.#notBeforeMs;
-    if (nowMs < this.nextDeadlineMs) return undefined;
+    if (nowMs < this.nextDeadlineMs || (this.#awaitsDeadline && member !== undefined)) return undefined;
+    this.#awaitsDeadline = true;
     if (this.#options.backsOff) this.#hellos += 1;
     const backoffMs = Math.min(LISTED_HELLO_MS, UNLISTED_HELLO_MS * 2 ** Math.max(0, this.#hellos - PROMPT_HELLOS));
     this.#notBeforeMs = nowMs + (member === undefined ? backoffMs : LISTED_HELLO_MS);
@@ -146,7 +162,7 @@ export class Admission {
     const { verdict } = answer;
     if (voters.version > this.#toldVersion) {
       this.#toldVersion = voters.version;
-      this.#notBeforeMs = nowMs;
+      this.#endBackoff(nowMs);
     }
     if (verdict === 'listed') this.#admittedVersion = Math.max(this.#admittedVersion, voters.version);
     if (verdict === 'removed') {

@@ -173,6 +173,10 @@ export class ClusterMembership {
     this.#state.emit([{ kind: 'sendLog', to: notice.voter, message }]);
   }
 
+  onDeadline({ nowMs }: Instant): void {
+    this.#admission?.onDeadline(nowMs);
+  }
+
   /** Runs after every input. */
   advance(at: Instant): void {
     if (this.#admission !== undefined) this.#advanceMembership(this.#admission, at);

@@ -204,6 +204,7 @@ export class RaftGroup {
         return;
       case 'deadline':
         state.onDeadline(input);
+        this.#membership.onDeadline(at);
         return;
       case 'campaign':
       case 'peerGone':
