@@ -262,7 +262,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     catalogue.replica.election.on('stateChange', ({ to }) => {
       if (to === 'CLOSED') void this.close();
     });
-    this.limits.heaps.start(this.id, catalogue.control);
+    this.limits.heaps.start(this.id, catalogue.control.reporter);
     await this.#links.open(signal);
     this.groups.start();
     this.backups.transfers.start();
@@ -345,7 +345,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     }
     if (request.number !== 0 && request.step.action === 'remove' && this.router.isInUse)
       await this.server.drainMember(request.number, request.step, signal);
-    const change = (replica: ReplicaControl): Promise<void> => replica.changeMember(request.step, signal);
+    const change = (replica: ReplicaControl): Promise<void> => replica.members.applyStep(request.step, signal);
     return await (request.number === 0 ? change(catalogue.control) : slots?.run(RANK.normal, signal, change));
   }
 
@@ -395,13 +395,13 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
 
   #notify(run: GroupRun): void {
     this.#notices.release(run);
-    run.replica?.coversChanged();
+    run.replica?.post('covers');
   }
 
   // ---------------------------------------------------------------- errors and shutdown
 
   report(error: GraftError): void {
-    this.catalogue.control.report(error);
+    this.catalogue.control.reporter.report(error);
   }
 
   /** Reports an error that ends the host. */
@@ -415,7 +415,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     const { code, message } = error;
     if (NOT_PER_GROUP.has(code)) return;
     const named = new GraftError(code, `group ${describe(name)}: ${message}`, { cause: error.cause ?? error });
-    this.catalogue.control.report(named, code);
+    this.catalogue.control.reporter.report(named, code);
   }
 
   close(): Promise<void> {

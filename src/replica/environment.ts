@@ -1,6 +1,7 @@
-import type { GroupNumber, NodeId } from '../base/names.js';
+import type { GroupNumber } from '../base/names.js';
 import type { ReplicaStatus } from '../base/states.js';
 import type { CoverPort } from '../core/election/cover-port.js';
+import type { MembershipOptions } from '../core/raft/admission.js';
 import type { NodeStatus } from '../node/status.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Administered } from './admin.js';
@@ -26,8 +27,8 @@ export interface ReplicaEnvironment extends ReplicaConditions {
   readonly hasNoPredecessor?: boolean;
   /** {@inheritDoc Recovered.stoppedAtMs} */
   readonly stoppedAtMs: number | undefined;
-  /** Called before anything is opened. @throws GraftError `INVALID_OPTION`. */
-  checkOptions(options: StartedOptions): void;
+  /** Limits the changes of members that the replica makes as leader. */
+  readonly gate?: MembershipOptions['gate'];
   /** Creates what guards the replica's disk (rule 51, disk space). */
   createSpace(deps: DiskSpaceDeps): ReplicaSpace;
   /** Called once, before the first input. */
@@ -39,10 +40,6 @@ export interface ReplicaEnvironment extends ReplicaConditions {
   stepped(): boolean;
   /** Called after an entry or a snapshot has been applied. */
   applied(): void;
-  /** Whether the replica, as leader, may add a member with this id now. */
-  admits(id: NodeId): boolean;
-  /** Whether it may promote this staging member now. */
-  promotes(id: NodeId): boolean;
   /** Called when a proposal or a read begins. */
   called(): void;
   /** The fields that it adds to the replica's status, or replaces there. */
@@ -53,7 +50,8 @@ export interface ReplicaEnvironment extends ReplicaConditions {
 
 /** A driver that carries the environment, so the user's `start` function only has to pass its options on. */
 export abstract class EnvironmentDriver {
-  abstract readonly environment: ReplicaEnvironment;
+  /** Called before anything is opened. @throws GraftError `INVALID_OPTION` if the options do not suit the environment. */
+  abstract environmentFor(options: StartedOptions): ReplicaEnvironment;
 }
 
 const STANDALONE: ReplicaPolicy = Object.freeze({
@@ -74,13 +72,10 @@ export function standaloneEnvironment(clock: Pick<Clock, 'nowMs' | 'afterPending
     stoppedAtMs: undefined,
     isWithheld: false,
     isReachable: () => true,
-    checkOptions: () => undefined,
     createSpace: (deps) => new DiskSpace(deps),
     attach: () => undefined,
     stepped: () => true,
     applied: () => undefined,
-    admits: () => true,
-    promotes: () => true,
     called: () => undefined,
     status: () => ({}),
     administered: (own) => own,

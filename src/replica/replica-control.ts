@@ -1,15 +1,17 @@
 import type { GraftError } from '../base/errors.js';
 import type { Footprint } from '../base/host-vitals.js';
+import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
-import type { GroupProblem, ReplicaMember } from '../base/states.js';
+import type { GroupProblem } from '../base/states.js';
 import { memberAt } from '../core/membership/configuration.js';
-import type { MemberStep, MembershipView } from '../core/membership/membership-view.js';
+import type { MembershipView } from '../core/membership/membership-view.js';
 import type { SeatList } from '../core/membership/seats.js';
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { PostedRaftInput, RaftEffect } from '../core/raft/raft-io.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { Shell } from '../node/shell.js';
 import { type Clock, instantOf } from '../runtime/clock.js';
+import type { Permits } from '../runtime/concurrency.js';
 import type { Reporter } from '../runtime/reporter.js';
 import type { Waiting } from '../runtime/timeouts.js';
 import type { Backups } from './backup/backups.js';
@@ -31,15 +33,20 @@ interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
   release(): void;
 }
 
+/** Reads as the public replica does, and so waits for this instance's migrations. */
+interface ReplicaReader {
+  /** Set if the state machine has migrations. The gate is open once they are applied. */
+  readonly migrations: { readonly isOpen: boolean } | undefined;
+  read(options: Waiting): Promise<void>;
+}
+
 /**
  * All that the owner of a `ReplicaEnvironment` can see of a replica and do to it (docs/internals/groups.md, rule G1). Unlike
  * the public API, it shows the election of a withheld replica as it is.
  */
 export class ReplicaControl {
-  /** The public replica, once it has started. Its reads wait for this instance's migrations. */
-  reader: { read(query: () => void, options?: Waiting): Promise<void> } | undefined;
-  /** Set if the state machine has migrations. The gate is open once they are applied. */
-  migrations: { readonly isOpen: boolean } | undefined;
+  /** Set once the public replica has started. */
+  reader: ReplicaReader | undefined;
   // Not a `#` field, so that simulations can check the state of the replica.
   private readonly shell: ControlledShell;
   readonly #clock: Clock;
@@ -142,10 +149,6 @@ export class ReplicaControl {
     return this.shell.elector.state === 'LEADER';
   }
 
-  get term(): number {
-    return this.shell.elector.term;
-  }
-
   get savedCommandIndex(): number {
     return this.shell.compactor.snapshots.savedCommandIndex;
   }
@@ -170,16 +173,19 @@ export class ReplicaControl {
     return configuration !== undefined && !configuration.isVoter && configuration.ownMember?.role !== 'learner';
   }
 
-  /** Whether it has also applied what it was filled with, so that {@link footprint} is that of the whole group. */
-  get isFilled(): boolean {
+  get #isFilled(): boolean {
     if (this.isFilling) return false;
     this.#filledUpTo = Math.min(this.#filledUpTo, this.shell.group.replicator?.position.index ?? this.#filledUpTo);
     return this.shell.queue.applied >= this.#filledUpTo;
   }
 
-  /** Estimates the heap and disk space that it takes. @param machineScale corrects the heap of a custom state machine. */
-  footprint(machineScale: number): Footprint {
-    return this.shell.caches.footprint(machineScale);
+  /**
+   * Estimates the heap and disk space that it takes. With `isFilled`, it has applied all that it was filled with, so the
+   * estimate is that of the whole group.
+   * @param machineScale corrects the heap of a custom state machine.
+   */
+  footprint(machineScale: number): Footprint & { readonly isFilled: boolean } {
+    return { isFilled: this.#isFilled, ...this.shell.caches.footprint(machineScale) };
   }
 
   /** The voters, if it is one of them. */
@@ -194,8 +200,8 @@ export class ReplicaControl {
     return saved?.isInForce ? saved : undefined;
   }
 
-  get members(): readonly ReplicaMember[] {
-    return this.shell.members.peek();
+  get members(): Pick<MemberRequests, 'peek' | 'applyStep'> {
+    return this.shell.members;
   }
 
   /** The duration of the longest lease grant that this replica, or its previous process, may have outstanding. */
@@ -225,33 +231,24 @@ export class ReplicaControl {
     return id !== settings.id && (heartbeats === undefined ? id === leader : !heartbeats.isSilent(id));
   }
 
+  get reporter(): Pick<Reporter, 'report' | 'log'> {
+    return this.shell.reporter;
+  }
+
   get backups(): Pick<Backups, 'create'> {
     return this.shell.backups;
   }
 
   // ---------------------------------------------------------------- commands
 
-  campaign(): void {
-    this.shell.loop.post({ kind: 'campaign' });
-  }
-
-  /** Handles the deadlines that the environment has suspended. */
-  resume(): void {
-    this.shell.loop.post({ kind: 'deadline' });
-  }
-
-  coversChanged(): void {
-    this.shell.loop.post({ kind: 'covers' });
+  /** Has the core campaign, handle the deadlines that the environment has suspended, or read its covers again. */
+  post(kind: 'campaign' | 'deadline' | 'covers'): void {
+    this.shell.loop.post({ kind });
   }
 
   /** Call it when `isWithheld` of the environment has become false. */
   release(): void {
     this.shell.release();
-  }
-
-  /** Also resolves, without a change, if the configuration has another version. @throws GraftError as `ReplicaMembers`. */
-  changeMember(step: MemberStep, signal: AbortSignal): Promise<void> {
-    return this.shell.members.applyStep(step, signal);
   }
 
   /** Transfers for balancing, and so not to a slow disk. @throws GraftError `NO_HEIR`, `NO_SUCCESSOR`. */
@@ -266,13 +263,17 @@ export class ReplicaControl {
     this.shell.eligibility.setAvailable(!isYielding);
   }
 
-  /** Stops the work under `lead()` for good, and waits up to `drainTimeoutMs` for it. */
-  drainWork(reason: string): Promise<void> {
-    return this.shell.leaderTasks.stop(reason, undefined);
+  /**
+   * Stops the work under `lead()` for good, and waits up to `drainTimeoutMs` for it. Then gives up leadership for good, if a
+   * successor is reachable. Only the transfer takes a permit, so that all groups of a host drain at once.
+   */
+  async handOver(reason: string, permits: Permits, isReachable: (id: NodeId) => boolean): Promise<void> {
+    await this.shell.leaderTasks.stop(reason, undefined);
+    const release = await permits.acquire();
+    await this.#stepDown(isReachable).finally(release);
   }
 
-  /** If a successor is reachable, gives up leadership for good, and waits for the transfer. */
-  async handOver(isReachable: (id: NodeId) => boolean): Promise<void> {
+  async #stepDown(isReachable: (id: NodeId) => boolean): Promise<void> {
     const { elector, leadershipTransfer, term } = this.shell;
     this.shell.proposals.beforeHandOver();
     if (!elector.heirs().some(isReachable)) return;
@@ -287,18 +288,13 @@ export class ReplicaControl {
     return this.shell.proposals.finish();
   }
 
-  /** Closes the election without a transfer, where no successor could take over. Work under `lead()` is aborted. */
-  endElection(): void {
+  /**
+   * Closes the election without a transfer, where no successor could take over. Work under `lead()` is aborted.
+   * @returns its last term.
+   */
+  endElection(): Term {
     this.shell.loop.post({ kind: 'close' });
-  }
-
-  /** Delivers an error to the replica's handler. Errors of one `source` are delivered once a second. */
-  report(error: GraftError, source?: string): void {
-    this.shell.reporter.report(error, source);
-  }
-
-  log(...line: Parameters<Reporter['log']>): void {
-    this.shell.reporter.log(...line);
+    return this.shell.elector.term;
   }
 
   close(): Promise<void> {

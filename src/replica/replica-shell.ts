@@ -173,7 +173,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       log: content,
       initialClusterState: options.initialClusterState,
       membership: options.membership && {
-        gate: environment,
+        gate: environment.gate,
         backsOff: environment.policy.joinsWithBackoff,
         ...options.membership,
       },
@@ -483,12 +483,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     const outcome = this.group.handle(input);
     // The effects may be for a member that has just been added.
     if (this.#phase !== 'stopped') this.#peers.update();
-    if (this.environment.stepped()) return outcome;
-    // An overdue hello goes out after any input, including a peer's hello. Once messages are a second late, the members of
-    // all waiting groups would keep each other retrying, and their hosts overloaded (rule G11, rationing).
-    const isRetry = input.kind === 'logMessage' && this.group.replicator?.configuration.ownMember !== undefined;
-    const effects = isRetry ? outcome.effects.filter(({ kind }) => kind !== 'hello') : outcome.effects;
-    return { effects, nextDeadlineMs: Number.POSITIVE_INFINITY };
+    return this.environment.stepped()
+      ? outcome
+      : { effects: outcome.effects, nextDeadlineMs: Number.POSITIVE_INFINITY };
   }
 
   // ---------------------------------------------------------------- effects

@@ -145,14 +145,14 @@ export class Replica<
     this.#machine = machine;
     this.#shell = shell;
     this.#election = Node.over(shell);
-    shell.control.reader = this;
     const database = managedDatabaseOf(machine);
-    if (!database?.hasMigrations) return;
-    this.#migrations = new MigrationGate({
-      readMissing: () => this.#read(() => database.missingMigrations(), undefined),
-      propose: (bytes) => this.#proposeLate(bytes, undefined),
-    });
-    shell.control.migrations = this.#migrations;
+    if (database?.hasMigrations) {
+      this.#migrations = new MigrationGate({
+        readMissing: () => this.#read(() => database.missingMigrations(), undefined),
+        propose: (bytes) => this.#proposeLate(bytes, undefined),
+      });
+    }
+    shell.control.reader = { migrations: this.#migrations, read: (options) => this.read(() => undefined, options) };
   }
 
   /**
@@ -352,7 +352,5 @@ export class Replica<
 function checkedEnvironment<Command, Result>(
   options: AnyReplicaOptions<Command, Result>,
 ): ReplicaEnvironment | undefined {
-  const environment = options?.rpc instanceof EnvironmentDriver ? options.rpc.environment : undefined;
-  environment?.checkOptions(options);
-  return environment;
+  return options?.rpc instanceof EnvironmentDriver ? options.rpc.environmentFor(options) : undefined;
 }

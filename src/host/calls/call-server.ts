@@ -107,7 +107,7 @@ export class CallServer<Group> {
     }
     try {
       const refusal =
-        replica.isLeader && replica.migrations?.isOpen !== false ? undefined : await this.tryRead(replica);
+        replica.isLeader && replica.reader?.migrations?.isOpen !== false ? undefined : await this.tryRead(replica);
       if (refusal !== undefined) return notRun(refusal);
       return { kind: 'answer', payload: this.#codec.encodeResponse(await serve(handle, request, name)) };
     } catch (error) {
@@ -129,7 +129,7 @@ export class CallServer<Group> {
     const timeout = new AbortController();
     const timer = replica.isLeader ? undefined : clock.setTimer(electionTimeoutMinMs, () => timeout.abort());
     try {
-      await replica.reader?.read(() => undefined, { signal: timeout.signal });
+      await replica.reader?.read({ signal: timeout.signal });
       return undefined;
     } catch (error) {
       return timeout.signal.aborted ? 'has a copy that is behind' : `cannot read its copy (${causeText(error)})`;

@@ -27,7 +27,7 @@ export class LeaderSlots {
     this.#queue.request(task, rank);
     try {
       await untilAborted(granted, signal);
-      this.#replica.coversChanged();
+      this.#replica.post('covers');
       await action(this.#replica);
     } finally {
       this.release();

@@ -38,7 +38,7 @@ export class StrangerWatch {
       const sinceMs = this.#sinceMs.get(id) ?? nowMs;
       const isDue = nowMs - sinceMs >= this.#timeoutMs;
       this.#sinceMs.set(id, isDue ? Number.POSITIVE_INFINITY : sinceMs);
-      if (isDue) control.report(notAHost(id));
+      if (isDue) control.reporter.report(notAHost(id));
     }
   }
 }

@@ -184,10 +184,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   /** Never rejects. */
   async stop({ transfers }: { readonly transfers: boolean }): Promise<void> {
     const { run } = this;
-    if (!transfers && run?.replica?.hasJoined) {
-      this.#final = finalStateOf(run.replica);
-      run.replica.endElection();
-    }
+    if (!transfers && run?.replica?.hasJoined) this.#final = endElectionOf(run.replica);
     // Only an abort ends a restore() of the state machine that never returns.
     this.#starting?.aborts.abort();
     if (this.#starting !== undefined) await this.#starting.ended;
@@ -311,9 +308,10 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   }
 }
 
-function finalStateOf(replica: ReplicaControl): FinalState {
+function endElectionOf(replica: ReplicaControl): FinalState {
   const { leaderTerm, isChanging, members } = replica.view();
-  return { term: replica.term, ledVoters: leaderTerm === undefined || isChanging ? undefined : votersAmong(members) };
+  const term = replica.endElection();
+  return { term, ledVoters: leaderTerm === undefined || isChanging ? undefined : votersAmong(members) };
 }
 
 function retryAfter(failure: unknown): Retry | undefined {

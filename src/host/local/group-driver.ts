@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { type Message, senderOf } from '../../base/messages.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
-import { EnvironmentDriver, type ReplicaEnvironment } from '../../replica/environment.js';
+import { EnvironmentDriver, type ReplicaEnvironment, type StartedOptions } from '../../replica/environment.js';
 import type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../../transport/peer-channel-driver.js';
 import type { DriverContext, DriverPeer, RpcDriver } from '../../transport/rpc-driver.js';
 import { decodeFrame, encodeFrame } from '../../wire/election/codec.js';
@@ -16,6 +16,8 @@ const BROADCAST_EVERY = 5;
 /** The owner of a {@link GroupDriver}. */
 export interface DriverOwner extends ReplicaEnvironment {
   readonly replica: { readonly hasJoined: boolean } | undefined;
+  /** @throws GraftError `INVALID_OPTION`. */
+  checkOptions(options: StartedOptions): void;
   /** The replica is closing, and sends nothing more. */
   onDriverClosed(): void;
   /** A caller on another host waits for this group. */
@@ -41,6 +43,11 @@ export class GroupDriver extends EnvironmentDriver implements RpcDriver, PeerCha
     this.environment = owner;
     this.#links = links;
     this.#group = group;
+  }
+
+  environmentFor(options: StartedOptions): ReplicaEnvironment {
+    this.environment.checkOptions(options);
+    return this.environment;
   }
 
   async init({ receive }: DriverContext): Promise<void> {

@@ -113,12 +113,8 @@ export class GroupRun implements DriverOwner {
     return this.#slots;
   }
 
-  admits(id: NodeId): boolean {
-    return this.#listener.admits(id);
-  }
-
-  promotes(id: NodeId): boolean {
-    return this.#listener.promotes(id);
+  get gate(): RunListener {
+    return this.#listener;
   }
 
   mayBeOn(host: NodeId): boolean {
@@ -131,7 +127,7 @@ export class GroupRun implements DriverOwner {
     const update = (): void => {
       this.#isPreferenceQueued = false;
       this.covers.preferredLeader = this.#listener.preferredLeader;
-      if (this.replica?.hasJoined) this.replica.coversChanged();
+      if (this.replica?.hasJoined) this.replica.post('covers');
       this.#listener.onChange();
     };
     this.#isPreferenceQueued = true;
@@ -238,8 +234,7 @@ export class GroupRun implements DriverOwner {
   /** The group's turn in the queue has come. */
   beginTurn(): void {
     const isEager = this.#isFirstChoice && this.#state === 'seeking';
-    if (isEager) this.replica?.campaign();
-    else this.replica?.resume();
+    this.replica?.post(isEager ? 'campaign' : 'deadline');
   }
 
   /** A group that lacks a quorum goes to the back, or its callers could starve all others. */

@@ -164,11 +164,7 @@ export class LocalGroups<Group> implements CopyStoreListener {
     const { links, isReachable, id } = this.#context;
     const permits = new Permits(links.pace.slots);
     const transfers = [...this.copies.values()].map(async ({ replica }) => {
-      if (replica?.isLeader !== true) return;
-      // Work is drained in all groups at once, since each may take drainTimeoutMs.
-      await replica.drainWork(`host ${id} is closing`);
-      const release = await permits.acquire();
-      await replica.handOver(isReachable).finally(release);
+      if (replica?.isLeader) await replica.handOver(`host ${id} is closing`, permits, isReachable);
     });
     await Promise.all(transfers);
   }

@@ -124,7 +124,7 @@ export class GroupAdmin<Group> implements AdministeredGroups {
     const target = catalogue.placementOf(listing);
     const view = facts.viewOf(number);
     const members = ((view?.version ?? 0) > (report?.version ?? 0) ? view : report)?.members ?? [];
-    const live = groups.copies.get(number)?.replica?.members ?? [];
+    const live = groups.copies.get(number)?.replica?.members.peek() ?? [];
     const describeMember = (id: NodeId): DescribedMember => {
       const { entriesBehind, snapshot } = live.find((member) => member.id === id) ?? {};
       const role = members.find((member) => member.id === id)?.role;

@@ -167,10 +167,11 @@ export class HostMonitor implements VitalsExchange {
     // While every group is on all hosts, no move can add a copy to any of them.
     const needsSizes = catalogue.machine.loads.placed > 0;
     for (const { name, number, run } of needsSizes ? groups.copies.values() : []) {
-      const { heap, log, database } = run?.replica?.footprint(machineScale) ?? NO_FOOTPRINT;
+      const footprint = run?.replica?.footprint(machineScale);
+      const { heap, log, database } = footprint ?? NO_FOOTPRINT;
       // A disk also needs space for the next snapshot, or for a backup of the database.
       const size = { heap, log: 2 * log, database: limits.databases.open.size > 0 ? 2 * database : 0 };
-      if (run?.replica?.isFilled) {
+      if (footprint?.isFilled) {
         sizes.push({ group: number, size });
         continue;
       }
