@@ -57,7 +57,6 @@ export abstract class EnvironmentDriver {
 const STANDALONE: ReplicaPolicy = Object.freeze({
   comparesLazily: false,
   closesOnDivergence: false,
-  queuesEarlyReads: false,
   refusesReplacedLog: true,
   joinsWithBackoff: false,
 });

@@ -7,8 +7,6 @@ export interface ReplicaPolicy {
   readonly comparesLazily: boolean;
   /** Close when a majority has other checksums, even if the program has not asked for that. */
   readonly closesOnDivergence: boolean;
-  /** Queue the reads of followers until a new leader can serve, instead of leaving them to their retry. */
-  readonly queuesEarlyReads: boolean;
   /** Refuse to start on a log that another one has replaced (rule 38, a lost disk). */
   readonly refusesReplacedLog: boolean;
   /** Repeat a request to join with a backoff, or the joining groups would keep a slow host overloaded (rule G17). */

@@ -412,11 +412,6 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         else if (message.comparison === undefined) this.reads.receive(message);
         else this.#onComparison(message.comparison);
         return;
-      case 'readRequest':
-      case 'readRound':
-      case 'readRoundAnswer':
-        this.reads.receive(message);
-        return;
       case 'snapshotPart':
         // No leader has a snapshot of a later term than its own.
         if (message.last.term <= message.term) void this.#snapshotReceiver.onPart(message);
@@ -506,6 +501,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         return;
       case 'hello':
         this.#peers.sayHello(effect.message);
+        return;
+      case 'answerRead':
+        this.reads.respond(effect.to, effect.message);
         return;
       case 'answerChange':
         if (effect.to === this.settings.id) this.members.receive(effect.message);

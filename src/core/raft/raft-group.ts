@@ -15,6 +15,7 @@ import { RaftLeadership } from './leadership.js';
 import { MemberChanges } from './member-changes.js';
 import type { RaftInput, RaftOutcome } from './raft-io.js';
 import { type RaftGroupOptions, RaftState, type RaftStateParts } from './raft-state.js';
+import { isReadMessage, RaftReads } from './reads.js';
 import { interceptReplaced } from './replaced-directories.js';
 import { RaftRest, type RestDeps } from './rest.js';
 import { Succession } from './succession.js';
@@ -23,6 +24,7 @@ import { Succession } from './succession.js';
 export interface RaftParts extends RaftStateParts, MembershipParts {
   readonly state: (options: RaftGroupOptions, parts: RaftStateParts) => RaftState;
   readonly leadership: (state: RaftState, succession: Succession) => RaftLeadership;
+  readonly reads: (state: RaftState) => RaftReads;
   readonly succession: (waitMs: number) => Succession;
   readonly rest: (deps: RestDeps) => RaftRest;
 }
@@ -35,6 +37,7 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
   changes: (term) => new MemberChanges(term),
   state: (options, parts) => new RaftState(options, parts),
   leadership: (state, succession) => new RaftLeadership(state, succession),
+  reads: (state) => new RaftReads(state),
   succession: (waitMs) => new Succession(waitMs),
   rest: (deps) => new RaftRest(deps),
 });
@@ -49,6 +52,7 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
  *      │            ├── Replicator       the log, commits and the sequence of writes; recreated when the log is reopened
  *      │            └── Configuration    the members and their storage ids, which both of them read
  *      ├──────── RaftLeadership       whether this replica may lead, and transfers that wait for the successor
+ *      ├──────── RaftReads            read requests and ReadIndex rounds
  *      ├──────── RaftRest             in a group of a host: whether the election may rest on beats
  *      └──────── ClusterMembership    hellos, notices and requests for changes
  *                   ├── ClusterFilter    tells this cluster's messages from those of another with the same name
@@ -65,6 +69,7 @@ export class RaftGroup {
   readonly elector: Elector;
   readonly #state: RaftState;
   readonly #leadership: RaftLeadership;
+  readonly #reads: RaftReads;
   readonly #succession: Succession;
   readonly #membership: ClusterMembership;
   readonly #rest: RaftRest | undefined;
@@ -76,6 +81,7 @@ export class RaftGroup {
     this.elector = state.elector;
     this.#state = state;
     this.#leadership = leadership;
+    this.#reads = parts.reads(state);
     this.#succession = succession;
     this.#membership = new ClusterMembership({ state, leadership, succession }, options, parts);
     this.#rest = options.covers && parts.rest({ state, leadership, membership: this.#membership });
@@ -103,9 +109,14 @@ export class RaftGroup {
     return this.#membership.isRemoved;
   }
 
-  /** {@link Replicator.readIndex}, if the lease holds at this instant (rule 24, reads). */
+  /** Whether this replica led at the last input, and has committed an entry of its term (rule 23, serving). */
+  get isServing(): boolean {
+    return this.#state.replicator?.readIndex !== undefined;
+  }
+
+  /** {@inheritDoc RaftReads.readIndex} */
   readIndex(at: Instant): LogIndex | undefined {
-    return this.elector.isLeader(at) ? this.#state.replicator?.readIndex : undefined;
+    return this.#reads.readIndex(at);
   }
 
   /** The id that all messages of this replica must carry (rule 40, founding). */
@@ -172,6 +183,7 @@ export class RaftGroup {
     if (input.kind !== 'message') this.#leadership.reviewNeed(at);
     this.#leadership.advance(at);
     state.finishPersist(at);
+    this.#reads.advance(at);
     this.#rest?.advance(at);
     assertInvariants(before, state);
     const nextDeadlineMs = Math.min(
@@ -191,6 +203,9 @@ export class RaftGroup {
         return;
       case 'logMessage':
         this.#onLogMessage(input, at);
+        return;
+      case 'read':
+        this.#reads.onLocalRead(input, at);
         return;
       case 'foreignMessage':
         this.#membership.onForeign(input.message, at);
@@ -251,12 +266,13 @@ export class RaftGroup {
   #onLogMessage(input: Extract<RaftInput, { readonly kind: 'logMessage' }>, at: Instant): void {
     const { message } = input;
     if (!this.admits(message)) this.#membership.onForeign(message, at);
+    else if (isReadMessage(message)) this.#reads.onMessage(message, at);
     // The groups of a host follow its catalogue, which alone decides whether the host's directory was replaced.
     else if (this.#rest === undefined && interceptReplaced(message, this.#state)) return;
     else if (message.kind === 'seatNotice') this.#membership.onNotice(message, at);
     else {
       this.#membership.onLogMessage(message, at);
-      this.#state.stepReplicator(input, at);
+      this.#state.stepReplicator({ kind: 'logMessage', message, nowMs: at.nowMs }, at);
     }
   }
 }

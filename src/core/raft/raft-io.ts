@@ -4,12 +4,13 @@ import type { Effect, Persist } from '../election/effects.js';
 import type { Input } from '../election/inputs.js';
 import type { ChangeRequest } from '../membership/messages.js';
 import type { RecoveredLog } from '../replication/log-view.js';
-import type { ReplicaMessage, SeatNotice } from '../replication/messages.js';
+import type { LogMessage, ReplicaMessage, SeatNotice } from '../replication/messages.js';
 import type { ReplicatorEffect } from '../replication/replication-state.js';
 import type { ReplicatorInput } from '../replication/replicator.js';
 import type { AdmissionEffect } from './admission.js';
 import type { MajorityReport } from './majority-watch.js';
 import type { ChangeEffect } from './member-changes.js';
+import type { LocalRead, ReadEffect, ReadMessage } from './read-io.js';
 
 /** Everything that can happen to a `RaftGroup`. */
 export type RaftInput = Instant &
@@ -17,8 +18,10 @@ export type RaftInput = Instant &
     | Exclude<Input, { readonly kind: 'message' | 'persisted' | 'persistFailed' | 'seats' | 'pauseRenewal' | 'covers' }>
     | Exclude<
         ReplicatorInput,
-        { readonly kind: 'tick' | 'saveHardState' | 'saveConfiguration' | 'reconfigure' | 'clusterSeen' }
+        { readonly kind: 'logMessage' | 'tick' | 'saveHardState' | 'saveConfiguration' | 'reconfigure' | 'clusterSeen' }
       >
+    | { readonly kind: 'logMessage'; readonly message: LogMessage | ReadMessage }
+    | LocalRead
     /** A request for a change of members, from this replica or another. Only a leader answers it. */
     | { readonly kind: 'changeRequest'; readonly request: ChangeRequest }
     /** A message that `RaftGroup.admits` has rejected. */
@@ -52,6 +55,7 @@ export type RaftEffect =
   | ReplicatorEffect
   | AdmissionEffect
   | ChangeEffect
+  | ReadEffect
   | MajorityReport
   /** Send this to a replica of another cluster. A message to its id may reach a member with the same id instead. */
   | { readonly kind: 'sendToAddress'; readonly address: string; readonly message: SeatNotice }

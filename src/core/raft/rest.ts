@@ -55,8 +55,8 @@ export class RaftRest {
   protected needsHeartbeats(input: RaftInput, covered: readonly NodeId[]): boolean {
     if (input.kind !== 'logMessage') return input.kind === 'changeRequest';
     const { message } = input;
-    if (message.kind === 'appendRequest') return false;
-    return message.kind === 'seatNotice' ? message.hello !== undefined : !covered.includes(message.voter);
+    if (message.kind === 'seatNotice') return message.hello !== undefined;
+    return (message.kind === 'acknowledgement' || message.kind === 'mismatch') && !covered.includes(message.voter);
   }
 
   protected mayRest(): boolean {

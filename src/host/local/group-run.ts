@@ -19,7 +19,6 @@ import { type StartCheck, wrongStart } from './start-check.js';
 const POLICY: ReplicaPolicy = Object.freeze({
   comparesLazily: true,
   closesOnDivergence: true,
-  queuesEarlyReads: true,
   refusesReplacedLog: false,
   joinsWithBackoff: true,
 });

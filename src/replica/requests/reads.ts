@@ -1,45 +1,38 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
+import type { LocalRead } from '../../core/raft/read-io.js';
 import type { LogIndex } from '../../core/replication/log.js';
-import type {
-  ReadAnswer,
-  ReadRequest,
-  ReadRound,
-  ReadRoundAnswer,
-  RequestId,
-} from '../../core/replication/messages.js';
-import { answerRound, ReadIndex } from '../../core/replication/read-index.js';
+import type { ReadAnswer, RequestId } from '../../core/replication/messages.js';
 import { instantOf, type Timer } from '../../runtime/clock.js';
+import type { LoopHandle } from '../../runtime/step-loop.js';
 import { Callers } from './callers.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 
-const MAX_EARLY_READS = 32;
+interface ReadDeps extends RequestDeps {
+  readonly loop: LoopHandle<LocalRead>;
+}
 
 function closedError(): GraftError {
   return new GraftError('NODE_CLOSED', 'the node closed before the read was answered');
 }
 
 /**
- * Finds the index up to which a read has to see the log (docs/internals/replication.md, rule 24, reads). A follower asks the
- * leader. The leader answers by its lease, or after a {@link ReadIndex} round.
+ * Requests read indexes for this replica's callers, and retries until one arrives (docs/internals/replication.md, rule 24,
+ * reads). The leader's `RaftReads` decides on the index.
  */
 export class Reads {
   /** The newest read index that a leader has given this process. It is a committed entry. */
   lastIndex: LogIndex | undefined;
-  readonly #deps: RequestDeps;
+  readonly #deps: ReadDeps;
   readonly #id: NodeId;
   readonly #byQuorum: boolean;
-  readonly #requests: LeaderRequests<ReadRequest, LogIndex>;
-  /** Lasts for a whole term. If the round numbers started again, a late response could pass for a new one. */
-  #rounds: ReadIndex<ReadRequest> | undefined;
+  readonly #requests: LeaderRequests<LocalRead, LogIndex>;
   #couldServe = false;
   #isClosed = false;
-  /** The requests of followers that have arrived before this leader could serve. */
-  readonly #early: ReadRequest[] = [];
   /** The reads that will share the next request. One that is in flight is too old for them: its answer may miss a write. */
   #gathered: { readonly callers: Callers<LogIndex>; readonly turn: Timer } | undefined;
 
-  constructor(deps: RequestDeps, mode: 'lease' | 'quorum') {
+  constructor(deps: ReadDeps, mode: 'lease' | 'quorum') {
     this.#deps = deps;
     this.#id = deps.group.elector.settings.id;
     this.#byQuorum = mode === 'quorum';
@@ -47,7 +40,7 @@ export class Reads {
       name: 'read',
       retryAfterMs: 100,
       unansweredCode: 'NO_ANSWER',
-      deliver: (request) => this.#deliver(request),
+      deliver: (read) => this.#deliver(read),
     });
   }
 
@@ -82,24 +75,24 @@ export class Reads {
     if (this.#isClosed) return Promise.resolve(false);
     const { elector } = this.#deps.group;
     const { term, leader } = elector;
-    const [from, byQuorum] = [this.#id, leader === this.#id];
-    this.#rounds?.hurry();
     return this.#requests
-      .send(({ origin, serial }) => ({ kind: 'readRequest', from, byQuorum, origin, serial }), undefined)
+      .send((id) => this.#createRead(id, { byQuorum: leader === this.#id, isProbe: true }), undefined)
       .then(
         () => elector.term === term,
         () => false,
       );
   }
 
-  receive(message: ReadRequest | ReadAnswer | ReadRound | ReadRoundAnswer): void {
-    const { group, channel } = this.#deps;
-    if (message.kind === 'readAnswer') this.#requests.settle(message, message.index);
-    else if (message.kind !== 'readRound') {
-      if (!this.#serve(message) && message.kind === 'readRequest') this.#holdForFirstCommit(message);
-    } else if (group.replicator !== undefined) {
-      const answer = answerRound(message, group.elector.term, group.replicator.configuration);
-      if (answer !== undefined) channel.send(message.leader, answer);
+  receive(response: ReadAnswer): void {
+    this.#requests.settle(response, response.index);
+  }
+
+  /** Delivers this leader's response. A follower also needs the commit index, before it can apply up to the read index. */
+  respond(to: NodeId, response: ReadAnswer): void {
+    if (to === this.#id) this.receive(response);
+    else {
+      this.#deps.channel.expedite(to, response.index);
+      this.#deps.channel.send(to, response);
     }
   }
 
@@ -107,20 +100,11 @@ export class Reads {
     this.#requests.retryAll();
   }
 
-  /** Serves the reads that have waited for this leader's first commit (rule 23, serving). */
+  /** Retries the local reads that have waited for this leader's first commit (rule 23, serving). */
   afterStep(): void {
     const couldServe = this.#couldServe;
-    this.#couldServe = this.#deps.group.replicator?.readIndex !== undefined;
-    if (!this.#couldServe || couldServe) return;
-    this.#requests.retryAll();
-    for (const request of this.#early.splice(0)) this.#serve(request);
-  }
-
-  /** The first call to a new group always comes this early, and would wait for its retry (rule G3, new groups). */
-  #holdForFirstCommit(request: ReadRequest): void {
-    const { group, environment } = this.#deps;
-    if (!environment.policy.queuesEarlyReads || group.elector.heartbeats === undefined) return;
-    if (this.#early.push(request) > MAX_EARLY_READS) this.#early.shift();
+    this.#couldServe = this.#deps.group.isServing;
+    if (this.#couldServe && !couldServe) this.#requests.retryAll();
   }
 
   close(): void {
@@ -138,55 +122,28 @@ export class Reads {
   }
 
   #request(callers: Callers<LogIndex>): void {
-    const [from, byQuorum] = [this.#id, this.#byQuorum];
-    const create = ({ origin, serial }: RequestId) =>
-      ({ kind: 'readRequest', from, byQuorum, origin, serial }) as const;
+    const create = (id: RequestId): LocalRead => this.#createRead(id, { byQuorum: this.#byQuorum, isProbe: false });
     callers.follow(this.#requests.sendShared(create, callers).then((index) => (this.lastIndex = index)));
+  }
+
+  #createRead(
+    { origin, serial }: RequestId,
+    { byQuorum, isProbe }: Record<'byQuorum' | 'isProbe', boolean>,
+  ): LocalRead {
+    return { kind: 'read', request: { kind: 'readRequest', from: this.#id, byQuorum, origin, serial }, isProbe };
   }
 
   #leaseIndex(): LogIndex | undefined {
     return this.#deps.group.readIndex(instantOf(this.#deps.clock));
   }
 
-  #deliver(request: ReadRequest): Delivery {
+  #deliver(read: LocalRead): Delivery {
     if (this.#deps.environment.isWithheld) return 'noLeader';
-    return this.#serve(request) ? 'sent' : forwardToLeader(this.#deps, request);
-  }
-
-  /**
-   * Rounds need no timer: an unanswered read is retried, and that begins another round.
-   * @returns false unless this replica is a leader that can serve reads.
-   */
-  #serve(message: ReadRequest | ReadRoundAnswer): boolean {
-    const { clock, group, channel } = this.#deps;
+    const { request } = read;
     const index = this.#leaseIndex();
-    if (index === undefined || group.replicator === undefined) return false;
-    if (message.kind === 'readRequest' && !message.byQuorum) {
-      this.#answer(message, index);
-      return true;
-    }
-    const { term } = group.elector;
-    const { configuration } = group.replicator;
-    const rounds = this.#rounds?.term === term ? this.#rounds : new ReadIndex<ReadRequest>(term, configuration);
-    this.#rounds = rounds;
-    if (message.kind === 'readRequest') rounds.add(message);
-    else {
-      rounds.onAnswer(message);
-      for (const read of rounds.takeConfirmed()) this.#answer(read, index);
-    }
-    const round = rounds.begin(clock.nowMs());
-    if (round === undefined) return true;
-    for (const peer of configuration.otherVoters) channel.send(peer, round);
-    // A single voter is a quorum by itself.
-    for (const read of rounds.takeConfirmed()) this.#answer(read, index);
-    return true;
-  }
-
-  #answer({ from, origin, serial }: ReadRequest, index: LogIndex): void {
-    if (from === this.#id) this.#requests.settle({ origin, serial }, index);
-    else {
-      this.#deps.channel.expedite(from, index);
-      this.#deps.channel.send(from, { kind: 'readAnswer', origin, serial, index });
-    }
+    if (index === undefined) return forwardToLeader(this.#deps, request);
+    if (request.byQuorum) this.#deps.loop.post(read);
+    else this.#requests.settle(request, index);
+    return 'sent';
   }
 }

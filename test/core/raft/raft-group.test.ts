@@ -1,10 +1,11 @@
-// The rules that need both the election and the log (docs/internals/replication.md, rules 16, 18, 19, 22 and 25).
+// The rules that need both the election and the log (docs/internals/replication.md, rules 16, 18, 19, and 22 to 25).
 import { expect, test } from 'vitest';
 import type { Message } from '../../../src/base/messages.js';
 import { settle } from '../../../src/core/election/options.js';
 import { encodeCandidate } from '../../../src/core/raft/candidate.js';
 import { RaftGroup } from '../../../src/core/raft/raft-group.js';
 import type { PostedRaftInput, RaftEffect } from '../../../src/core/raft/raft-io.js';
+import { MAX_EARLY_READS } from '../../../src/core/raft/reads.js';
 import type { RecoveredLog } from '../../../src/core/replication/log-view.js';
 import { A, B, C, EMPTY_LOG, recoveredLogOf, VOTERS } from '../replication/one-replicator.js';
 
@@ -149,4 +150,39 @@ test('a leader steps down when the time is up, even if the successor stays behin
 test('a transfer to a voter that does not respond does not begin', () => {
   const { group, step } = elect();
   expect([step({ kind: 'transfer', to: C }), group.isTransferring]).toEqual([[], false]);
+});
+
+const READ = { kind: 'readRequest', from: C, origin: 3, serial: 1, byQuorum: false } as const;
+const readResponsesIn = (effects: readonly RaftEffect[]) => effects.filter(({ kind }) => kind === 'answerRead');
+const readResponse = (serial: number) => ({
+  kind: 'answerRead',
+  to: C,
+  message: { kind: 'readAnswer', origin: 3, serial, index: 2 },
+});
+const readRound = (round: number) =>
+  [B, C].map((to) => ({ kind: 'sendLog', to, message: { kind: 'readRound', term: 2, leader: A, round } }));
+
+test('a new leader queues the newest read requests, and responds once, at its first commit', () => {
+  const { step, catchUp } = elect();
+  const serials = Array.from({ length: MAX_EARLY_READS + 1 }, (_, serial) => serial);
+  for (const serial of serials) expect(step({ kind: 'logMessage', message: { ...READ, serial } })).toEqual([]);
+  expect(readResponsesIn(catchUp())).toEqual(serials.slice(1).map(readResponse));
+  expect(readResponsesIn(catchUp())).toEqual([]);
+});
+
+test('a queued quorum read still needs its round', () => {
+  const { step, catchUp } = elect();
+  step({ kind: 'logMessage', message: { ...READ, byQuorum: true } });
+  const effects = catchUp();
+  expect([readResponsesIn(effects), effects.slice(-2)]).toEqual([[], readRound(1)]);
+  const message = { kind: 'readRoundAnswer', term: 2, voter: B, storageId: 2, round: 1 } as const;
+  expect(step({ kind: 'logMessage', message })).toEqual([readResponse(1)]);
+});
+
+test('a read waits for the round in flight, and a probe does not', () => {
+  const { step, catchUp } = elect();
+  catchUp();
+  const request = { ...READ, from: A, byQuorum: true };
+  const effects = [false, false, true].map((isProbe) => step({ kind: 'read', request, isProbe }));
+  expect(effects).toEqual([readRound(1), [], readRound(2)]);
 });

@@ -122,6 +122,21 @@ describe('a sleeping leader', () => {
     expect(kindsSent()).toEqual(new Set(['beat', 'answer', 'logMessage']));
   });
 
+  test('serves a quorum read without waking', () => {
+    const { network, a, kindsSent } = asleep();
+    const message = {
+      kind: 'readRequest',
+      from: B,
+      origin: 2,
+      serial: 1,
+      byQuorum: true,
+      clusterId: CLUSTER_ID,
+    } as const;
+    a.tell({ kind: 'logMessage', message }, network.nowMs);
+    network.run(500);
+    expect(kindsSent()).toEqual(new Set(['beat', 'answer', 'logMessage']));
+  });
+
   test("does not count a learner's cover toward its lease", () => {
     const { network, a } = asleep();
     network.delayOf = ({ to }) => (to === B || to === C ? LOST : 0);

@@ -18,7 +18,7 @@ import {
 } from '../pool-model/configurations.js';
 import { findPoolBug, reachedTable, tellPoolAgain } from '../pool-model/report.js';
 import type { PoolStory } from '../pool-model/story.js';
-import { findSurvivorBug, SURVIVOR_BUGS, type SurvivorBug } from '../replica-model/bugs.js';
+import { findReplicaBug, REPLICA_MODEL_BUGS, type ReplicaBug } from '../replica-model/bugs.js';
 import type { CheckedReplicas } from '../replica-model/check.js';
 import {
   isReplicaConfiguration,
@@ -65,10 +65,10 @@ const FLAGS = {
 export async function main(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({ args: [...args], options: FLAGS });
   if (values.list) return list();
-  if (values.bugs) return findBugs([...BUGS, ...POOL_BUGS, ...COVER_BUGS, ...HOST_BUGS, ...SURVIVOR_BUGS]);
+  if (values.bugs) return findBugs([...BUGS, ...POOL_BUGS, ...COVER_BUGS, ...HOST_BUGS, ...REPLICA_MODEL_BUGS]);
   if (values.bug !== undefined) {
     const bug =
-      [...COVER_BUGS, ...HOST_BUGS, ...SURVIVOR_BUGS].find(({ name }) => name === values.bug) ??
+      [...COVER_BUGS, ...HOST_BUGS, ...REPLICA_MODEL_BUGS].find(({ name }) => name === values.bug) ??
       poolBugNamed(values.bug) ??
       bugNamed(values.bug);
     return findBugs([bug], { told: true });
@@ -184,7 +184,7 @@ function reachedOf({ configuration, reached, reachability }: Checked): string[] 
   ];
 }
 
-type AnyBug = Bug | PoolBug | CoverBug | HostBug | SurvivorBug;
+type AnyBug = Bug | PoolBug | CoverBug | HostBug | ReplicaBug;
 
 const FOUND = ['mutant', 'rule', 'configuration', 'what it breaks', 'steps', 'states until found', 's'];
 
@@ -203,9 +203,9 @@ function findBugs(bugs: readonly AnyBug[], { told = false } = {}): number {
 }
 
 function search(bug: AnyBug, told: boolean) {
-  if ('parts' in bug || 'mutation' in bug || 'Copy' in bug) {
+  if ('parts' in bug || 'mutation' in bug || 'Copy' in bug || 'Group' in bug) {
     const { lines, ...found } =
-      'parts' in bug ? findCoverBug(bug) : 'Copy' in bug ? findSurvivorBug(bug) : findHostBug(bug);
+      'parts' in bug ? findCoverBug(bug) : 'mutation' in bug ? findHostBug(bug) : findReplicaBug(bug);
     if (told) console.log(`${lines.join('\n')}\n`);
     return { ...found, violation: lines.at(-1), steps: found.isFound ? lines.length - 1 : undefined };
   }

@@ -1,17 +1,17 @@
 import { type CopyFinding, type EarlierDecisions, SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
 import type { RosterMember } from '../../../src/core/membership/seats.js';
-import { checkReplicas } from './check.js';
+import { type CheckReplicasOptions, checkReplicas } from './check.js';
 import { replicaConfigurationNamed } from './configurations.js';
+import { READ_BUGS } from './read-bugs.js';
 import { SURVIVOR_INVARIANTS } from './survivor-cluster.js';
 
-/** A mutant of `SurvivingCopy`, and where the model finds it. */
-export interface SurvivorBug {
+/** A mutant of `SurvivingCopy` or `RaftGroup`, and where the model finds it. */
+export interface ReplicaBug extends Pick<CheckReplicasOptions, 'Copy' | 'Group'> {
   readonly name: string;
   readonly rule: string;
   readonly configuration: string;
   /** The invariant that it has to break. */
   readonly breaks: string;
-  readonly Copy: typeof SurvivingCopy;
 }
 
 class HalfFilledCopyDropped extends SurvivingCopy {
@@ -122,12 +122,14 @@ const ROWS = [
   ['damage-blocks-recovery', 'survivors-voter', 'finishes', DamageBlocksRecovery],
 ] as const;
 
-export const SURVIVOR_BUGS: readonly SurvivorBug[] = ROWS.map(([name, configuration, invariant, Copy]) => {
+const SURVIVOR_BUGS: readonly ReplicaBug[] = ROWS.map(([name, configuration, invariant, Copy]) => {
   return { name, rule: 'G19', configuration, breaks: SURVIVOR_INVARIANTS[invariant], Copy };
 });
 
-export function findSurvivorBug({ configuration, breaks, Copy }: SurvivorBug) {
-  const { story, states, seconds } = checkReplicas(replicaConfigurationNamed(configuration), { Copy });
+export const REPLICA_MODEL_BUGS: readonly ReplicaBug[] = [...SURVIVOR_BUGS, ...READ_BUGS];
+
+export function findReplicaBug({ configuration, breaks, ...mutant }: ReplicaBug) {
+  const { story, states, seconds } = checkReplicas(replicaConfigurationNamed(configuration), mutant);
   const lines = story?.lines ?? [];
   return { lines, isFound: lines.at(-1)?.startsWith(breaks) === true, states, seconds };
 }

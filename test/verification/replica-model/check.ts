@@ -9,6 +9,7 @@ import { ExchangeCluster } from './exchange-cluster.js';
 import { LeaseCluster } from './lease-cluster.js';
 import { MemberCluster } from './member-cluster.js';
 import { RaftCluster } from './raft-cluster.js';
+import { ReadCluster } from './read-cluster.js';
 import { RecoveryCluster } from './recovery-cluster.js';
 import { ReleaseCluster } from './release-cluster.js';
 import { ReplicaCluster } from './replica-cluster.js';
@@ -47,6 +48,7 @@ function clusterFor(configuration: ReplicaConfiguration, options: CheckReplicasO
   if (members !== undefined) return new MemberCluster(configuration, members, Group);
   if (configuration.disks !== undefined) return new DiskCluster(configuration, configuration.disks, Group);
   if (configuration.leases !== undefined) return new LeaseCluster(configuration, configuration.leases, Group);
+  if (configuration.reads !== undefined) return new ReadCluster(configuration, configuration.reads, Group);
   if (releases !== undefined) return new ReleaseCluster(configuration, releases, Group);
   if (recovery !== undefined) return new RecoveryCluster(configuration, recovery, { Group, recover });
   if (survivors !== undefined) return new SurvivorCluster(configuration, survivors, Copy);

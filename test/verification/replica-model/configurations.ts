@@ -20,6 +20,16 @@ export interface LeaseBounds {
   readonly ticks: number;
 }
 
+export interface ReadBounds {
+  readonly mode: 'lease' | 'quorum';
+  readonly requests: number;
+  readonly lostDisks: number;
+  /** For each election after the first: whether the leader wins again, or another voter. Default: either. */
+  readonly successors?: readonly ('same' | 'other')[];
+  /** For each request: the number of elections before it. Default: any. */
+  readonly afterElections?: readonly number[];
+}
+
 export interface ReleaseBounds {
   /** How often a machine is rolled back. Each may be upgraded again. */
   readonly rollbacks: number;
@@ -73,6 +83,8 @@ export interface ReplicaConfiguration {
   readonly disks?: DiskBounds;
   /** The same for `LeaseCluster`. */
   readonly leases?: LeaseBounds;
+  /** The same for `ReadCluster`. */
+  readonly reads?: ReadBounds;
   /** The same for `ReleaseCluster`. */
   readonly releases?: ReleaseBounds;
   /** The same for `RecoveryCluster`. A recovered cluster may begin even if `terms` elections have been held. */
@@ -275,6 +287,46 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     snapshots: 0,
     step: 'exchange',
     recovery: { recoveries: 2, joins: 0 },
+  },
+  {
+    name: 'reads-lease',
+    purpose: 'no lease read is stale across a change of leader and a restart',
+    terms: 2,
+    proposals: 0,
+    crashes: 1,
+    snapshots: 0,
+    step: 'exchange',
+    reads: { mode: 'lease', requests: 1, lostDisks: 0 },
+  },
+  {
+    name: 'reads-quorum',
+    purpose: 'no quorum read is stale, even if the clock of a deposed leader stands still',
+    terms: 2,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    reads: { mode: 'quorum', requests: 2, lostDisks: 0 },
+  },
+  {
+    name: 'reads-reelected',
+    purpose: 'the same for a leader of two terms, whose round numbers repeat',
+    terms: 3,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    reads: { mode: 'quorum', requests: 2, lostDisks: 0, successors: ['same', 'other'], afterElections: [1, 3] },
+  },
+  {
+    name: 'reads-lost-disk',
+    purpose: 'the same when a voter loses the disk that had the newer term',
+    terms: 2,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    reads: { mode: 'quorum', requests: 1, lostDisks: 1 },
   },
   {
     name: 'survivors-voter',

@@ -226,7 +226,8 @@ test('while a read is pending, those of one turn share a request, and a signal r
   const reads = controllers.map(({ signal }) => follower.replica.read(({ commands }) => commands, { signal }));
   controllers[2].abort(REASON);
   expect(await world.settled(Promise.all(reads.map((read) => read.catch((e) => e))))).toEqual([1, 1, REASON, 1]);
-  expect(sent('readRequest').length).toBe(2);
+  // The other follower may still send its first probe, which is a read request too.
+  expect(sent('readRequest').filter(([, { from }]) => from === follower.id).length).toBe(2);
 });
 
 /** Reads on a follower after a write, while the answer to an earlier read is still on its way. */
@@ -235,8 +236,7 @@ async function readBehindEarlierRead(): Promise<number> {
   const { receive } = Reads.prototype;
   const delayed: (() => void)[] = [];
   const spy = vi.spyOn(Reads.prototype, 'receive').mockImplementation(function (this: Reads, message) {
-    if (message.kind === 'readAnswer') delayed.push(() => receive.call(this, message));
-    else receive.call(this, message);
+    delayed.push(() => receive.call(this, message));
   });
   follower.isDiskHanging = true;
   void follower.replica.read(() => 0);
