@@ -104,7 +104,7 @@ const FIXED_MEMBER_BUGS: readonly ReplicaBug[] = [
     rule: '25',
     replaces: GROUP,
     by: { module: `${HERE}/groups`, className: 'ReadsOnAfterHandingOver' },
-    likelySeed: 45,
+    likelySeed: 195,
     fits: ({ maxSyncMs, reads }) => maxSyncMs < 100 && reads === 'lease',
     breaks: ['linearizable'],
     withinSeeds: 1000,
