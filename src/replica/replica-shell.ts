@@ -407,10 +407,14 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       case 'refusal':
         this.proposals.receive(message);
         return;
+      case 'spaceNotice':
+        this.space.receive(message);
+        return;
+      case 'comparison':
+        this.#onComparison(message);
+        return;
       case 'readAnswer':
-        if (message.space !== undefined) this.space.receive(message.space);
-        else if (message.comparison === undefined) this.reads.receive(message);
-        else this.#onComparison(message.comparison);
+        this.reads.receive(message);
         return;
       case 'snapshotPart':
         // No leader has a snapshot of a later term than its own.

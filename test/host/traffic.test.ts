@@ -13,8 +13,8 @@ function watchKinds(hosts) {
     const { subject, payload } = message === undefined ? publishedIn(bytes) : {};
     if (!subject?.endsWith('.host.groups')) return;
     for (const frame of decodeBundle(payload).frames) {
-      const { kind, comparison, hello } = decodeReplicaMessage(frame.payload);
-      kinds.push((comparison && 'comparison') ?? (hello && 'hello') ?? kind);
+      const { kind, hello } = decodeReplicaMessage(frame.payload);
+      kinds.push((hello && 'hello') ?? kind);
     }
   });
   return kinds;

@@ -58,7 +58,6 @@ export class ClusterFilter {
 
 /** The replica that a message names as its sender, if it names one. */
 export function senderNamedIn(message: Message | ReplicaMessage): NodeId | undefined {
-  if (message.kind === 'readAnswer') return (message.space ?? message.comparison)?.from;
   if ('leader' in message) return message.leader;
   if ('voter' in message) return message.voter;
   if ('candidate' in message) return message.candidate;

@@ -132,13 +132,11 @@ export interface ReadRoundAnswer {
 export interface ReadAnswer extends RequestId {
   readonly kind: 'readAnswer';
   readonly index: LogIndex;
-  /** Travels in an answer to no request, which release 03c27d7 ignores. It would report a new kind of message. */
-  readonly comparison?: Comparison | undefined;
-  readonly space?: SpaceNotice | undefined;
 }
 
 /** Reports a shortage of disk space, or its end (rule 51, disk space). The values are those of `SHORTAGE`. */
 export interface SpaceNotice {
+  readonly kind: 'spaceNotice';
   readonly from: NodeId;
   readonly own: number;
   /** The shortage of the cluster. It counts only if the sender leads. */
@@ -155,6 +153,7 @@ export interface Checksum {
 
 /** Asks a member for its machine version and its checksums at the listed indexes, or answers that. */
 export interface Comparison {
+  readonly kind: 'comparison';
   readonly from: NodeId;
   readonly round: number;
   readonly isAnswer: boolean;
@@ -214,4 +213,6 @@ export type ReplicaMessage = FromCluster &
     | SnapshotProgress
     | ChangeRequest
     | ChangeAnswer
+    | Comparison
+    | SpaceNotice
   );

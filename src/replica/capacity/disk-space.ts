@@ -44,7 +44,7 @@ export class DiskSpace {
   /** At most one entry for each peer. */
   readonly #ofPeers = new Map<NodeId, KnownShortage>();
   #ofQuorum: KnownShortage = { shortage: SHORTAGE.none, atMs: 0 };
-  #sent: Omit<SpaceNotice, 'from'> = { own: SHORTAGE.none, quorum: SHORTAGE.none };
+  #sent: Pick<SpaceNotice, 'own' | 'quorum'> = { own: SHORTAGE.none, quorum: SHORTAGE.none };
   #logged: 'roomy' | 'nearly full' | 'full' = 'roomy';
   readonly #handOver: HandOver;
   #timer: Timer | undefined;
@@ -121,11 +121,11 @@ export class DiskSpace {
     const isNews = own !== this.#sent.own || quorum !== this.#sent.quorum;
     if (!isNews && !(repeats && Math.max(own, quorum) > SHORTAGE.none)) return;
     this.#sent = { own, quorum };
-    const space = { from: group.elector.settings.id, own, quorum };
+    const notice: SpaceNotice = { kind: 'spaceNotice', from: group.elector.settings.id, own, quorum };
     // The configuration is unknown while the log is closed.
     const peers = log.isOpen ? this.#peers : (group.elector.electorate.voters ?? []);
     for (const to of peers) {
-      if (to !== space.from) channel.send(to, { kind: 'readAnswer', origin: 0, serial: 0, index: 0, space });
+      if (to !== notice.from) channel.send(to, notice);
     }
   }
 

@@ -206,6 +206,7 @@ export class ReplicaComparison {
   #describe(checksums: readonly Checksum[], { round, isAnswer }: Pick<Comparison, 'round' | 'isAnswer'>): Comparison {
     const { group, persistence, state } = this.#deps;
     return {
+      kind: 'comparison',
       from: group.elector.settings.id,
       machineVersion: state.codeVersion,
       since: state.checksums.since,
@@ -230,7 +231,7 @@ export class ReplicaComparison {
   }
 
   #send(to: NodeId, comparison: Comparison): void {
-    this.#deps.channel.send(to, { kind: 'readAnswer', origin: 0, serial: 0, index: 0, comparison });
+    this.#deps.channel.send(to, comparison);
   }
 
   /** Call it only if the sender has an entry in common with this replica. Otherwise one of them may not have reached a reset. */

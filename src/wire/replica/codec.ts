@@ -67,11 +67,15 @@ const CARRIER = Object.freeze({ kind: 'readAnswer', origin: 0, serial: 0, index:
 function carriedBy({
   changeRequest,
   changeAnswer,
+  space,
+  comparison,
 }: ReturnType<typeof wire.checkReadAnswer>): ReplicaMessage | undefined {
   if (changeRequest !== undefined) {
     checkAddress('changeRequest', changeRequest.address);
     return { ...changeRequest, kind: 'changeRequest' };
   }
+  if (space !== undefined) return { kind: 'spaceNotice', ...space };
+  if (comparison !== undefined) return { kind: 'comparison', ...comparison };
   if (changeAnswer === undefined) return undefined;
   const members = changeAnswer.members.map(({ lastHeardMs, entriesBehind, ...member }) => {
     return { ...member, lastHeardMs: lastHeardMs?.value, entriesBehind: entriesBehind?.value };
@@ -85,6 +89,8 @@ function toWire(message: ReplicaMessage): wire.ReplicaMessage {
     return { ...message, lastTerm: message.last.term, lastIndex: message.last.index };
   }
   if (message.kind === 'seatNotice') return { ...message, voters: message.voters && toWireList(message.voters) };
+  if (message.kind === 'comparison') return { comparison: message, ...CARRIER };
+  if (message.kind === 'spaceNotice') return { space: message, ...CARRIER };
   if (message.kind === 'changeRequest') return { ...CARRIER, changeRequest: message };
   if (message.kind === 'changeAnswer') {
     return { ...CARRIER, changeAnswer: { ...message, members: message.members.map(toWireMember) } };

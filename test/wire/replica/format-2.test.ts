@@ -16,7 +16,15 @@ const NOTICE = { kind: 'seatNotice', voter: a, storageId: 1, voters: listOf(7, R
 const FIELDS_OF_03C27D7 = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 14, 15];
 const ID = { origin: 3, serial: 4, version: 7, clusterId: 9 };
 
+const SPACE = { kind: 'spaceNotice', from: a, own: 1, quorum: 2 } as const;
+const COMPARISON = {
+  ...{ kind: 'comparison', from: a, round: 2, isAnswer: true, machineVersion: 3, since: 4, engine: 'e' },
+  checksums: [{ index: 5, outcomes: 6, state: 7 }],
+} as const;
+
 const MESSAGES: readonly ReplicaMessage[] = [
+  { ...SPACE, clusterId: 9 },
+  { ...COMPARISON, clusterId: 9 },
   { ...NOTICE, hello: { incarnation: 1, toldVersion: 2, role: 'learner', join: true, rejoin: false, wasMember: true } },
   {
     ...NOTICE,
@@ -48,6 +56,13 @@ test.each(MESSAGES)('a $kind is read as it was written', (message) => {
 // The receiver may be rolled back while a message is in flight, whatever it has announced (replica seed 1238).
 test.each(MESSAGES)('a $kind travels as a kind of message that release 03c27d7 knows', (message) => {
   expect(FIELDS_OF_03C27D7).toContain((encodeReplicaMessage(message)[0] ?? 0) >> 3);
+});
+
+test.each([
+  { message: SPACE, hex: '3a0aea01070a016110011802' },
+  { message: COMPARISON, hex: '3a1822160a0161100218012003280432060805100618073a0165' },
+])('a $message.kind has the bytes of a ReadAnswer to no request', ({ message, hex }) => {
+  expect(Buffer.from(encodeReplicaMessage(message)).toString('hex')).toBe(hex);
 });
 
 test('the schema has no kind of message that release 03c27d7 would report as malformed', () => {
