@@ -1,12 +1,8 @@
 import type { NodeId } from '../base/names.js';
-import type { ReplicatedState } from './machine/replicated-state.js';
+import type { AssumedVersions, ComparisonPolicy, MachineView } from '../core/raft/comparison-io.js';
 
 /** The behaviour that differs between a replica on its own and one of thousands. */
-export interface ReplicaPolicy {
-  /** Compare checksums and versions only when a response can decide something (rule G8, idle groups). */
-  readonly comparesLazily: boolean;
-  /** Close when a majority has other checksums, even if the program has not asked for that. */
-  readonly closesOnDivergence: boolean;
+export interface ReplicaPolicy extends ComparisonPolicy {
   /** Refuse to start on a log that another one has replaced (rule 38, a lost disk). */
   readonly refusesReplacedLog: boolean;
   /** Repeat a request to join with a backoff, or the joining groups would keep a slow host overloaded (rule G17). */
@@ -15,19 +11,14 @@ export interface ReplicaPolicy {
 
 /** A running group, whose version tells how far an upgrade of the user's code has come. */
 export interface VersionedGroup {
-  readonly state: Pick<ReplicatedState<unknown, unknown>, 'declaredVersion' | 'machineVersion' | 'hasCommands'>;
+  readonly state: Pick<MachineView, 'declaredVersion' | 'machineVersion' | 'hasCommands'>;
   /** Whether it has yet to apply entries from before its start, which may raise its version. */
   readonly isReplaying: boolean;
 }
 
-/** What can be assumed about the code of members that do not respond (rule 46, machine versions). */
-export interface PeerVersions {
-  /** The replicas of users' machines from which {@link precedentFor} concludes. */
+export interface PeerVersions extends AssumedVersions {
+  /** The replicas of users' machines from which `precedentFor` concludes. */
   readonly groups: Set<VersionedGroup>;
-  /** The highest version of a map that every member can apply. */
-  readonly mapVersion: number;
-  /** The version for a new cluster whose machine declares `declared`. It may still rise unless `isFinal`. */
-  precedentFor(declared: number): { readonly version: number; readonly isFinal: boolean };
 }
 
 /** The part of a `ReplicaEnvironment` that the components of a replica read. */

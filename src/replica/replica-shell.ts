@@ -9,7 +9,7 @@ import { atInstant, type PostedRaftInput, type RaftEffect, type RaftOutcome } fr
 import { replacedDirectory } from '../core/raft/replaced-directories.js';
 import { REPLACED } from '../core/raft/succession.js';
 import type { LogIndex, LogRecord } from '../core/replication/log.js';
-import type { Comparison, ReplicaMessage } from '../core/replication/messages.js';
+import type { ReplicaMessage } from '../core/replication/messages.js';
 import { watchForStall } from '../node/log-writer.js';
 import { CLOSE_TIMEOUT_MS, closeSafely, Shell } from '../node/shell.js';
 import type { NodeStatus } from '../node/status.js';
@@ -31,7 +31,7 @@ import { PersistentState } from './machine/persistent/persistent-state.js';
 import { isPersistent } from './machine/persistent/persistent-state-machine.js';
 import { type AppliedProposal, ReplicatedState } from './machine/replicated-state.js';
 import { checkLogFormat, type ReplicaSettings } from './options.js';
-import { ReplicaComparison } from './peers/comparison.js';
+import { ComparedMachine } from './peers/compared-machine.js';
 import { ReplicaPeers } from './peers/peers.js';
 import { ReplicaChannel } from './peers/replica-channel.js';
 import { ReplicaControl } from './replica-control.js';
@@ -83,7 +83,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly #channel: ReplicaChannel;
   readonly #restoring: Pick<SnapshotDeps, 'clock' | 'queue'> & { readonly state: ReplicatedState<Command, Result> };
   readonly #persistence: Persistence | undefined;
-  readonly #comparison: ReplicaComparison;
+  readonly #compared: ComparedMachine;
   readonly #snapshotSender: SnapshotSender;
   readonly #snapshotReceiver: SnapshotReceiver;
   readonly #repair: LogRepair;
@@ -119,7 +119,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       await untilAborted(shell.#persistence?.resumed ?? shell.queue.betweenEntries(() => undefined), signal);
       const verdict = shell.#storedVerdict;
       if (verdict !== undefined) {
-        const isCleared = await untilAborted(shell.#comparison.isCleared(verdict, shell.queue), signal);
+        const isCleared = await untilAborted(shell.#compared.isCleared(verdict), signal);
         if (!isCleared) throw quarantineError(settings.id, verdict);
         log.setQuarantine(undefined);
       }
@@ -210,7 +210,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       takeExtraMs: () => this.backpressure.takeExtraApplyMs(),
       onSpent: (ms) => this.backpressure.window.cost.spent(ms),
       onApplied: (index, bytes) => {
-        this.#comparison.applied(index);
+        this.#compared.applied(index);
         this.proposals.entryApplied(index, bytes);
         if (this.#phase !== 'stopped') limits.caches.applied(this.caches, bytes);
         environment.applied();
@@ -245,15 +245,12 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#restoring = deps;
     this.queue = queue;
     this.reads = new Reads(deps, options.reads);
-    this.#comparison = new ReplicaComparison(
-      { onFailure: (error, verdict) => this.#quarantine(error, verdict), ...deps },
-      options.compareChecksums,
-    );
+    this.#compared = new ComparedMachine(deps, options.compareChecksums);
     this.#snapshotSender = new SnapshotSender(deps, (error) => this.#repair.onUnreadable(error));
     this.compactor = new Compactor({
       snapshotAfterBytes: options.snapshotAfterBytes,
       catchingUp: this.#snapshotSender,
-      comparison: options.compareChecksums === false ? undefined : this.#comparison,
+      comparison: options.compareChecksums === false ? undefined : this.#compared.comparison,
       ...deps,
     });
     this.space = environment.createSpace({
@@ -270,7 +267,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.proposals = new Proposals({
       backpressure: this.backpressure,
       reads: this.reads,
-      comparison: this.#comparison,
+      comparison: this.#compared.comparison,
       forward: options.forward,
       ...deps,
     });
@@ -340,7 +337,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       commitIndex: replicator?.commitIndex ?? appliedIndex,
       appliedIndex,
       ...this.group.membership(this.now()),
-      ...this.#comparison.status,
+      ...this.#compared.comparison.status,
       ...this.space.status,
       ...this.backpressure.status,
       ...(this.#map && { map: { keys: this.#map.keys, bytes: this.#map.bytes } }),
@@ -410,9 +407,6 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       case 'spaceNotice':
         this.space.receive(message);
         return;
-      case 'comparison':
-        this.#onComparison(message);
-        return;
       case 'readAnswer':
         this.reads.receive(message);
         return;
@@ -436,12 +430,6 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       default:
         this.loop.post({ kind: 'logMessage', message });
     }
-  }
-
-  #onComparison(message: Comparison): void {
-    const wasWaiting = this.#comparison.awaitsVersions;
-    this.#comparison.receive(message);
-    if (wasWaiting && !this.#comparison.awaitsVersions) this.proposals.leaderChanged();
   }
 
   logWritten(write: WriteNumber): void {
@@ -541,6 +529,12 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       case 'diverged':
         this.#quarantine(entriesLost(this.settings.id, effect), { index: effect.index });
         return;
+      case 'quarantine':
+        this.#quarantine(diagnose('REPLICA_DIVERGED', effect.diagnosis), effect.verdict);
+        return;
+      case 'versionsKnown':
+        this.proposals.leaderChanged();
+        return;
       case 'send':
       case 'broadcast':
         this.send(effect);
@@ -552,7 +546,6 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         this.leadershipTransfer.expired();
         return;
       case 'leaderChange':
-        void Promise.resolve().then(() => this.#comparison.leaderChanged());
         this.proposals.leaderChanged();
         this.reads.leaderChanged();
         this.members.leaderChanged();
@@ -570,7 +563,6 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.proposals.pacer.afterStep();
     this.reads.afterStep();
     this.compactor.afterStep();
-    this.#comparison.resume();
   }
 
   #write(write: WriteNumber, records: readonly LogRecord[]): void {
@@ -676,7 +668,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#phase = 'stopped';
     this.environment.limits.caches.forget(this.caches);
     this.proposals.close();
-    this.#comparison.close();
+    this.#compared.close();
     this.compactor.close();
     this.space.close();
     this.reads.close();

@@ -10,8 +10,12 @@ import { Admission } from './admission.js';
 import { decodeCandidate, mayVoteFor } from './candidate.js';
 import { isPlainGraft } from './cluster-filter.js';
 import { ClusterMembership, type MembershipParts } from './cluster-membership.js';
+import { ReplicaComparison } from './comparison.js';
+import type { ComparisonOptions } from './comparison-io.js';
+import { DivergenceCheck } from './divergence.js';
 import { assertInvariants, stateBefore } from './invariants.js';
 import { RaftLeadership } from './leadership.js';
+import { MachineVersions } from './machine-versions.js';
 import { MemberChanges } from './member-changes.js';
 import type { RaftInput, RaftOutcome } from './raft-io.js';
 import { type RaftGroupOptions, RaftState, type RaftStateParts } from './raft-state.js';
@@ -25,6 +29,7 @@ export interface RaftParts extends RaftStateParts, MembershipParts {
   readonly state: (options: RaftGroupOptions, parts: RaftStateParts) => RaftState;
   readonly leadership: (state: RaftState, succession: Succession) => RaftLeadership;
   readonly reads: (state: RaftState) => RaftReads;
+  readonly comparison: (state: RaftState, options: ComparisonOptions, leadership: RaftLeadership) => ReplicaComparison;
   readonly succession: (waitMs: number) => Succession;
   readonly rest: (deps: RestDeps) => RaftRest;
 }
@@ -38,6 +43,10 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
   state: (options, parts) => new RaftState(options, parts),
   leadership: (state, succession) => new RaftLeadership(state, succession),
   reads: (state) => new RaftReads(state),
+  comparison: (state, options, leadership) => {
+    const versions = new MachineVersions(state, options, leadership);
+    return new ReplicaComparison(state, options, versions, new DivergenceCheck(state, options));
+  },
   succession: (waitMs) => new Succession(waitMs),
   rest: (deps) => new RaftRest(deps),
 });
@@ -53,6 +62,7 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
  *      │            └── Configuration    the members and their storage ids, which both of them read
  *      ├──────── RaftLeadership       whether this replica may lead, and transfers that wait for the successor
  *      ├──────── RaftReads            read requests and ReadIndex rounds
+ *      ├──────── ReplicaComparison    machine versions, and whether this replica has diverged
  *      ├──────── RaftRest             in a group of a host: whether the election may rest on beats
  *      └──────── ClusterMembership    hellos, notices and requests for changes
  *                   ├── ClusterFilter    tells this cluster's messages from those of another with the same name
@@ -73,6 +83,7 @@ export class RaftGroup {
   readonly #succession: Succession;
   readonly #membership: ClusterMembership;
   readonly #rest: RaftRest | undefined;
+  #comparison: ReplicaComparison | undefined;
 
   constructor(options: RaftGroupOptions, parts: RaftParts = RAFT_PARTS) {
     const state = parts.state(options, parts);
@@ -85,6 +96,15 @@ export class RaftGroup {
     this.#succession = succession;
     this.#membership = new ClusterMembership({ state, leadership, succession }, options, parts);
     this.#rest = options.covers && parts.rest({ state, leadership, membership: this.#membership });
+  }
+
+  /** Compares this state machine with those of the other members (rules 46 and 47). Call it once, before `start`. */
+  attachMachine(
+    options: ComparisonOptions,
+    parts: RaftParts = RAFT_PARTS,
+  ): Omit<ReplicaComparison, 'receive' | 'advance'> {
+    this.#comparison = parts.comparison(this.#state, options, this.#leadership);
+    return this.#comparison;
   }
 
   // ---------------------------------------------------------------- queries
@@ -184,10 +204,12 @@ export class RaftGroup {
     this.#leadership.advance(at);
     state.finishPersist(at);
     this.#reads.advance(at);
+    this.#comparison?.advance(input.kind, at);
     this.#rest?.advance(at);
     assertInvariants(before, state);
     const nextDeadlineMs = Math.min(
       state.nextDeadlineMs,
+      this.#comparison?.nextDeadlineMs ?? Number.POSITIVE_INFINITY,
       this.#leadership.nextDeadlineMs(at),
       this.#membership.nextDeadlineMs,
     );
@@ -238,6 +260,7 @@ export class RaftGroup {
         if (this.isTransferring) state.stepElector({ kind: 'stepDown', nowMs, wallMs });
         state.stepElector(input);
         return;
+      case 'applied':
       case 'covers':
         return;
       case 'logFailed':
@@ -267,6 +290,7 @@ export class RaftGroup {
     const { message } = input;
     if (!this.admits(message)) this.#membership.onForeign(message, at);
     else if (isReadMessage(message)) this.#reads.onMessage(message, at);
+    else if (message.kind === 'comparison') this.#comparison?.receive(message, at);
     // The groups of a host follow its catalogue, which alone decides whether the host's directory was replaced.
     else if (this.#rest === undefined && interceptReplaced(message, this.#state)) return;
     else if (message.kind === 'seatNotice') this.#membership.onNotice(message, at);

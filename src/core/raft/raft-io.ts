@@ -4,10 +4,11 @@ import type { Effect, Persist } from '../election/effects.js';
 import type { Input } from '../election/inputs.js';
 import type { ChangeRequest } from '../membership/messages.js';
 import type { RecoveredLog } from '../replication/log-view.js';
-import type { LogMessage, ReplicaMessage, SeatNotice } from '../replication/messages.js';
+import type { Comparison, LogMessage, ReplicaMessage, SeatNotice } from '../replication/messages.js';
 import type { ReplicatorEffect } from '../replication/replication-state.js';
 import type { ReplicatorInput } from '../replication/replicator.js';
 import type { AdmissionEffect } from './admission.js';
+import type { ComparisonEffect } from './comparison-io.js';
 import type { MajorityReport } from './majority-watch.js';
 import type { ChangeEffect } from './member-changes.js';
 import type { LocalRead, ReadEffect, ReadMessage } from './read-io.js';
@@ -20,7 +21,7 @@ export type RaftInput = Instant &
         ReplicatorInput,
         { readonly kind: 'logMessage' | 'tick' | 'saveHardState' | 'saveConfiguration' | 'reconfigure' | 'clusterSeen' }
       >
-    | { readonly kind: 'logMessage'; readonly message: LogMessage | ReadMessage }
+    | { readonly kind: 'logMessage'; readonly message: LogMessage | ReadMessage | Comparison }
     | LocalRead
     /** A request for a change of members, from this replica or another. Only a leader answers it. */
     | { readonly kind: 'changeRequest'; readonly request: ChangeRequest }
@@ -30,6 +31,8 @@ export type RaftInput = Instant &
     | { readonly kind: 'message'; readonly message: Message }
     /** The covers of a hosted group may have changed (rule G6, epochs). */
     | { readonly kind: 'covers' }
+    /** Entries have been applied, and `ReplicaComparison.needsDeadline` holds. */
+    | { readonly kind: 'applied' }
     /** A write has failed, and the log is closed. No pending write will finish (rule 18, a write that failed). */
     | { readonly kind: 'logFailed' }
     /** The log has been opened again after a failure. Write numbers start again at 1. */
@@ -56,6 +59,7 @@ export type RaftEffect =
   | AdmissionEffect
   | ChangeEffect
   | ReadEffect
+  | ComparisonEffect
   | MajorityReport
   /** Send this to a replica of another cluster. A message to its id may reach a member with the same id instead. */
   | { readonly kind: 'sendToAddress'; readonly address: string; readonly message: SeatNotice }

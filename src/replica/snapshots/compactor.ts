@@ -1,4 +1,5 @@
 import type { NodeId } from '../../base/names.js';
+import type { ReplicaComparison } from '../../core/raft/comparison.js';
 import type { CopySize } from '../../core/replication/cleaning.js';
 import {
   type CompactionAction,
@@ -11,7 +12,6 @@ import {
 import { within } from '../../runtime/timeouts.js';
 import type { LogVolume } from '../../storage/segments/log-storage.js';
 import { toGraftError } from '../log/replica-log.js';
-import type { ReplicaComparison } from '../peers/comparison.js';
 import { BACKOFF_MS, type CatchingUp, followersOf, type SnapshotDeps, SnapshotTaker } from './snapshots.js';
 
 export interface CompactorDeps extends SnapshotDeps {

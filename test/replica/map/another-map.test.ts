@@ -1,6 +1,6 @@
 // Rule 50, change history: a version of one map means nothing to another map of the same name.
 import { afterEach, expect, test, vi } from 'vitest';
-import { MachineVersions } from '../../../src/replica/peers/machine-versions.js';
+import { MachineVersions } from '../../../src/core/raft/machine-versions.js';
 import { seededRng } from '../../../src/testing/index.js';
 import { Cluster } from '../members/cluster.js';
 

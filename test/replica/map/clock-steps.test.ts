@@ -1,7 +1,7 @@
 // Rule 49, expiry: setting the clock of a running leader does not shorten the life of a key.
 import { afterEach, expect, test, vi } from 'vitest';
+import { MachineVersions } from '../../../src/core/raft/machine-versions.js';
 import { ExpiryClock } from '../../../src/replica/map/expiry.js';
-import { MachineVersions } from '../../../src/replica/peers/machine-versions.js';
 import { decodeCommandBatch } from '../../../src/wire/replica/codec.js';
 import { clockWithWrongDate } from '../../support/settable-clock.js';
 import { Cluster } from '../members/cluster.js';

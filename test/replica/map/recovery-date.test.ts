@@ -1,7 +1,7 @@
 // Rule 43, recovery: the date of the machine that recovers a map does not expire its keys.
 import { afterEach, expect, test, vi } from 'vitest';
+import { MachineVersions } from '../../../src/core/raft/machine-versions.js';
 import { forceNewCluster } from '../../../src/host/index.js';
-import { MachineVersions } from '../../../src/replica/peers/machine-versions.js';
 import { clockWithWrongDate } from '../../support/settable-clock.js';
 import { Cluster } from '../members/cluster.js';
 

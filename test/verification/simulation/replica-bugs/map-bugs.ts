@@ -17,7 +17,7 @@ const TIMER = { module: 'src/replica/map/expiry', className: 'ExpiryTimer', muta
 const CLOCK = { ...TIMER, className: 'ExpiryClock' };
 const HISTORY = { module: 'src/replica/map/change-history', className: 'ChangeHistory', mutants: 'change-histories' };
 const VERSIONS = {
-  module: 'src/replica/peers/machine-versions',
+  module: 'src/core/raft/machine-versions',
   className: 'MachineVersions',
   mutants: 'machine-versions',
 };
