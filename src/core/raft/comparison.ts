@@ -146,6 +146,11 @@ export class ReplicaComparison {
     return true;
   }
 
+  /** Random, so that a response to the process before a restart matches no round of this one. */
+  protected get firstRound(): number {
+    return this.#options.incarnation;
+  }
+
   get #peers(): readonly NodeId[] {
     return this.#state.replicator?.configuration.peers ?? [];
   }
@@ -167,7 +172,7 @@ export class ReplicaComparison {
     if (this.#round !== undefined) this.#divergence.roundEnded(this.#round);
     if (!this.#needsRound) return;
     const checksums = this.#options.machine.checksums.samplesAfter(this.#divergence.verified);
-    const round = (this.#round?.request.round ?? 0) + 1;
+    const round = this.#round === undefined ? this.firstRound : this.#round.request.round + 1;
     this.#round = { request: this.#describe(checksums, { round, isAnswer: false }), responses: new Map() };
     this.#send(this.#peers, this.#round.request);
     // A single voter is a majority by itself.

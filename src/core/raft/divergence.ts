@@ -128,10 +128,16 @@ export class DivergenceCheck {
     return 2 * voters.filter((voter) => senders.some(({ from }) => from === voter)).length > voters.length;
   }
 
+  /**
+   * Every two of the voters have to agree. Agreement is not transitive: a member may share only its outcomes with one voter,
+   * and only its state with another.
+   */
   protected agreeingMajority(samples: readonly ChecksumSample[]): readonly ChecksumSample[] | undefined {
-    return samples
-      .map((one) => samples.filter((other) => this.relationOf(one, other) === 'equal'))
-      .find((agreeing) => this.isMajority(agreeing));
+    const agree = (one: ChecksumSample, other: ChecksumSample): boolean => this.relationOf(one, other) === 'equal';
+    const ofVoters = samples.filter(({ from }) => this.voters.includes(from));
+    return ofVoters
+      .map((one) => ofVoters.filter((other) => agree(one, other)))
+      .find((set) => this.isMajority(set) && set.every((one) => set.every((other) => agree(one, other))));
   }
 
   /** A member that has not applied the entry, or no longer has its checksums, contributes nothing. */
