@@ -3,9 +3,10 @@ import { RaftGroup } from '../../../src/core/raft/raft-group.js';
 import { recoveryRecords } from '../../../src/core/raft/recovery.js';
 import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
 import { type Exploration, explore, type Found } from '../model/explorer.js';
+import { ComparisonCluster } from './comparison-cluster.js';
+import type { ComparisonClasses } from './comparison-members.js';
 import type { ReplicaConfiguration } from './configurations.js';
 import { DiskCluster } from './disk-cluster.js';
-import { ExchangeCluster } from './exchange-cluster.js';
 import { LeaseCluster } from './lease-cluster.js';
 import { MemberCluster } from './member-cluster.js';
 import { RaftCluster } from './raft-cluster.js';
@@ -38,6 +39,8 @@ export interface CheckReplicasOptions {
   readonly recover?: typeof recoveryRecords;
   /** A mutant, for the configurations that judge surviving copies. */
   readonly Copy?: typeof SurvivingCopy;
+  /** Mutants, for the configurations that compare replicas. */
+  readonly comparison?: Partial<ComparisonClasses>;
   readonly mostStates?: number | undefined;
   readonly onProgress?: (found: Found) => void;
 }
@@ -45,6 +48,8 @@ export interface CheckReplicasOptions {
 function clusterFor(configuration: ReplicaConfiguration, options: CheckReplicasOptions) {
   const { parts, Group = RaftGroup, recover = recoveryRecords, Copy = SurvivingCopy } = options;
   const { members, releases, recovery, survivors, election } = configuration;
+  if (configuration.comparison !== undefined)
+    return new ComparisonCluster(configuration.comparison, options.comparison);
   if (members !== undefined) return new MemberCluster(configuration, members, Group);
   if (configuration.disks !== undefined) return new DiskCluster(configuration, configuration.disks, Group);
   if (configuration.leases !== undefined) return new LeaseCluster(configuration, configuration.leases, Group);
@@ -85,7 +90,7 @@ export function checkReplicas(
   // Every leader appends an entry of its own, and each proposal is one more.
   const isWhole = mostCommitted >= configuration.terms + configuration.proposals;
   const missing = [
-    ...(cluster instanceof ExchangeCluster ? cluster.unreached : isWhole ? [] : ['a commit of all entries']),
+    ...('unreached' in cluster ? cluster.unreached : isWhole ? [] : ['a commit of all entries']),
     ...(configuration.snapshots === 0 || (cluster instanceof ReplicaCluster && cluster.hasInstalled)
       ? []
       : ['a snapshot at a follower']),

@@ -1,4 +1,5 @@
 import type { ReplicaRole } from '../../../src/base/states.js';
+import { COMPARISON_CONFIGURATIONS, type ComparisonBounds } from './comparison-configurations.js';
 
 /** The limits for the changes of members. */
 export interface MemberBounds {
@@ -77,6 +78,8 @@ export interface ReplicaConfiguration {
     /** Whether finishing a write is a step of its own. Otherwise it is part of the step that began the write. */
     readonly slowWrites: boolean;
   };
+  /** If given, only the comparison of replicas is explored, in the steps of `ComparisonCluster`. */
+  readonly comparison?: ComparisonBounds;
   /** If given, whole RaftGroups are explored with changes of members, in the steps of `MemberCluster`. */
   readonly members?: MemberBounds;
   /** The same for `DiskCluster`. */
@@ -288,6 +291,7 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     step: 'exchange',
     recovery: { recoveries: 2, joins: 0 },
   },
+  ...COMPARISON_CONFIGURATIONS,
   {
     name: 'reads-lease',
     purpose: 'no lease read is stale across a change of leader and a restart',
