@@ -213,7 +213,8 @@ export class RaftGroup {
       this.#leadership.nextDeadlineMs(at),
       this.#membership.nextDeadlineMs,
     );
-    return { effects: state.takeEffects(), nextDeadlineMs };
+    // Work that waits for a deadline input may be long overdue, which the timer would report as a blocked event loop.
+    return { effects: state.takeEffects(), nextDeadlineMs: Math.max(nextDeadlineMs, at.nowMs) };
   }
 
   #dispatch(input: RaftInput, at: Instant): void {

@@ -7,6 +7,7 @@ import { RaftGroup } from '../../../src/core/raft/raft-group.js';
 import type { PostedRaftInput, RaftEffect } from '../../../src/core/raft/raft-io.js';
 import { MAX_EARLY_READS } from '../../../src/core/raft/reads.js';
 import type { RecoveredLog } from '../../../src/core/replication/log-view.js';
+import { ReplicatedState } from '../../../src/replica/machine/replicated-state.js';
 import { A, B, C, EMPTY_LOG, recoveredLogOf, VOTERS } from '../replication/one-replicator.js';
 
 const ONE_ENTRY = { ...EMPTY_LOG, positions: [{ term: 1, index: 1 }] };
@@ -185,4 +186,23 @@ test('a read waits for the round in flight, and a probe does not', () => {
   const request = { ...READ, from: A, byQuorum: true };
   const effects = [false, false, true].map((isProbe) => step({ kind: 'read', request, isProbe }));
   expect(effects).toEqual([readRound(1), [], readRound(2)]);
+});
+
+// A host suspends the deadlines of leaderless groups. The timer would report an old one as a blocked event loop.
+test('a comparison that is overdue gives no deadline in the past, and runs on the next deadline input', () => {
+  const settings = settle(A, { cluster: { name: 'test', voters: VOTERS } });
+  const group = new RaftGroup({ settings, rng: { next: () => 0 }, incarnation: 1, log: recoveredLogOf(A, ONE_ENTRY) });
+  const comparison = group.attachMachine({
+    machine: new ReplicatedState({ apply: () => 0 }, undefined, () => undefined),
+    environment: { policy: { comparesLazily: false, closesOnDivergence: false }, isReachable: () => true },
+    ...{ queue: { applied: 1 }, database: undefined, incarnation: 1, compareChecksums: true, encodeVersion: undefined },
+  });
+  const step = (kind: 'start' | 'applied' | 'deadline', nowMs: number) => group.handle({ kind, nowMs, wallMs: nowMs });
+  step('start', 0);
+  comparison.applied(1);
+  step('deadline', 0);
+  expect(comparison.nextDeadlineMs).toBe(100);
+  expect(step('applied', 300).nextDeadlineMs).toBe(300);
+  const sent = step('deadline', 300).effects.filter((effect) => effect.kind === 'sendLog');
+  expect(sent.filter(({ message }) => message.kind === 'comparison').map(({ to }) => to)).toEqual([B, C]);
 });
