@@ -203,7 +203,7 @@ function findBugs(bugs: readonly AnyBug[], { told = false } = {}): number {
 }
 
 function search(bug: AnyBug, told: boolean) {
-  if ('parts' in bug || 'mutation' in bug || 'Copy' in bug || 'Group' in bug) {
+  if ('parts' in bug || 'mutation' in bug || 'Copy' in bug || 'Group' in bug || 'comparison' in bug) {
     const { lines, ...found } =
       'parts' in bug ? findCoverBug(bug) : 'mutation' in bug ? findHostBug(bug) : findReplicaBug(bug);
     if (told) console.log(`${lines.join('\n')}\n`);

@@ -1,12 +1,13 @@
 import { type CopyFinding, type EarlierDecisions, SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
 import type { RosterMember } from '../../../src/core/membership/seats.js';
 import { type CheckReplicasOptions, checkReplicas } from './check.js';
+import { COMPARISON_BUGS } from './comparison-bugs.js';
 import { replicaConfigurationNamed } from './configurations.js';
 import { READ_BUGS } from './read-bugs.js';
 import { SURVIVOR_INVARIANTS } from './survivor-cluster.js';
 
-/** A mutant of `SurvivingCopy` or `RaftGroup`, and where the model finds it. */
-export interface ReplicaBug extends Pick<CheckReplicasOptions, 'Copy' | 'Group'> {
+/** A mutant of `SurvivingCopy`, `RaftGroup` or its comparison, and where the model finds it. */
+export interface ReplicaBug extends Pick<CheckReplicasOptions, 'Copy' | 'Group' | 'comparison'> {
   readonly name: string;
   readonly rule: string;
   readonly configuration: string;
@@ -126,7 +127,7 @@ const SURVIVOR_BUGS: readonly ReplicaBug[] = ROWS.map(([name, configuration, inv
   return { name, rule: 'G19', configuration, breaks: SURVIVOR_INVARIANTS[invariant], Copy };
 });
 
-export const REPLICA_MODEL_BUGS: readonly ReplicaBug[] = [...SURVIVOR_BUGS, ...READ_BUGS];
+export const REPLICA_MODEL_BUGS: readonly ReplicaBug[] = [...SURVIVOR_BUGS, ...READ_BUGS, ...COMPARISON_BUGS];
 
 export function findReplicaBug({ configuration, breaks, ...mutant }: ReplicaBug) {
   const { story, states, seconds } = checkReplicas(replicaConfigurationNamed(configuration), mutant);
