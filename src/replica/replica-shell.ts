@@ -26,7 +26,8 @@ import { type ReplicaEnvironment, standaloneEnvironment } from './environment.js
 import { entriesLost, quarantineError } from './log/quarantine.js';
 import { type LogContent, type LogListener, ReplicaLog, toGraftError } from './log/replica-log.js';
 import { ApplyQueue } from './machine/apply-queue.js';
-import { Persistence } from './machine/persistent/persistence.js';
+import { type Persistence, SnapshotPersistence } from './machine/persistence.js';
+import { DatabasePersistence } from './machine/persistent/database-persistence.js';
 import { PersistentState } from './machine/persistent/persistent-state.js';
 import { isPersistent } from './machine/persistent/persistent-state-machine.js';
 import { type AppliedProposal, ReplicatedState } from './machine/replicated-state.js';
@@ -42,7 +43,6 @@ import { Compactor } from './snapshots/compactor.js';
 import { LogRepair } from './snapshots/log-repair.js';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver.js';
 import { SnapshotSender } from './snapshots/snapshot-sender.js';
-import { restoreFrom, type SnapshotDeps } from './snapshots/snapshots.js';
 
 /** A pending write that includes term and vote. */
 interface HardStateWrite {
@@ -81,8 +81,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly #drainTimeoutMs: number;
   readonly #log: ReplicaLog;
   readonly #channel: ReplicaChannel;
-  readonly #restoring: Pick<SnapshotDeps, 'clock' | 'queue'> & { readonly state: ReplicatedState<Command, Result> };
-  readonly #persistence: Persistence | undefined;
+  readonly #state: ReplicatedState<Command, Result>;
+  readonly #persistence: Persistence;
   readonly #compared: ComparedMachine;
   readonly #snapshotSender: SnapshotSender;
   readonly #snapshotReceiver: SnapshotReceiver;
@@ -116,7 +116,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     const shell = await log.open((content) => new ReplicaShell(options, log, content, environment, map));
     try {
       // A replica that joined before its snapshot is restored could be elected, and would apply nothing.
-      await untilAborted(shell.#persistence?.resumed ?? shell.queue.betweenEntries(() => undefined), signal);
+      await untilAborted(shell.#persistence.resumed, signal);
       const verdict = shell.#storedVerdict;
       if (verdict !== undefined) {
         const isCleared = await untilAborted(shell.#compared.isCleared(verdict), signal);
@@ -217,7 +217,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       },
     });
     this.#persistence =
-      state instanceof PersistentState ? new Persistence({ clock, limits, log, queue, state }) : undefined;
+      state instanceof PersistentState
+        ? new DatabasePersistence({ clock, limits, log, queue, state })
+        : new SnapshotPersistence({ clock, log, queue, state });
     // Spread this last. V8 gives `{ ...deps, more }` a new hidden class each time, and with hundreds of replicas every read
     // of it would miss the inline caches.
     const deps = {
@@ -242,7 +244,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.members = new MemberRequests({ rpc, ...deps });
     this.#log = log;
     this.#channel = channel;
-    this.#restoring = deps;
+    this.#state = state;
     this.queue = queue;
     this.reads = new Reads(deps, options.reads);
     this.#compared = new ComparedMachine(deps, options.compareChecksums);
@@ -305,7 +307,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   get machineVersion(): number {
-    return this.#restoring.state.machineVersion;
+    return this.#state.machineVersion;
   }
 
   /** Serves the local callers and listeners that were held back. */
@@ -609,10 +611,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   #restore(content: LogContent): void {
-    const { snapshot, skipped = [] } = content;
+    const { skipped = [] } = content;
     for (const text of skipped) this.reporter.log('warn', `${text}. That file is not needed, but check the disk`);
-    if (this.#persistence !== undefined) this.#persistence.logOpened(content);
-    else if (snapshot !== undefined) void restoreFrom(this.#restoring, snapshot);
+    this.#persistence.logOpened(content);
   }
 
   // ---------------------------------------------------------------- shutdown
@@ -660,7 +661,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   protected closeStorage(): Promise<unknown> {
-    return this.#persistence?.close().then(() => this.#log.close()) ?? this.#log.close();
+    return this.#persistence.close().then(() => this.#log.close());
   }
 
   /** Rejects the pending calls, applies and sends nothing more, and closes the channel. */

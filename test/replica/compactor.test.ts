@@ -13,7 +13,7 @@ function start() {
   const trim = vi.spyOn(SnapshotTaker.prototype, 'trim').mockResolvedValue();
   const group = { replicator: { configuration: { peers: ['b'] }, progressOf: () => follower, termOf: () => 1 } };
   const log = { diskBytes: 0, snapshot: { index: 5, bytes: 1 } };
-  const compactor = new Compactor({ clock, group, log, queue: { applied: 5 }, reporter: { report } });
+  const compactor = new Compactor({ clock, group, log, persistence: {}, queue: { applied: 5 }, reporter: { report } });
   const attempts = async (reason: string): Promise<boolean> => {
     take.mockClear();
     await compactor.request(reason);
@@ -71,9 +71,9 @@ test.each([
   ['unapplied entries', { applied: 2 }, 2],
   ['an unfinished installation', { commitIndex: 3 }, 4],
   ['a truncation that is not durable', { isTruncating: true }, 4],
-  ['a database that is ahead of the commit index', { commitIndex: 3, persistence: {} }, 3],
+  ['a database that is ahead of the commit index', { commitIndex: 3, persistence: { isDatabase: true } }, 3],
 ])('a trim is limited by the snapshot and by %s', async (_, state, upTo) => {
-  const { applied = 6, commitIndex = 6, isTruncating = false, persistence } = state;
+  const { applied = 6, commitIndex = 6, isTruncating = false, persistence = {} } = state;
   const log = { snapshot: { index: 5 }, isTruncating, isSnapshotIntact: async () => true, dropPrefix: vi.fn() };
   const deps = { group: { replicator: { commitIndex } }, log, persistence, queue: { applied } };
   await new SnapshotTaker(deps).trim('nothing');

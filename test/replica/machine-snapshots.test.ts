@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { Backups } from '../../src/replica/backup/backups.js';
 import { ownLimits } from '../../src/replica/limits/limits.js';
 import { jsonCodec } from '../../src/replica/machine/json-codec.js';
+import { SnapshotPersistence } from '../../src/replica/machine/persistence.js';
 import { ReplicatedState } from '../../src/replica/machine/replicated-state.js';
 import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.js';
 
@@ -34,6 +35,7 @@ function replicaOf({ chunks = CHUNKS, release = nothing, isRepeatable = false } 
     queue: { applied: 7, betweenEntries: async (action: () => unknown) => action() },
     state: new ReplicatedState(machine, jsonCodec(), nothing),
   };
+  Object.assign(deps, { persistence: new SnapshotPersistence(deps) });
   const take = (log: object) => new SnapshotTaker({ ...deps, log }, 1_000, { neededAfter: () => 0 }).take();
   const backUp = (signal?: AbortSignal) => new Backups(deps).create({ stale: true, signal });
   return { iterations, deps, take, backUp };

@@ -1,7 +1,7 @@
 // Rule 28, snapshots: a join that makes progress needs one snapshot, however slow it is and whoever leads meanwhile.
 import { describe, expect, test } from 'vitest';
 import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
-import { Persistence } from '../../src/replica/machine/persistent/persistence.js';
+import { DatabasePersistence } from '../../src/replica/machine/persistent/database-persistence.js';
 import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { Cluster } from './members/cluster.js';
@@ -149,9 +149,9 @@ async function afterLateSnapshot() {
     await cluster.write('x'.repeat(50_000));
     await cluster.settled(a.map.replica.takeSnapshot());
   }
-  const { expectSnapshot } = Persistence.prototype;
+  const { expectSnapshot } = DatabasePersistence.prototype;
   let install: () => void;
-  mutate(Persistence, 'expectSnapshot', async function (last) {
+  mutate(DatabasePersistence, 'expectSnapshot', async function (last) {
     await new Promise((resolve) => {
       install = resolve;
     });
@@ -220,9 +220,9 @@ test.each([
 ])('%s', async (_claim, isMutant) => {
   if (isMutant) mutate(SnapshotSender, 'mayBeOfLaterTerm', () => false);
   const { cluster, members, join, sendersTo } = await compacted('a', () => new Ledger());
-  const { capture } = Persistence.prototype;
+  const { capture } = DatabasePersistence.prototype;
   let captures = 0;
-  mutate(Persistence, 'capture', async function () {
+  mutate(DatabasePersistence, 'capture', async function () {
     if (++captures === 1) await timePassed(cluster.clock, 5_000);
     return await capture.call(this);
   });

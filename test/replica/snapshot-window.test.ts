@@ -10,6 +10,7 @@ import { SnapshotReceiver } from '../../src/replica/snapshots/snapshot-receiver.
 import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
 import { rounds } from '../support/rounds.js';
+import { withPersistence } from './snapshot-ends.js';
 
 const MB = 1_000_000;
 const MIB = 1_048_576;
@@ -54,11 +55,13 @@ class Transfer {
   /** Resolves with the time until the snapshot is committed. */
   async run(): Promise<number> {
     const { length, carriesHeartbeats, hasDedicatedConnection } = this;
-    const third = new SnapshotReceiver({
-      ...this.#depsOf('c'),
-      channel: { send: (_to, progress) => this.#sender.onProgress(progress) },
-      log: { durableTerm: 2 },
-    });
+    const third = new SnapshotReceiver(
+      withPersistence({
+        ...this.#depsOf('c'),
+        channel: { send: (_to, progress) => this.#sender.onProgress(progress) },
+        log: { durableTerm: 2 },
+      }),
+    );
     const send = (to: string, part): void => {
       const farMs = Math.max(0, this.#freeAtMs - this.clock.nowMs()) + this.roundTripMs;
       if (to === 'b') this.#sendPart(part);
@@ -67,12 +70,14 @@ class Transfer {
     async function* read() {
       for (let at = 0; at < length; at += MB) yield PIECES.subarray(0, MB);
     }
-    this.#sender = new SnapshotSender({
-      ...this.#depsOf('a'),
-      channel: { send, maxDataBytes: MB, carriesHeartbeats, hasDedicatedConnection },
-      log: { snapshots: { open: async () => ({ term: 1, index: 9, bytes: length, read, close: nothing }) } },
-      loop: { post: ({ kind, index }) => kind === 'snapshotSent' && (index ?? this.#sender.begin('b')) },
-    });
+    this.#sender = new SnapshotSender(
+      withPersistence({
+        ...this.#depsOf('a'),
+        channel: { send, maxDataBytes: MB, carriesHeartbeats, hasDedicatedConnection },
+        log: { snapshots: { open: async () => ({ term: 1, index: 9, bytes: length, read, close: nothing }) } },
+        loop: { post: ({ kind, index }) => kind === 'snapshotSent' && (index ?? this.#sender.begin('b')) },
+      }),
+    );
     await this.#sender.begin('b');
     const elapsedMs = await this.clock.advanceUntil(() => this.committed.length > 0, 600_000);
     expect(this.committed).toEqual([true]);
@@ -81,11 +86,13 @@ class Transfer {
 
   restartReceiver(): void {
     this.receiver?.close();
-    this.receiver = new SnapshotReceiver({
-      ...this.#depsOf('b'),
-      channel: { send: (_to, progress) => this.#carry(0, () => this.#sender.onProgress(progress)) },
-      log: { durableTerm: 2, snapshots: { create: async () => this.#createWriter(), open: async () => undefined } },
-    });
+    this.receiver = new SnapshotReceiver(
+      withPersistence({
+        ...this.#depsOf('b'),
+        channel: { send: (_to, progress) => this.#carry(0, () => this.#sender.onProgress(progress)) },
+        log: { durableTerm: 2, snapshots: { create: async () => this.#createWriter(), open: async () => undefined } },
+      }),
+    );
   }
 
   #depsOf(id: string) {

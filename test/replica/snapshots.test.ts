@@ -19,6 +19,7 @@ import { encodeStateHeader } from '../../src/wire/replica/codec.js';
 import { A, B, replicatorOf } from '../core/replication/one-replicator.js';
 import { joinChunks } from '../support/snapshot-files.js';
 import { mutate } from './persistent/ledger.js';
+import { withPersistence } from './snapshot-ends.js';
 
 const nothing = (): undefined => undefined;
 const NOBODY_BEHIND = { neededAfter: () => Number.POSITIVE_INFINITY };
@@ -51,7 +52,7 @@ async function openLog() {
 
 test('a snapshot from a new leader is not written before the term of that leader is', async () => {
   const { clock, log } = await openLog();
-  const receiver = new SnapshotReceiver({ ...depsOf(B, clock), log });
+  const receiver = new SnapshotReceiver(withPersistence({ ...depsOf(B, clock), log }));
   const data = joinChunks([HEADER]);
   const whole = { last: { term: 2, index: 7 }, length: data.length, offset: 0, data };
   const receive = () => receiver.onPart({ kind: 'snapshotPart', term: 2, leader: A, ...whole });
@@ -91,12 +92,12 @@ test.each([
   };
   const slowClock = { nowMs: () => spentMs, afterPendingInput };
   const taker = new SnapshotTaker(
-    {
+    withPersistence({
       ...depsOf(B, clock),
       log,
       state: { capture: () => Object.assign(capture(), { close: nothing }) },
       clock: slowClock,
-    },
+    }),
     1_000,
     NOBODY_BEHIND,
   );
@@ -112,31 +113,36 @@ test('a snapshot that cannot be saved is not sent again for ten seconds', async 
   let isDiskFull = true;
   let installed = 0;
   let sentBytes = 0;
-  const receiver = new SnapshotReceiver({
-    ...depsOf(B, clock),
-    channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.onProgress(progress) },
-    loop: { post: () => installed++ },
-    log: {
-      durableTerm: 2,
-      snapshots: snapshotStreamsOf({
-        saveSnapshot: async () => (isDiskFull ? Promise.reject(new Error('disk full')) : undefined),
-        readSnapshot,
-      }),
-    },
-  });
+  const receiver = new SnapshotReceiver(
+    withPersistence({
+      ...depsOf(B, clock),
+      channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.onProgress(progress) },
+      loop: { post: () => installed++ },
+      log: {
+        durableTerm: 2,
+        snapshots: snapshotStreamsOf({
+          saveSnapshot: async () => (isDiskFull ? Promise.reject(new Error('disk full')) : undefined),
+          readSnapshot,
+        }),
+      },
+    }),
+  );
   const send = (_to: unknown, part: SnapshotPart): void => {
     sentBytes += part.data.length;
     void receiver.onPart(part);
   };
-  const sender = new SnapshotSender({
-    ...depsOf(A, clock),
-    channel: { send, maxDataBytes: 1_000_000 },
-    log: { snapshots: snapshotStreamsOf({ readSnapshot }) },
-    // A leader tries again as soon as it finds that the follower still lacks entries.
-    loop: {
-      post: ({ kind, index }) => kind === 'snapshotSent' && (index ?? clock.setTimer(100, () => void sender.begin(B))),
-    },
-  });
+  const sender = new SnapshotSender(
+    withPersistence({
+      ...depsOf(A, clock),
+      channel: { send, maxDataBytes: 1_000_000 },
+      log: { snapshots: snapshotStreamsOf({ readSnapshot }) },
+      // A leader tries again as soon as it finds that the follower still lacks entries.
+      loop: {
+        post: ({ kind, index }) =>
+          kind === 'snapshotSent' && (index ?? clock.setTimer(100, () => void sender.begin(B))),
+      },
+    }),
+  );
   await sender.begin(B);
   await clock.advance(9_900);
   expect(sentBytes).toBeGreaterThanOrEqual(state.length);
@@ -160,7 +166,7 @@ test.each([
     log,
     state: { capture: () => Object.assign([HEADER], { close: nothing }) },
   };
-  await new SnapshotTaker(deps, 1_000, { neededAfter: () => 3 }).take();
+  await new SnapshotTaker(withPersistence(deps), 1_000, { neededAfter: () => 3 }).take();
   expect(dropped).toEqual([upTo]);
 });
 
@@ -184,7 +190,7 @@ test('a compaction that waits for a failed log reaches the core after the reopen
     open.mock.calls[0]?.[0].failed(new GraftError('LOG_WRITE_FAILED', 'no space left'));
     return Number.POSITIVE_INFINITY;
   };
-  await new SnapshotTaker(deps, 1_000, { neededAfter }).take();
+  await new SnapshotTaker(withPersistence(deps), 1_000, { neededAfter }).take();
   // In the other order the core would rebuild its view with entries that are then removed, and keep trying to send them.
   expect(posted).toEqual([{ kind: 'logReopened' }, { kind: 'compact', upTo: 5 }]);
   await log.close();
@@ -204,20 +210,25 @@ async function transferAfterBadRead(onTheWire: (part: SnapshotPart) => SnapshotP
   const saved: LogSnapshot[] = [];
   const reported: string[] = [];
   const stored = { saveSnapshot: async (snapshot) => void saved.push(snapshot), readSnapshot: async () => saved[0] };
-  const receiver = new SnapshotReceiver({
-    ...depsOf(B, clock),
-    channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.onProgress(progress) },
-    log: { durableTerm: 2, snapshots: snapshotStreamsOf(stored) },
-    reporter: { report: ({ code }) => reported.push(code) },
-  });
-  const sender = new SnapshotSender({
-    ...depsOf(A, clock),
-    channel: { send: (_to: unknown, part) => void receiver.onPart(onTheWire(part)), maxDataBytes: 20_000 },
-    log: { snapshots: { open: async () => ({ term: 1, index: 9, bytes: state.length, read, close: nothing }) } },
-    loop: {
-      post: ({ kind, index }) => kind === 'snapshotSent' && (index ?? clock.setTimer(100, () => void sender.begin(B))),
-    },
-  });
+  const receiver = new SnapshotReceiver(
+    withPersistence({
+      ...depsOf(B, clock),
+      channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.onProgress(progress) },
+      log: { durableTerm: 2, snapshots: snapshotStreamsOf(stored) },
+      reporter: { report: ({ code }) => reported.push(code) },
+    }),
+  );
+  const sender = new SnapshotSender(
+    withPersistence({
+      ...depsOf(A, clock),
+      channel: { send: (_to: unknown, part) => void receiver.onPart(onTheWire(part)), maxDataBytes: 20_000 },
+      log: { snapshots: { open: async () => ({ term: 1, index: 9, bytes: state.length, read, close: nothing }) } },
+      loop: {
+        post: ({ kind, index }) =>
+          kind === 'snapshotSent' && (index ?? clock.setTimer(100, () => void sender.begin(B))),
+      },
+    }),
+  );
   await sender.begin(B);
   await clock.advance(30_000);
   return { areIntact: saved.map((snapshot) => Buffer.compare(snapshot.state, state) === 0), reported };
@@ -242,22 +253,28 @@ async function transferAfterStall({ term = 2, index = 9, rowBytes = 50_000, hasC
   const reported: string[] = [];
   const stored = { saveSnapshot: async (snapshot) => void saved.push(snapshot), readSnapshot: async () => saved[0] };
   const [own, leaders] = [depsOf(B, clock), depsOf(A, clock)];
-  const receiver = new SnapshotReceiver({
-    ...own,
-    channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.onProgress(progress) },
-    log: { durableTerm: term, snapshots: snapshotStreamsOf(stored) },
-    reporter: { report: ({ code }) => reported.push(code) },
-  });
+  const receiver = new SnapshotReceiver(
+    withPersistence({
+      ...own,
+      channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.onProgress(progress) },
+      log: { durableTerm: term, snapshots: snapshotStreamsOf(stored) },
+      reporter: { report: ({ code }) => reported.push(code) },
+    }),
+  );
   const stateOf = (rows: string, bytes: number) =>
     joinChunks([HEADER, ...[...rows].map((row) => Buffer.alloc(bytes, row))]);
   const send = (_to: unknown, part) => void receiver.onPart(hasChecksum ? part : { ...part, checksum: undefined });
-  const sender = new SnapshotSender({
-    ...leaders,
-    channel: { send, maxDataBytes: 20_000 },
-    log: {
-      snapshots: snapshotStreamsOf({ readSnapshot: async () => ({ term: 1, index, state: stateOf('yx', rowBytes) }) }),
-    },
-  });
+  const sender = new SnapshotSender(
+    withPersistence({
+      ...leaders,
+      channel: { send, maxDataBytes: 20_000 },
+      log: {
+        snapshots: snapshotStreamsOf({
+          readSnapshot: async () => ({ term: 1, index, state: stateOf('yx', rowBytes) }),
+        }),
+      },
+    }),
+  );
   const half = { length: stateOf('xy', 50_000).length, offset: 0, data: stateOf('x', 50_000) };
   await receiver.onPart({ kind: 'snapshotPart', term: 2, leader: A, last: { term: 1, index: 9 }, ...half });
   for (const { group } of [own, leaders]) group.elector.term = term;
@@ -323,7 +340,11 @@ test.each([
   await log.saveSnapshot({ term: 2, index: 7, state: joinChunks([HEADER]) });
   Object.assign(log, { isSnapshotIntact: async () => true });
   const state = { capture: () => ({ close: nothing }) };
-  const taker = new SnapshotTaker({ ...depsOf(B, new SimulatedClock()), log, state }, 1_000, NOBODY_BEHIND);
+  const taker = new SnapshotTaker(
+    withPersistence({ ...depsOf(B, new SimulatedClock()), log, state }),
+    1_000,
+    NOBODY_BEHIND,
+  );
   await (isMutant ? log.dropPrefix(7) : taker[action](action === 'trim' ? 'lastEntry' : 'forFollowers'));
   expect(log.firstIndex).toBe(isMutant ? 8 : 7);
   expect((await readContent(log, await snapshotStreamsOf(log).open())).log.isRestarted).toBe(!isMutant);

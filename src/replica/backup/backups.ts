@@ -10,10 +10,11 @@ import type { Waiting, WaitingGroups } from '../../runtime/timeouts.js';
 import { frameState, StateDigest, type StateFrame } from '../../storage/segments/snapshot-format.js';
 import { decodeStateHeader, encodeStateHeader, formatOf, type StateHeader } from '../../wire/replica/codec.js';
 import { ByteQueue } from '../../wire/replica/state-chunks.js';
-import { type DatabaseView, UNREPEATABLE_ADVICE } from '../machine/persistent/database-view.js';
+import type { CapturedState } from '../machine/persistence.js';
+import { UNREPEATABLE_ADVICE } from '../machine/persistent/database-view.js';
 import { checkRepeated, encodeStateViews } from '../machine/state-stream.js';
 import type { Reads } from '../requests/reads.js';
-import { type CapturedSnapshot, captureSnapshot, type SnapshotDeps } from '../snapshots/snapshots.js';
+import type { SnapshotDeps } from '../snapshots/snapshots.js';
 
 /** The options of `Replica.snapshot`. */
 export interface SnapshotOptions extends Waiting {
@@ -39,9 +40,6 @@ export interface BackupDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'queu
   readonly reads: Pick<Reads, 'readIndex'>;
   readonly timeoutMs: number;
 }
-
-/** The view of a database stays open until the stream has been read. */
-type CapturedBackup = CapturedSnapshot & { readonly view?: DatabaseView };
 
 const PART_BYTES = 256 * 1024;
 /** Each backup takes processor time, and holds an encoded copy of the state unless its capture is repeatable. */
@@ -86,11 +84,9 @@ export class Backups {
       throw new GraftError('BUSY', `${MAX_CONCURRENT} backups are being prepared on this replica: try again later`);
     }
     this.#running += 1;
-    let captured: CapturedBackup | undefined;
+    let captured: CapturedState | undefined;
     try {
-      const { persistence, queue } = this.#deps;
-      captured = await (persistence?.captureBackup() ??
-        queue.betweenEntries(() => captureSnapshot(this.#deps, this.#replicator)));
+      captured = await this.#deps.persistence.captureBackup((index) => this.#replicator?.termOf(index));
       if (captured === undefined) throw this.#noState();
       if (options.signal !== undefined) captured.view?.closeOnAbort(options.signal);
       return await this.#encode(captured, options);
@@ -111,7 +107,7 @@ export class Backups {
     await queue.until(index, { timeoutMs: Math.max(0, endsAtMs - clock.nowMs()), signal });
   }
 
-  async #encode(captured: CapturedBackup, { stale, signal, onProgress }: SnapshotOptions): Promise<SnapshotStream> {
+  async #encode(captured: CapturedState, { stale, signal, onProgress }: SnapshotOptions): Promise<SnapshotStream> {
     const { clock, cluster } = this.#deps;
     const { term, index, view } = captured;
     const founding = this.#replicator?.configuration.saved;

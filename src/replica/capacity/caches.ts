@@ -15,7 +15,7 @@ interface CacheDeps {
   readonly proposals: { forgetAccepted(): void };
   readonly compactor: Pick<Compactor, 'request' | 'snapshots'>;
   readonly guard: Pick<Guard, 'room' | 'sizedState'>;
-  readonly persistence: { readonly stateBytes: number } | undefined;
+  readonly persistence: { readonly stateBytes: number };
 }
 
 /** An idle replica may keep this many entries. The index of the log takes up to 40 bytes for each. */
@@ -60,7 +60,7 @@ export class ReplicaCaches implements Reclaimable {
     return {
       heap: Math.ceil((this.isMap ? 1 : machineScale) * this.heapBytes),
       log: (log.snapshot?.bytes ?? 0) + log.diskBytes,
-      database: persistence?.stateBytes ?? 0,
+      database: persistence.stateBytes,
     };
   }
 
@@ -109,7 +109,7 @@ export class ReplicaCaches implements Reclaimable {
   get #worthwhileEntries(): number {
     const { log, persistence } = this.#deps;
     // A checkpoint is cheap, but a follower that needs the dropped entries is sent the whole database.
-    const stateBytes = Math.max(log.snapshot?.bytes ?? 0, persistence?.stateBytes ?? 0);
+    const stateBytes = Math.max(log.snapshot?.bytes ?? 0, persistence.stateBytes);
     return Math.max(IDLE_ENTRIES, Math.floor(stateBytes / SNAPSHOT_BYTES_PER_ENTRY));
   }
 }

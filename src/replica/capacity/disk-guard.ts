@@ -165,7 +165,7 @@ export class DiskGuard implements MeasuringGuard, OwnDiskPort {
     this.#stepBytes = Math.min(reading.segmentBytes, budget.burstBytes / 2);
     volume.keepsSpares = !budget.isTight;
     // A follower needs the entries that arrive while it is sent the database, which is far larger than a checkpoint.
-    const snapshotBytes = Math.max(reading.snapshotBytes, this.#deps.persistence?.stateBytes ?? 0);
+    const snapshotBytes = Math.max(reading.snapshotBytes, this.#deps.persistence.stateBytes);
     const { softBytes, hardBytes } = logLimitsOf({ ...reading, snapshotBytes }, snapshotAfterBytes);
     const mustTrim = budget.isTight || budget.isInDoubt || reading.logBytes > softBytes;
     if (!mustTrim) this.#recovered();

@@ -120,7 +120,7 @@ export class Compactor {
     if (this.#taker.isTaking) return;
     const { log, persistence, snapshotAfterBytes } = this.#deps;
     const isDue = this.#taker.grownBytes >= Math.max(snapshotAfterBytes, log.snapshot?.bytes ?? 0);
-    if (isDue || persistence?.hasRedundantSnapshot) void this.request('logGrown');
+    if (isDue || persistence.hasRedundantSnapshot) void this.request('logGrown');
   }
 
   isBackingOff(reason: CompactionReason): boolean {
@@ -183,7 +183,7 @@ export class Compactor {
       hasRecentSnapshot: this.#taker.grownBytes < (log.snapshot?.bytes ?? 0),
       isVerified: (checksums?.verifiedIndex ?? Infinity) >= queue.applied,
       hasDiverged: checksums?.divergedAtIndex !== undefined,
-      isDatabase: persistence !== undefined,
+      isDatabase: persistence.isDatabase,
       snapshot: log.snapshot?.index ?? 0,
       followers: followersOf(group).map((each) => ({
         isReachable: disk?.kind !== 'shared' || disk.isReachable(each.id),

@@ -9,7 +9,7 @@ import type { SnapshotWriter } from '../../storage/segments/log-storage.js';
 import { StateDigest } from '../../storage/segments/snapshot-format.js';
 import { votersIn } from '../../wire/replica/state-chunks.js';
 import { toGraftError } from '../log/replica-log.js';
-import { BACKOFF_MS, restoreFrom, type SnapshotDeps } from './snapshots.js';
+import { BACKOFF_MS, type SnapshotDeps } from './snapshots.js';
 
 /** An unfinished snapshot takes disk space, so it is discarded once its leader has surely given up. */
 const EXPIRY_MS = 2 * TRANSFER_PATIENCE_MS;
@@ -90,7 +90,7 @@ export class SnapshotReceiver {
     if (this.#isClosed) return;
     if (incoming.writer !== undefined && incoming.received.bytes === length) {
       this.#incoming = undefined;
-      if (persistence !== undefined) await persistence.expectSnapshot(last);
+      await persistence.expectSnapshot(last);
       await this.#install(incoming.writer, incoming.index);
     } else this.#restartExpiry(incoming);
     this.#respond(part, incoming.received.bytes);
@@ -152,7 +152,8 @@ export class SnapshotReceiver {
       await snapshot.close();
       throw error;
     });
-    await restoreFrom(this.#deps, snapshot);
+    await this.#deps.persistence.restore(snapshot);
+    await snapshot.close();
     loop.post({ kind: 'installed', last: { term: snapshot.term, index }, voters });
   }
 

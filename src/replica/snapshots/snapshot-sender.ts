@@ -76,14 +76,15 @@ export class SnapshotSender implements CatchingUp {
 
   /** Sends the newest snapshot, or continues the transfer of an earlier term. The result is posted as the input `snapshotSent`. */
   async begin(to: NodeId): Promise<void> {
-    const { clock, environment, group, limits, log, persistence } = this.#deps;
+    const { clock, environment, group, limits, persistence } = this.#deps;
     const { term } = group.elector;
     const earlier = this.#outgoing.get(to);
     if (earlier !== undefined && earlier.term !== term && isUnderway(earlier)) return;
     this.#cancel(to);
     // All transfers of a restore leave one host, whereas moves and repairs have many senders and compete with clients.
-    const isRestoredFile = environment.isWithheld && persistence === undefined;
-    const weight = isRestoredFile ? restoreWeight(log.snapshot?.bytes, group.elector.settings.timings) : 1;
+    const weight = environment.isWithheld
+      ? restoreWeight(persistence.transferBytes, group.elector.settings.timings)
+      : 1;
     const permit = limits.sending.request(to, 'beginning', weight);
     const mustWait = !permit.isHeld;
     this.#beginning.set(to, permit);
@@ -173,10 +174,9 @@ export class SnapshotSender implements CatchingUp {
   }
 
   #open(): Promise<SnapshotReader | undefined> {
-    const { clock, log, persistence } = this.#deps;
-    if (persistence === undefined) return log.snapshots.open();
-    const newest = clock.nowMs() < this.#notBeforeMs ? undefined : log.snapshot;
-    return Promise.resolve(newest && new LiveSnapshot(persistence, newest));
+    const { clock, persistence } = this.#deps;
+    const backsOff = persistence.isDatabase && clock.nowMs() < this.#notBeforeMs;
+    return backsOff ? Promise.resolve(undefined) : persistence.openForFollower();
   }
 
   #createTransfer({ bytes }: SnapshotReader): SnapshotTransfer {

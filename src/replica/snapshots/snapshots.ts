@@ -9,18 +9,16 @@ import {
   type Retention,
   retainedAfter,
 } from '../../core/replication/compaction-plan.js';
-import type { LogIndex, LogPosition } from '../../core/replication/log.js';
+import type { LogIndex } from '../../core/replication/log.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { StepLoop } from '../../runtime/step-loop.js';
-import type { SnapshotReader } from '../../storage/segments/log-storage.js';
 import { writeSnapshot } from '../../storage/segments/snapshot-streams.js';
 import type { ReplicaLimits } from '../limits/limits.js';
 import type { ReplicaLog } from '../log/replica-log.js';
 import type { ApplyQueue } from '../machine/apply-queue.js';
-import type { Capture } from '../machine/machine-snapshots.js';
-import type { Persistence } from '../machine/persistent/persistence.js';
+import type { Persistence } from '../machine/persistence.js';
 import type { ReplicatedState } from '../machine/replicated-state.js';
-import { decodeState, encodeState } from '../machine/state-stream.js';
+import { encodeState } from '../machine/state-stream.js';
 import type { ReplicaChannel } from '../peers/replica-channel.js';
 
 // Log compaction (docs/internals/replication.md, rule 28, snapshots): a replica takes its own snapshots. A leader sends its
@@ -33,14 +31,10 @@ export interface SnapshotDeps {
   readonly log: ReplicaLog;
   readonly channel: ReplicaChannel;
   readonly queue: ApplyQueue;
-  readonly state: Pick<
-    ReplicatedState<unknown, unknown>,
-    'capture' | 'commandIndex' | 'isCaptureRepeatable' | 'restore'
-  >;
+  readonly state: Pick<ReplicatedState<unknown, unknown>, 'commandIndex' | 'isCaptureRepeatable'>;
   readonly reporter: { report(error: GraftError): void };
   readonly limits: Pick<ReplicaLimits, 'taking' | 'sending'>;
-  /** Set for a persistent state machine, whose own snapshots are only checkpoints (rule 52). */
-  readonly persistence?: Persistence | undefined;
+  readonly persistence: Persistence;
 }
 
 /** The followers that are catching up from a snapshot. */
@@ -120,7 +114,7 @@ export class SnapshotTaker {
     const { group, log, loop, persistence, queue } = this.#deps;
     const commitIndex = group.replicator?.commitIndex ?? 0;
     // After a restart, a database is ahead of what the core knows to be committed.
-    const upTo = removableUpTo(persistence === undefined ? wanted : Math.min(wanted, commitIndex), {
+    const upTo = removableUpTo(persistence.isDatabase ? Math.min(wanted, commitIndex) : wanted, {
       snapshot,
       applied: queue.applied,
       commitIndex,
@@ -142,22 +136,22 @@ export class SnapshotTaker {
   }
 
   async #take(keeps: Retention): Promise<void> {
-    const { clock, log, persistence, queue } = this.#deps;
+    const { clock, group, log, persistence, queue } = this.#deps;
     // With nothing applied since, a snapshot is written only to replace a corrupt one (rule 30, damage) or a redundant one.
     const mustReplace =
-      queue.applied === log.snapshot?.index && (persistence?.hasRedundantSnapshot || !(await log.isSnapshotIntact()));
+      queue.applied === log.snapshot?.index && (persistence.hasRedundantSnapshot || !(await log.isSnapshotIntact()));
     const { commandIndex } = this.#deps.state;
-    const captured = await (persistence?.checkpoint() ?? queue.betweenEntries(() => captureSnapshot(this.#deps)));
+    const captured = await persistence.checkpoint((index) => group.replicator?.termOf(index));
     const previous = log.snapshot?.index ?? 0;
     if (captured === undefined) return;
     try {
       const mustWrite = captured.index > previous || mustReplace;
       if (mustWrite) {
-        if (log.volume !== undefined && persistence === undefined) this.#catchingUp.releaseReplaced(previous);
+        if (log.volume !== undefined && !persistence.isDatabase) this.#catchingUp.releaseReplaced(previous);
         const previousBytes = log.snapshot?.bytes;
         await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
         this.growthRatio = (log.snapshot?.bytes ?? 0) / (previousBytes || 1);
-        if (persistence !== undefined) persistence.checkpointIndex = captured.index;
+        persistence.checkpointSaved(captured.index);
       }
       this.savedCommandIndex = commandIndex;
       if (!mustWrite && keeps === 'sincePrevious') return;
@@ -175,10 +169,10 @@ export class SnapshotTaker {
     return retainedAfter({
       logBytes: log.diskBytes,
       snapshotBytes: log.snapshot?.bytes ?? 0,
-      databaseBytes: persistence?.stateBytes ?? 0,
+      databaseBytes: persistence.stateBytes,
       afterBytes: this.#afterBytes,
       catchingUpAfter: this.#catchingUp.neededAfter(newest),
-      followers: persistence === undefined ? [] : followersOf(group),
+      followers: persistence.isDatabase ? followersOf(group) : [],
     });
   }
 }
@@ -190,30 +184,4 @@ export function followersOf({ replicator }: RaftGroup): readonly (FollowerPositi
     const matchIndex = replicator.progressOf(id)?.matchIndex;
     return matchIndex === undefined ? [] : { id, matchIndex, isInLog: replicator.termOf(matchIndex) !== undefined };
   });
-}
-
-/** A state after the entry at this position. Whoever has captured it closes the chunks. */
-export interface CapturedSnapshot extends LogPosition {
-  readonly chunks: Capture;
-}
-
-/** Captures the state, which must be between two entries. Undefined if there is none, or its term is unknown. */
-export function captureSnapshot(
-  { group, queue, state }: Pick<SnapshotDeps, 'group' | 'queue' | 'state'>,
-  replicator: RaftGroup['replicator'] = group.replicator,
-): CapturedSnapshot | undefined {
-  const index = queue.applied;
-  // Right after a snapshot from the leader was installed, the log does not have that entry yet.
-  const term = replicator?.termOf(index);
-  return term === undefined || index === 0 ? undefined : { term, index, chunks: state.capture() };
-}
-
-/** Replaces the state by an open snapshot, unless the state is further already, and then closes the snapshot. */
-export async function restoreFrom(
-  { clock, queue, state }: Pick<SnapshotDeps, 'clock' | 'queue' | 'state'>,
-  snapshot: SnapshotReader,
-): Promise<void> {
-  const { index, term } = snapshot;
-  await queue.replace(index, () => state.restore(decodeState(clock, snapshot.read()), index, term));
-  await snapshot.close();
 }

@@ -3,8 +3,8 @@ import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { forceNewCluster, restoreSnapshot } from '../../../src/host/index.js';
 import { Database } from '../../../src/replica/machine/persistent/database.js';
+import { DatabasePersistence } from '../../../src/replica/machine/persistent/database-persistence.js';
 import { DatabaseView } from '../../../src/replica/machine/persistent/database-view.js';
-import { Persistence } from '../../../src/replica/machine/persistent/persistence.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { seededRng } from '../../../src/testing/index.js';
@@ -298,7 +298,7 @@ describe('snapshots for other members', () => {
   });
 
   test('mutant: unless its bookmark names the snapshot, that survivor is refused', async () => {
-    mutate(Persistence, 'expectSnapshot', async () => undefined);
+    mutate(DatabasePersistence, 'expectSnapshot', async () => undefined);
     await expect(forcedDuringRestore()).rejects.toThrow(/may be from another copy/);
   });
 

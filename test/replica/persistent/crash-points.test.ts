@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { listOf } from '../../../src/core/membership/roster.js';
 import { ApplyQueue } from '../../../src/replica/machine/apply-queue.js';
 import { jsonCodec } from '../../../src/replica/machine/json-codec.js';
-import { Persistence } from '../../../src/replica/machine/persistent/persistence.js';
+import { DatabasePersistence } from '../../../src/replica/machine/persistent/database-persistence.js';
 import { PersistentState } from '../../../src/replica/machine/persistent/persistent-state.js';
 import { ReplicatedState } from '../../../src/replica/machine/replicated-state.js';
 import { encodeState } from '../../../src/replica/machine/state-stream.js';
@@ -40,7 +40,7 @@ async function start(file: DatabaseFile, { snapshot = undefined, turnMs = 0, mac
   const limits = { turns: { use: (apply) => (apply(turnMs) ? undefined : Promise.resolve()) } };
   const record = (index) => state.checksums.record(index);
   const queue = new ApplyQueue({ clock, group: {}, log, limits, state, onFailure, onApplied: record });
-  const persistence = new Persistence({ clock, log, queue, state });
+  const persistence = new DatabasePersistence({ clock, log, queue, state });
   persistence.logOpened({
     log: { base: { term: 0, index: 0 }, positions: ENTRIES },
     snapshot: snapshot && { ...snapshot, read: () => encodeState(clock, snapshot.chunks, 64), close() {} },

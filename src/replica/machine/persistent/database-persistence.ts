@@ -10,10 +10,10 @@ import { encodeCheckpointMarker, isCheckpointMarker } from '../../../wire/replic
 import type { ReplicaLimits } from '../../limits/limits.js';
 import type { LogContent, ReplicaLog } from '../../log/replica-log.js';
 import type { ApplyQueue } from '../apply-queue.js';
-import type { Capture } from '../machine-snapshots.js';
+import type { CapturedState, Persistence, SnapshotSource } from '../persistence.js';
 import { readHeader } from '../replicated-state.js';
 import { decodeState } from '../state-stream.js';
-import type { CapturedDatabase, LiveSource } from './live-snapshot.js';
+import { type CapturedDatabase, LiveSnapshot, type LiveSource } from './live-snapshot.js';
 import type { PersistentState } from './persistent-state.js';
 
 // A replica whose state is in a database (docs/internals/replication.md, rule 52, persistent machines). Read on in this order:
@@ -23,7 +23,7 @@ import type { PersistentState } from './persistent-state.js';
 //   persistent-state.ts           applies entries in transactions, and skips what is stored
 //   database-view.ts              an open snapshot, for a backup or a live-snapshot.ts
 
-export interface PersistenceDeps {
+export interface DatabasePersistenceDeps {
   readonly clock: Clock;
   readonly log: Pick<ReplicaLog, 'snapshot'>;
   readonly queue: ApplyQueue;
@@ -49,19 +49,18 @@ export interface PersistenceDeps {
 const MAX_OPEN_VIEWS = 8;
 
 /** Joins a database to its log at the start, and supplies checkpoints and snapshots of it afterwards. */
-export class Persistence implements LiveSource {
+export class DatabasePersistence implements Persistence, LiveSource {
+  readonly isDatabase = true;
+  readonly transferBytes = undefined;
   /** The size of the state when it was last sent; 0 before that. */
   sentBytes = 0;
   /** The last entry of the newest snapshot that is known to be a checkpoint. */
-  checkpointIndex: LogIndex = 0;
-  /**
-   * Resolves when the replica's own state matches the database.
-   * @throws GraftError `STATE_MACHINE_FAILED`; the error that has closed the apply queue.
-   */
-  resumed: Promise<void> | undefined;
-  readonly #deps: PersistenceDeps;
+  #checkpointIndex: LogIndex = 0;
+  /** Undefined until the log has been opened. */
+  #resumed: Promise<void> | undefined;
+  readonly #deps: DatabasePersistenceDeps;
 
-  constructor(deps: PersistenceDeps) {
+  constructor(deps: DatabasePersistenceDeps) {
     this.#deps = deps;
     if (deps.state.managed !== undefined) deps.limits.databases.open.add(deps.state.managed);
   }
@@ -71,6 +70,11 @@ export class Persistence implements LiveSource {
     return this.#deps.state.managed?.bytes() ?? this.sentBytes;
   }
 
+  /** @throws GraftError `STATE_MACHINE_FAILED`; the error that has closed the apply queue. */
+  get resumed(): Promise<void> {
+    return this.#resumed ?? Promise.resolve();
+  }
+
   get engine(): string | undefined {
     return this.#deps.state.managed?.engine;
   }
@@ -78,21 +82,20 @@ export class Persistence implements LiveSource {
   /** Whether the log still has a whole state that the database has too. It takes space, and every start would verify it. */
   get hasRedundantSnapshot(): boolean {
     const index = this.#deps.log.snapshot?.index ?? 0;
-    return index > this.checkpointIndex && index <= this.#deps.queue.applied;
+    return index > this.#checkpointIndex && index <= this.#deps.queue.applied;
   }
 
-  /** Call it whenever the log has been opened. It closes the snapshot. */
   logOpened(content: LogContent): void {
     const { snapshot } = content;
     // A reopened log may have a snapshot from the leader whose installation was interrupted.
-    const done = this.resumed?.then(() => snapshot && this.#restore(snapshot)) ?? this.#resume(content);
-    this.resumed ??= done;
+    const done = this.#resumed?.then(() => snapshot && this.restore(snapshot)) ?? this.#resume(content);
+    this.#resumed ??= done;
     // The start fails with this error.
     void done.catch(() => undefined).then(() => snapshot?.close());
   }
 
   /** Captures the replica's own state, and resolves once the database is durable up to it. Undefined if nothing is applied. */
-  async checkpoint(): Promise<(LogPosition & { readonly chunks: Capture }) | undefined> {
+  async checkpoint(): Promise<CapturedState | undefined> {
     const { state } = this.#deps;
     const captured = await this.#betweenEntries(() => {
       const chunks = [encodeCheckpointMarker(state.voters), ...state.capture()];
@@ -101,6 +104,15 @@ export class Persistence implements LiveSource {
     if (captured.index === 0) return undefined;
     await state.database.sync();
     return captured;
+  }
+
+  checkpointSaved(index: LogIndex): void {
+    this.#checkpointIndex = index;
+  }
+
+  openForFollower(): Promise<SnapshotSource | undefined> {
+    const newest = this.#deps.log.snapshot;
+    return Promise.resolve(newest && new LiveSnapshot(this, newest));
   }
 
   /**
@@ -152,9 +164,9 @@ export class Persistence implements LiveSource {
     const facts = { logId, log: new LogView(log), snapshot, database: bookmark };
     const plan = new ResumeRules().plan(facts);
     if (plan.kind === 'refuse') throw refusal(plan.reason, facts);
-    if (snapshot?.isCheckpoint) this.checkpointIndex = snapshot.index;
+    if (snapshot?.isCheckpoint) this.#checkpointIndex = snapshot.index;
     if (plan.kind === 'restore') {
-      if (reader !== undefined) void this.#restore(reader);
+      if (reader !== undefined) void this.restore(reader);
     } else if (bookmark === undefined) {
       // New replicas that are given the same path would all find it empty, and each would apply every command to it.
       state.transaction(() => undefined);
@@ -176,7 +188,7 @@ export class Persistence implements LiveSource {
     if (snapshot?.isCheckpoint && log.base.index === 0) await state.database.sync();
   }
 
-  #restore(snapshot: SnapshotReader): Promise<void> {
+  restore(snapshot: SnapshotReader): Promise<void> {
     const { clock, queue, state } = this.#deps;
     const { index, term } = snapshot;
     return queue.replace(index, () => state.restore(decodeState(clock, snapshot.read()), index, term));
