@@ -41,6 +41,7 @@ import { Proposals } from './requests/proposals.js';
 import { Reads } from './requests/reads.js';
 import { Compactor } from './snapshots/compactor.js';
 import { LogRepair } from './snapshots/log-repair.js';
+import { SnapshotAlarm } from './snapshots/snapshot-alarm.js';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver.js';
 import { SnapshotSender } from './snapshots/snapshot-sender.js';
 
@@ -86,6 +87,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly #compared: ComparedMachine;
   readonly #snapshotSender: SnapshotSender;
   readonly #snapshotReceiver: SnapshotReceiver;
+  readonly #snapshotAlarm: SnapshotAlarm;
   readonly #repair: LogRepair;
   readonly caches: ReplicaCaches;
   /** The verdict that the log had at the start. */
@@ -275,6 +277,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     });
     this.backups = new Backups({ cluster: membership.name, reads: this.reads, ...deps });
     this.#snapshotReceiver = new SnapshotReceiver(deps);
+    this.#snapshotAlarm = new SnapshotAlarm(deps);
     this.#repair = new LogRepair(deps, this.compactor, onFailure, (to) => void this.#handOver(to));
     const { proposals, compactor } = this;
     this.caches = new ReplicaCaches({
@@ -412,13 +415,6 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       case 'readAnswer':
         this.reads.receive(message);
         return;
-      case 'snapshotPart':
-        // No leader has a snapshot of a later term than its own.
-        if (message.last.term <= message.term) void this.#snapshotReceiver.onPart(message);
-        return;
-      case 'snapshotProgress':
-        this.#snapshotSender.onProgress(message);
-        return;
       case 'changeRequest':
         this.loop.post({ kind: 'changeRequest', request: message });
         return;
@@ -525,7 +521,13 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         void this.#load(effect.to, effect.from, effect.maxBytes);
         return;
       case 'sendSnapshot':
-        void this.#snapshotSender.begin(effect.to);
+        this.#snapshotSender.begin(effect.to);
+        return;
+      case 'outgoingSnapshot':
+        this.#snapshotSender.perform(effect.id, effect.task);
+        return;
+      case 'incomingSnapshot':
+        this.#snapshotReceiver.perform(effect.task);
         return;
       case 'forgotten':
       case 'diverged':
@@ -551,7 +553,6 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         this.proposals.leaderChanged();
         this.reads.leaderChanged();
         this.members.leaderChanged();
-        this.#snapshotReceiver.leaderChanged();
         this.announce(effect);
         return;
       default:
@@ -562,6 +563,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   protected override afterStep(): void {
     super.afterStep();
     this.#channel.flush();
+    this.#snapshotAlarm.afterStep();
     this.proposals.pacer.afterStep();
     this.reads.afterStep();
     this.compactor.afterStep();
@@ -678,7 +680,6 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       new GraftError('NODE_CLOSED', `replica ${this.settings.id} closed before it had the newest entries`),
     );
     this.#snapshotSender.close();
-    this.#snapshotReceiver.close();
     return this.#channel.close();
   }
 }

@@ -1,8 +1,8 @@
 // Rule 28, snapshots: a join that makes progress needs one snapshot, however slow it is and whoever leads meanwhile.
 import { describe, expect, test } from 'vitest';
+import { OutgoingSnapshots } from '../../src/core/raft/snapshots/outgoing-snapshots.js';
 import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
 import { DatabasePersistence } from '../../src/replica/machine/persistent/database-persistence.js';
-import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { Cluster } from './members/cluster.js';
 import { inMemory, Ledger, memberWith, mutate } from './persistent/ledger.js';
@@ -218,7 +218,7 @@ test.each([
   ['a database that is captured after an election is not sent under the earlier term', false],
   ['mutant: otherwise its parts claim a term whose leader lacked those entries', true],
 ])('%s', async (_claim, isMutant) => {
-  if (isMutant) mutate(SnapshotSender, 'mayBeOfLaterTerm', () => false);
+  if (isMutant) mutate(OutgoingSnapshots, 'mayBeOfLaterTerm', () => false);
   const { cluster, members, join, sendersTo } = await compacted('a', () => new Ledger());
   const { capture } = DatabasePersistence.prototype;
   let captures = 0;

@@ -1,6 +1,45 @@
+import { RAFT_PARTS } from '../../src/core/raft/raft-group.js';
+import { RaftSnapshots } from '../../src/core/raft/snapshots/raft-snapshots.js';
 import { SnapshotPersistence } from '../../src/replica/machine/persistence.js';
+import { SnapshotAlarm } from '../../src/replica/snapshots/snapshot-alarm.js';
+import { SnapshotReceiver } from '../../src/replica/snapshots/snapshot-receiver.js';
+import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.js';
+import { StepLoop } from '../../src/runtime/step-loop.js';
 
 /** Completes the stand-ins for a replica whose state machine is in memory. */
 export function withPersistence(deps) {
   return { ...deps, persistence: new SnapshotPersistence(deps) };
+}
+
+export type SnapshotEnd = ReturnType<typeof snapshotEnd>;
+
+/** One end of a transfer: the real core and shell of snapshots, among stand-ins. `stepReplicator` gets the replicator's inputs. */
+export function snapshotEnd(standIns) {
+  const { clock, channel, group, reporter, stepReplicator = () => undefined } = standIns;
+  const effects = [];
+  const snapshots = new RaftSnapshots({ ...group, stepReplicator, emit: (more) => effects.push(...more) }, RAFT_PARTS);
+  const loop = new StepLoop(clock, {
+    handle(input) {
+      const at = { nowMs: clock.nowMs(), wallMs: 0 };
+      if (input.kind === 'logMessage') snapshots.onMessage(input.message, at);
+      else snapshots.handle(input, at);
+      snapshots.advance(at);
+      return { effects: effects.splice(0), nextDeadlineMs: Number.POSITIVE_INFINITY };
+    },
+    perform(effect) {
+      if (effect.kind === 'sendLog') channel.send(effect.to, effect.message);
+      else if (effect.kind === 'outgoingSnapshot') sender.perform(effect.id, effect.task);
+      else receiver.perform(effect.task);
+    },
+    afterStep: () => alarm.afterStep(),
+  });
+  const deps = withPersistence({ ...standIns, loop, group: { ...group, snapshots } });
+  const sender = new SnapshotSender(deps, reporter.report);
+  const receiver = new SnapshotReceiver(deps);
+  const alarm = new SnapshotAlarm(deps);
+  return {
+    begin: (to) => sender.begin(to),
+    receive: (message) => loop.post({ kind: 'logMessage', message }),
+    close: () => loop.stop(),
+  };
 }

@@ -6,11 +6,9 @@ import { SnapshotBarriers } from '../../src/core/replication/snapshot-barriers.j
 import { SnapshotInbox } from '../../src/core/replication/snapshot-inbox.js';
 import { ownLimits } from '../../src/replica/limits/limits.js';
 import { TransferPermits } from '../../src/replica/limits/transfer-permits.js';
-import { SnapshotReceiver } from '../../src/replica/snapshots/snapshot-receiver.js';
-import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
 import { rounds } from '../support/rounds.js';
-import { withPersistence } from './snapshot-ends.js';
+import { type SnapshotEnd, snapshotEnd } from './snapshot-ends.js';
 
 const MB = 1_000_000;
 const MIB = 1_048_576;
@@ -43,8 +41,8 @@ class Transfer {
   longestWaitMs = 0;
   /** For each committed snapshot, whether it had the right bytes. */
   readonly committed: boolean[] = [];
-  receiver: SnapshotReceiver;
-  #sender: SnapshotSender;
+  receiver: SnapshotEnd;
+  #sender: SnapshotEnd;
   #freeAtMs = 0;
 
   constructor(conditions = {}) {
@@ -55,30 +53,25 @@ class Transfer {
   /** Resolves with the time until the snapshot is committed. */
   async run(): Promise<number> {
     const { length, carriesHeartbeats, hasDedicatedConnection } = this;
-    const third = new SnapshotReceiver(
-      withPersistence({
-        ...this.#depsOf('c'),
-        channel: { send: (_to, progress) => this.#sender.onProgress(progress) },
-        log: { durableTerm: 2 },
-      }),
-    );
+    const third = snapshotEnd({
+      ...this.#depsOf('c'),
+      channel: { send: (_to, progress) => this.#sender.receive(progress) },
+    });
     const send = (to: string, part): void => {
       const farMs = Math.max(0, this.#freeAtMs - this.clock.nowMs()) + this.roundTripMs;
       if (to === 'b') this.#sendPart(part);
-      else if (this.third !== 'down') this.clock.setTimer(this.third === 'near' ? 1 : farMs, () => third.onPart(part));
+      else if (this.third !== 'down') this.clock.setTimer(this.third === 'near' ? 1 : farMs, () => third.receive(part));
     };
     async function* read() {
       for (let at = 0; at < length; at += MB) yield PIECES.subarray(0, MB);
     }
-    this.#sender = new SnapshotSender(
-      withPersistence({
-        ...this.#depsOf('a'),
-        channel: { send, maxDataBytes: MB, carriesHeartbeats, hasDedicatedConnection },
-        log: { snapshots: { open: async () => ({ term: 1, index: 9, bytes: length, read, close: nothing }) } },
-        loop: { post: ({ kind, index }) => kind === 'snapshotSent' && (index ?? this.#sender.begin('b')) },
-      }),
-    );
-    await this.#sender.begin('b');
+    this.#sender = snapshotEnd({
+      ...this.#depsOf('a'),
+      channel: { send, maxDataBytes: MB, carriesHeartbeats, hasDedicatedConnection },
+      log: { snapshots: { open: async () => ({ term: 1, index: 9, bytes: length, read, close: nothing }) } },
+      stepReplicator: ({ kind, index }) => kind === 'snapshotSent' && (index ?? this.#sender.begin('b')),
+    });
+    this.#sender.begin('b');
     const elapsedMs = await this.clock.advanceUntil(() => this.committed.length > 0, 600_000);
     expect(this.committed).toEqual([true]);
     return elapsedMs;
@@ -86,20 +79,18 @@ class Transfer {
 
   restartReceiver(): void {
     this.receiver?.close();
-    this.receiver = new SnapshotReceiver(
-      withPersistence({
-        ...this.#depsOf('b'),
-        channel: { send: (_to, progress) => this.#carry(0, () => this.#sender.onProgress(progress)) },
-        log: { durableTerm: 2, snapshots: { create: async () => this.#createWriter(), open: async () => undefined } },
-      }),
-    );
+    this.receiver = snapshotEnd({
+      ...this.#depsOf('b'),
+      channel: { send: (_to, progress) => this.#carry(0, () => this.#sender.receive(progress)) },
+      log: { snapshots: { create: async () => this.#createWriter(), open: async () => undefined } },
+    });
   }
 
   #depsOf(id: string) {
     const configuration = { electorate: new Electorate({ voters: this.voters, size: this.voters.length }) };
     const group = {
       elector: { term: 2, settings: { id } },
-      replicator: { commitIndex: 0, configuration, progressOf: () => ({}) },
+      replicator: { commitIndex: 0, configuration, progressOf: () => ({}), isTermDurable: () => true },
     };
     const reporter = { report: (error) => expect.fail(error.message) };
     return { clock: this.clock, limits: this.limits, environment: { isReachable: () => true }, group, reporter };
@@ -124,7 +115,7 @@ class Transfer {
     if (((this.#freeAtMs - nowMs) * this.bytesPerSecond) / 1_000 > this.queueBytes) return;
     this.#freeAtMs = Math.max(nowMs, this.#freeAtMs) + (1_000 * (length + 100)) / this.bytesPerSecond;
     this.longestWaitMs = Math.max(this.longestWaitMs, this.#freeAtMs - nowMs);
-    this.#carry(this.#freeAtMs - nowMs, () => void this.receiver.onPart(part));
+    this.#carry(this.#freeAtMs - nowMs, () => this.receiver.receive(part));
   }
 
   #carry(afterMs: number, deliver: () => void): void {
@@ -258,10 +249,11 @@ test.each([
 ])('%s', async (_claim, clears) => {
   using clearBuffer = vi.spyOn(SnapshotInbox.prototype, 'clearBuffer');
   if (!clears) clearBuffer.mockImplementation(nothing);
-  const { receiver, committed } = new Transfer({ length: 2 });
+  const { clock, receiver, committed } = new Transfer({ length: 2 });
   const receive = (index: number, offset: number, byte: number) =>
-    receiver.onPart({ term: 2, leader: 'a', last: { term: 1, index }, length: 2, offset, data: Uint8Array.of(byte) });
-  await receive(8, 1, PIECES[1] + 1);
-  for (const offset of [0, 1]) await receive(9, offset, PIECES[offset]);
+    receiver.receive({ term: 2, leader: 'a', last: { term: 1, index }, length: 2, offset, data: Uint8Array.of(byte) });
+  receive(8, 1, PIECES[1] + 1);
+  for (const offset of [0, 1]) receive(9, offset, PIECES[offset]);
+  await clock.advance(1);
   expect(committed).toEqual([clears]);
 });

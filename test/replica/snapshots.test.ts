@@ -3,23 +3,22 @@
 import { expect, test, vi } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
 import { parseClusterName } from '../../src/base/names.js';
+import { IncomingSnapshots } from '../../src/core/raft/snapshots/incoming-snapshots.js';
 import type { LogSnapshot } from '../../src/core/replication/log.js';
 import type { SnapshotPart, SnapshotProgress } from '../../src/core/replication/messages.js';
 import { ReplicationState } from '../../src/core/replication/replication-state.js';
 import { ownLimits } from '../../src/replica/limits/limits.js';
 import { ReplicaLog, readContent } from '../../src/replica/log/replica-log.js';
-import { SnapshotReceiver } from '../../src/replica/snapshots/snapshot-receiver.js';
-import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.js';
 import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.js';
 import { snapshotStreamsOf, writeSnapshot } from '../../src/storage/segments/snapshot-streams.js';
 import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
 import { entry, LogUser } from '../../src/testing/log-storage-suite/bench.js';
 import { encodeStateHeader } from '../../src/wire/replica/codec.js';
-import { A, B, replicatorOf } from '../core/replication/one-replicator.js';
+import { A, B, EMPTY_LOG, replicatorOf } from '../core/replication/one-replicator.js';
 import { joinChunks } from '../support/snapshot-files.js';
 import { mutate } from './persistent/ledger.js';
-import { withPersistence } from './snapshot-ends.js';
+import { snapshotEnd, withPersistence } from './snapshot-ends.js';
 
 const nothing = (): undefined => undefined;
 const NOBODY_BEHIND = { neededAfter: () => Number.POSITIVE_INFINITY };
@@ -33,7 +32,7 @@ function depsOf(id: typeof A, clock: SimulatedClock) {
     limits: ownLimits(clock),
     group: {
       elector: { term: 2, settings: { id } },
-      replicator: { commitIndex: 0, termOf: () => 1, progressOf: () => ({}) },
+      replicator: { commitIndex: 0, termOf: () => 1, progressOf: () => ({}), isTermDurable: () => true },
     },
     loop: { post: nothing },
     channel: { send: nothing },
@@ -52,15 +51,17 @@ async function openLog() {
 
 test('a snapshot from a new leader is not written before the term of that leader is', async () => {
   const { clock, log } = await openLog();
-  const receiver = new SnapshotReceiver(withPersistence({ ...depsOf(B, clock), log }));
+  const deps = depsOf(B, clock);
+  const replicator = replicatorOf(B, EMPTY_LOG);
+  const receiver = snapshotEnd({ ...deps, group: { ...deps.group, replicator }, log });
   const data = joinChunks([HEADER]);
   const whole = { last: { term: 2, index: 7 }, length: data.length, offset: 0, data };
-  const receive = () => receiver.onPart({ kind: 'snapshotPart', term: 2, leader: A, ...whole });
-  await receive();
-  expect(log.snapshot).toBeUndefined();
-  log.write(1, [{ kind: 'hardState', term: 2, votedFor: undefined }]);
-  await expect.poll(() => log.durableTerm).toBe(2);
-  await receive();
+  for (const input of [{ kind: 'tick' }, { kind: 'saveHardState' }, { kind: 'written', write: 1 }]) {
+    expect(log.snapshot).toBeUndefined();
+    replicator.handle({ nowMs: 0, ...input }, { term: 2, votedFor: undefined, leads: false });
+    receiver.receive({ kind: 'snapshotPart', term: 2, leader: A, ...whole });
+    await clock.advance(1);
+  }
   expect(log.snapshot?.index).toBe(7);
 });
 
@@ -113,37 +114,30 @@ test('a snapshot that cannot be saved is not sent again for ten seconds', async 
   let isDiskFull = true;
   let installed = 0;
   let sentBytes = 0;
-  const receiver = new SnapshotReceiver(
-    withPersistence({
-      ...depsOf(B, clock),
-      channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.onProgress(progress) },
-      loop: { post: () => installed++ },
-      log: {
-        durableTerm: 2,
-        snapshots: snapshotStreamsOf({
-          saveSnapshot: async () => (isDiskFull ? Promise.reject(new Error('disk full')) : undefined),
-          readSnapshot,
-        }),
-      },
-    }),
-  );
+  const receiver = snapshotEnd({
+    ...depsOf(B, clock),
+    channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.receive(progress) },
+    stepReplicator: () => installed++,
+    log: {
+      snapshots: snapshotStreamsOf({
+        saveSnapshot: async () => (isDiskFull ? Promise.reject(new Error('disk full')) : undefined),
+        readSnapshot,
+      }),
+    },
+  });
   const send = (_to: unknown, part: SnapshotPart): void => {
     sentBytes += part.data.length;
-    void receiver.onPart(part);
+    receiver.receive(part);
   };
-  const sender = new SnapshotSender(
-    withPersistence({
-      ...depsOf(A, clock),
-      channel: { send, maxDataBytes: 1_000_000 },
-      log: { snapshots: snapshotStreamsOf({ readSnapshot }) },
-      // A leader tries again as soon as it finds that the follower still lacks entries.
-      loop: {
-        post: ({ kind, index }) =>
-          kind === 'snapshotSent' && (index ?? clock.setTimer(100, () => void sender.begin(B))),
-      },
-    }),
-  );
-  await sender.begin(B);
+  const sender = snapshotEnd({
+    ...depsOf(A, clock),
+    channel: { send, maxDataBytes: 1_000_000 },
+    log: { snapshots: snapshotStreamsOf({ readSnapshot }) },
+    // A leader tries again as soon as it finds that the follower still lacks entries.
+    stepReplicator: ({ kind, index }) =>
+      kind === 'snapshotSent' && (index ?? clock.setTimer(100, () => sender.begin(B))),
+  });
+  sender.begin(B);
   await clock.advance(9_900);
   expect(sentBytes).toBeGreaterThanOrEqual(state.length);
   expect(sentBytes).toBeLessThan(2 * state.length);
@@ -210,26 +204,20 @@ async function transferAfterBadRead(onTheWire: (part: SnapshotPart) => SnapshotP
   const saved: LogSnapshot[] = [];
   const reported: string[] = [];
   const stored = { saveSnapshot: async (snapshot) => void saved.push(snapshot), readSnapshot: async () => saved[0] };
-  const receiver = new SnapshotReceiver(
-    withPersistence({
-      ...depsOf(B, clock),
-      channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.onProgress(progress) },
-      log: { durableTerm: 2, snapshots: snapshotStreamsOf(stored) },
-      reporter: { report: ({ code }) => reported.push(code) },
-    }),
-  );
-  const sender = new SnapshotSender(
-    withPersistence({
-      ...depsOf(A, clock),
-      channel: { send: (_to: unknown, part) => void receiver.onPart(onTheWire(part)), maxDataBytes: 20_000 },
-      log: { snapshots: { open: async () => ({ term: 1, index: 9, bytes: state.length, read, close: nothing }) } },
-      loop: {
-        post: ({ kind, index }) =>
-          kind === 'snapshotSent' && (index ?? clock.setTimer(100, () => void sender.begin(B))),
-      },
-    }),
-  );
-  await sender.begin(B);
+  const receiver = snapshotEnd({
+    ...depsOf(B, clock),
+    channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.receive(progress) },
+    log: { snapshots: snapshotStreamsOf(stored) },
+    reporter: { report: ({ code }) => reported.push(code) },
+  });
+  const sender = snapshotEnd({
+    ...depsOf(A, clock),
+    channel: { send: (_to: unknown, part) => receiver.receive(onTheWire(part)), maxDataBytes: 20_000 },
+    log: { snapshots: { open: async () => ({ term: 1, index: 9, bytes: state.length, read, close: nothing }) } },
+    stepReplicator: ({ kind, index }) =>
+      kind === 'snapshotSent' && (index ?? clock.setTimer(100, () => sender.begin(B))),
+  });
+  sender.begin(B);
   await clock.advance(30_000);
   return { areIntact: saved.map((snapshot) => Buffer.compare(snapshot.state, state) === 0), reported };
 }
@@ -253,33 +241,30 @@ async function transferAfterStall({ term = 2, index = 9, rowBytes = 50_000, hasC
   const reported: string[] = [];
   const stored = { saveSnapshot: async (snapshot) => void saved.push(snapshot), readSnapshot: async () => saved[0] };
   const [own, leaders] = [depsOf(B, clock), depsOf(A, clock)];
-  const receiver = new SnapshotReceiver(
-    withPersistence({
-      ...own,
-      channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.onProgress(progress) },
-      log: { durableTerm: term, snapshots: snapshotStreamsOf(stored) },
-      reporter: { report: ({ code }) => reported.push(code) },
-    }),
-  );
+  const receiver = snapshotEnd({
+    ...own,
+    channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.receive(progress) },
+    log: { snapshots: snapshotStreamsOf(stored) },
+    reporter: { report: ({ code }) => reported.push(code) },
+  });
   const stateOf = (rows: string, bytes: number) =>
     joinChunks([HEADER, ...[...rows].map((row) => Buffer.alloc(bytes, row))]);
-  const send = (_to: unknown, part) => void receiver.onPart(hasChecksum ? part : { ...part, checksum: undefined });
-  const sender = new SnapshotSender(
-    withPersistence({
-      ...leaders,
-      channel: { send, maxDataBytes: 20_000 },
-      log: {
-        snapshots: snapshotStreamsOf({
-          readSnapshot: async () => ({ term: 1, index, state: stateOf('yx', rowBytes) }),
-        }),
-      },
-    }),
-  );
+  const send = (_to: unknown, part) => receiver.receive(hasChecksum ? part : { ...part, checksum: undefined });
+  const sender = snapshotEnd({
+    ...leaders,
+    channel: { send, maxDataBytes: 20_000 },
+    log: {
+      snapshots: snapshotStreamsOf({
+        readSnapshot: async () => ({ term: 1, index, state: stateOf('yx', rowBytes) }),
+      }),
+    },
+  });
   const half = { length: stateOf('xy', 50_000).length, offset: 0, data: stateOf('x', 50_000) };
-  await receiver.onPart({ kind: 'snapshotPart', term: 2, leader: A, last: { term: 1, index: 9 }, ...half });
+  receiver.receive({ kind: 'snapshotPart', term: 2, leader: A, last: { term: 1, index: 9 }, ...half });
+  await clock.advance(1);
   for (const { group } of [own, leaders]) group.elector.term = term;
   await clock.advance(3_000);
-  await sender.begin(B);
+  sender.begin(B);
   await clock.advance(1_000);
   return { rows: saved.map(({ state }) => String.fromCharCode(state.at(1_000), state.at(-1))), reported };
 }
@@ -302,8 +287,8 @@ test.each([
   ],
   ['entries, a row is lost too', { index: 10 }, ['xx'], []],
 ])('mutant: if parts are combined across %s', async (_harm, next, rows, reported) => {
-  const { isPartOf } = SnapshotReceiver.prototype;
-  mutate(SnapshotReceiver, 'isPartOf', (known, part) => isPartOf(Object.assign(known, next), part));
+  const { isPartOf } = IncomingSnapshots.prototype;
+  mutate(IncomingSnapshots, 'isPartOf', (known, part) => isPartOf(Object.assign(known, next), part));
   expect(await transferAfterStall(next)).toEqual({ rows, reported });
 });
 

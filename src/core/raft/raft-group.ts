@@ -22,10 +22,13 @@ import { type RaftGroupOptions, RaftState, type RaftStateParts } from './raft-st
 import { isReadMessage, RaftReads } from './reads.js';
 import { interceptReplaced } from './replaced-directories.js';
 import { RaftRest, type RestDeps } from './rest.js';
+import { IncomingSnapshots } from './snapshots/incoming-snapshots.js';
+import { OutgoingSnapshots } from './snapshots/outgoing-snapshots.js';
+import { RaftSnapshots, type SnapshotParts } from './snapshots/raft-snapshots.js';
 import { Succession } from './succession.js';
 
 /** Factories for the parts of a {@link RaftGroup}. Tests replace them with mutants. */
-export interface RaftParts extends RaftStateParts, MembershipParts {
+export interface RaftParts extends RaftStateParts, MembershipParts, SnapshotParts {
   readonly state: (options: RaftGroupOptions, parts: RaftStateParts) => RaftState;
   readonly leadership: (state: RaftState, succession: Succession) => RaftLeadership;
   readonly reads: (state: RaftState) => RaftReads;
@@ -40,6 +43,8 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
   configuration: (options) => new Configuration(options),
   admission: (options, incarnation) => new Admission(options, incarnation),
   changes: (term) => new MemberChanges(term),
+  outgoing: (state, port) => new OutgoingSnapshots(state, port),
+  incoming: (state) => new IncomingSnapshots(state),
   state: (options, parts) => new RaftState(options, parts),
   leadership: (state, succession) => new RaftLeadership(state, succession),
   reads: (state) => new RaftReads(state),
@@ -63,6 +68,7 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
  *      ├──────── RaftLeadership       whether this replica may lead, and transfers that wait for the successor
  *      ├──────── RaftReads            read requests and ReadIndex rounds
  *      ├──────── ReplicaComparison    machine versions, and whether this replica has diverged
+ *      ├──────── RaftSnapshots        sends and receives snapshots
  *      ├──────── RaftRest             in a group of a host: whether the election may rest on beats
  *      └──────── ClusterMembership    hellos, notices and requests for changes
  *                   ├── ClusterFilter    tells this cluster's messages from those of another with the same name
@@ -80,6 +86,7 @@ export class RaftGroup {
   readonly #state: RaftState;
   readonly #leadership: RaftLeadership;
   readonly #reads: RaftReads;
+  readonly #snapshots: RaftSnapshots;
   readonly #succession: Succession;
   readonly #membership: ClusterMembership;
   readonly #rest: RaftRest | undefined;
@@ -93,6 +100,7 @@ export class RaftGroup {
     this.#state = state;
     this.#leadership = leadership;
     this.#reads = parts.reads(state);
+    this.#snapshots = new RaftSnapshots(state, parts);
     this.#succession = succession;
     this.#membership = new ClusterMembership({ state, leadership, succession }, options, parts);
     this.#rest = options.covers && parts.rest({ state, leadership, membership: this.#membership });
@@ -112,6 +120,10 @@ export class RaftGroup {
   /** The state of the log, for reading only. Undefined while the log is closed after a failure. */
   get replicator(): Omit<Replicator, 'handle'> | undefined {
     return this.#state.replicator;
+  }
+
+  get snapshots(): Pick<RaftSnapshots, 'nextDeadlineMs' | 'neededAfter'> {
+    return this.#snapshots;
   }
 
   /** Whether a transfer waits for its successor. New proposals must wait too, or the successor might never catch up. */
@@ -205,6 +217,7 @@ export class RaftGroup {
     state.finishPersist(at);
     this.#reads.advance(at);
     this.#comparison?.advance(input.kind, at);
+    this.#snapshots.advance(at);
     this.#rest?.advance(at);
     assertInvariants(before, state);
     const nextDeadlineMs = Math.min(
@@ -235,6 +248,11 @@ export class RaftGroup {
         return;
       case 'changeRequest':
         this.#membership.onRequest(input.request, at);
+        return;
+      case 'outgoingSnapshot':
+      case 'incomingSnapshot':
+      case 'snapshotDeadline':
+        this.#snapshots.handle(input, at);
         return;
       case 'start':
         state.stepReplicator({ kind: 'tick', nowMs }, at);
@@ -292,6 +310,8 @@ export class RaftGroup {
     if (!this.admits(message)) this.#membership.onForeign(message, at);
     else if (isReadMessage(message)) this.#reads.onMessage(message, at);
     else if (message.kind === 'comparison') this.#comparison?.receive(message, at);
+    else if (message.kind === 'snapshotPart' || message.kind === 'snapshotProgress')
+      this.#snapshots.onMessage(message, at);
     // The groups of a host follow its catalogue, which alone decides whether the host's directory was replaced.
     else if (this.#rest === undefined && interceptReplaced(message, this.#state)) return;
     else if (message.kind === 'seatNotice') this.#membership.onNotice(message, at);

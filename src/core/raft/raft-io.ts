@@ -12,6 +12,7 @@ import type { ComparisonEffect } from './comparison-io.js';
 import type { MajorityReport } from './majority-watch.js';
 import type { ChangeEffect } from './member-changes.js';
 import type { LocalRead, ReadEffect, ReadMessage } from './read-io.js';
+import type { SnapshotEffect, SnapshotInput, SnapshotMessage } from './snapshots/snapshot-io.js';
 
 /** Everything that can happen to a `RaftGroup`. */
 export type RaftInput = Instant &
@@ -21,12 +22,13 @@ export type RaftInput = Instant &
         ReplicatorInput,
         { readonly kind: 'logMessage' | 'tick' | 'saveHardState' | 'saveConfiguration' | 'reconfigure' | 'clusterSeen' }
       >
-    | { readonly kind: 'logMessage'; readonly message: LogMessage | ReadMessage | Comparison }
+    | { readonly kind: 'logMessage'; readonly message: LogMessage | ReadMessage | Comparison | SnapshotMessage }
     | LocalRead
     /** A request for a change of members, from this replica or another. Only a leader answers it. */
     | { readonly kind: 'changeRequest'; readonly request: ChangeRequest }
     /** A message that `RaftGroup.admits` has rejected. */
     | { readonly kind: 'foreignMessage'; readonly message: ReplicaMessage }
+    | SnapshotInput
     /** A message of the election. */
     | { readonly kind: 'message'; readonly message: Message }
     /** The covers of a hosted group may have changed (rule G6, epochs). */
@@ -56,6 +58,7 @@ export function atInstant(posted: PostedRaftInput, { nowMs, wallMs }: Instant): 
 export type RaftEffect =
   | Exclude<Effect, Persist>
   | ReplicatorEffect
+  | SnapshotEffect
   | AdmissionEffect
   | ChangeEffect
   | ReadEffect

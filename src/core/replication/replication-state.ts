@@ -160,6 +160,11 @@ export class ReplicationState {
     return this.#isHardStateSaved && this.#hardStateWrite <= this.#written;
   }
 
+  /** Whether a restart is known to find this term or a later one. */
+  isTermDurable(term: Term): boolean {
+    return this.#saved.term >= term && this.#hardStateWrite <= this.#written;
+  }
+
   get #isHardStateSaved(): boolean {
     const { term, votedFor, grantMs } = this.election;
     // Nobody leads term 0, so the duration is written with the first term. That saves a sync before the first election.

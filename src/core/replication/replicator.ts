@@ -121,6 +121,11 @@ export class Replicator {
     return this.#state.isHardStateDurable;
   }
 
+  /** {@inheritDoc ReplicationState.isTermDurable} */
+  isTermDurable(term: Term): boolean {
+    return this.#state.isTermDurable(term);
+  }
+
   get isDiskStalled(): boolean {
     return this.#state.isDiskStalled;
   }

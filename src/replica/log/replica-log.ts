@@ -1,5 +1,5 @@
 import { causeText, GraftError } from '../../base/errors.js';
-import type { Term, WriteNumber } from '../../base/messages.js';
+import type { WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { Rng } from '../../base/random.js';
 import { diagnose, diagnosisOf } from '../../base/remedies.js';
@@ -192,10 +192,6 @@ export class ReplicaLog {
   /** {@inheritDoc DurableLog.isTruncating} */
   get isTruncating(): boolean {
     return this.#durable?.isTruncating === true;
-  }
-
-  get durableTerm(): Term {
-    return this.#log?.hardState.term ?? 0;
   }
 
   get diskBytes(): number {

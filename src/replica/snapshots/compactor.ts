@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/names.js';
 import type { ReplicaComparison } from '../../core/raft/comparison.js';
+import { BACKOFF_MS } from '../../core/raft/snapshots/snapshot-io.js';
 import type { CopySize } from '../../core/replication/cleaning.js';
 import {
   type CompactionAction,
@@ -12,7 +13,7 @@ import {
 import { within } from '../../runtime/timeouts.js';
 import type { LogVolume } from '../../storage/segments/log-storage.js';
 import { toGraftError } from '../log/replica-log.js';
-import { BACKOFF_MS, type CatchingUp, followersOf, type SnapshotDeps, SnapshotTaker } from './snapshots.js';
+import { type CatchingUp, followersOf, type SnapshotDeps, SnapshotTaker } from './snapshots.js';
 
 export interface CompactorDeps extends SnapshotDeps {
   readonly snapshotAfterBytes: number;

@@ -11,7 +11,7 @@ import {
 } from '../../core/replication/compaction-plan.js';
 import type { LogIndex } from '../../core/replication/log.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { StepLoop } from '../../runtime/step-loop.js';
+import type { LoopHandle } from '../../runtime/step-loop.js';
 import { writeSnapshot } from '../../storage/segments/snapshot-streams.js';
 import type { ReplicaLimits } from '../limits/limits.js';
 import type { ReplicaLog } from '../log/replica-log.js';
@@ -22,12 +22,12 @@ import { encodeState } from '../machine/state-stream.js';
 import type { ReplicaChannel } from '../peers/replica-channel.js';
 
 // Log compaction (docs/internals/replication.md, rule 28, snapshots): a replica takes its own snapshots. A leader sends its
-// newest one to followers that are far behind (snapshot-sender.ts), and those install it (snapshot-receiver.ts).
+// newest one to followers that are far behind, and those install it (core/raft/snapshots).
 
 export interface SnapshotDeps {
   readonly clock: Clock;
   readonly group: RaftGroup;
-  readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
+  readonly loop: LoopHandle<PostedRaftInput>;
   readonly log: ReplicaLog;
   readonly channel: ReplicaChannel;
   readonly queue: ApplyQueue;
@@ -45,8 +45,6 @@ export interface CatchingUp {
   releaseReplaced(newest: LogIndex): void;
 }
 
-/** The backoff after a snapshot could not be written or installed. */
-export const BACKOFF_MS = 10_000;
 const PIECE_BYTES = 1_048_576;
 
 /** Writes snapshots and removes entries for the `Compactor`, which decides when, and what to keep. */
@@ -147,7 +145,7 @@ export class SnapshotTaker {
     try {
       const mustWrite = captured.index > previous || mustReplace;
       if (mustWrite) {
-        if (log.volume !== undefined && !persistence.isDatabase) this.#catchingUp.releaseReplaced(previous);
+        if (log.volume !== undefined) this.#catchingUp.releaseReplaced(previous);
         const previousBytes = log.snapshot?.bytes;
         await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
         this.growthRatio = (log.snapshot?.bytes ?? 0) / (previousBytes || 1);

@@ -25,7 +25,6 @@ export class LiveSnapshot implements SnapshotReader {
   term: number;
   index: number;
   bytes: number;
-  phase: 'estimated' | 'measuring' | 'measured' = 'estimated';
   readonly #source: LiveSource;
   readonly #digest = new StateDigest();
   #captured: CapturedDatabase | undefined;
@@ -40,7 +39,6 @@ export class LiveSnapshot implements SnapshotReader {
 
   /** Captures the state, and reads it once, since every part names the total length. */
   async measure(): Promise<void> {
-    this.phase = 'measuring';
     const source = this.#source;
     this.#captured = await source.capture();
     const { term, index, chunks, view } = this.#captured;
@@ -51,7 +49,6 @@ export class LiveSnapshot implements SnapshotReader {
     }
     [this.term, this.index, this.bytes] = [term, index, this.#digest.bytes];
     source.sentBytes = this.bytes;
-    this.phase = 'measured';
   }
 
   read(): AsyncIterable<Uint8Array> {

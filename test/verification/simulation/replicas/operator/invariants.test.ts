@@ -102,7 +102,7 @@ describe('a world notices', () => {
   });
 
   test('replicas that never catch up after a restore', async () => {
-    vi.spyOn(SnapshotSender.prototype, 'begin').mockResolvedValue(undefined);
+    vi.spyOn(SnapshotSender.prototype, 'begin').mockReturnValue();
     expect(await outcomeOf(at(6_000, 'restoreRunbook'))).toEqual(['the cluster commits after healing']);
   });
 });
