@@ -4,6 +4,7 @@ import { type CheckReplicasOptions, checkReplicas } from './check.js';
 import { COMPARISON_BUGS } from './comparison-bugs.js';
 import { replicaConfigurationNamed } from './configurations.js';
 import { READ_BUGS } from './read-bugs.js';
+import { SNAPSHOT_BUGS } from './snapshot-bugs.js';
 import { SURVIVOR_INVARIANTS } from './survivor-cluster.js';
 
 /** A mutant of `SurvivingCopy`, `RaftGroup` or its comparison, and where the model finds it. */
@@ -127,7 +128,12 @@ const SURVIVOR_BUGS: readonly ReplicaBug[] = ROWS.map(([name, configuration, inv
   return { name, rule: 'G19', configuration, breaks: SURVIVOR_INVARIANTS[invariant], Copy };
 });
 
-export const REPLICA_MODEL_BUGS: readonly ReplicaBug[] = [...SURVIVOR_BUGS, ...READ_BUGS, ...COMPARISON_BUGS];
+export const REPLICA_MODEL_BUGS: readonly ReplicaBug[] = [
+  ...SURVIVOR_BUGS,
+  ...READ_BUGS,
+  ...COMPARISON_BUGS,
+  ...SNAPSHOT_BUGS,
+];
 
 export function findReplicaBug({ configuration, breaks, ...mutant }: ReplicaBug) {
   const { story, states, seconds } = checkReplicas(replicaConfigurationNamed(configuration), mutant);

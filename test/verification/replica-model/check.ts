@@ -14,6 +14,7 @@ import { ReadCluster } from './read-cluster.js';
 import { RecoveryCluster } from './recovery-cluster.js';
 import { ReleaseCluster } from './release-cluster.js';
 import { ReplicaCluster } from './replica-cluster.js';
+import { SnapshotCluster } from './snapshot-cluster.js';
 import { SurvivorCluster } from './survivor-cluster.js';
 
 /** The result of exploring one configuration of replicators. */
@@ -57,6 +58,7 @@ function clusterFor(configuration: ReplicaConfiguration, options: CheckReplicasO
   if (releases !== undefined) return new ReleaseCluster(configuration, releases, Group);
   if (recovery !== undefined) return new RecoveryCluster(configuration, recovery, { Group, recover });
   if (survivors !== undefined) return new SurvivorCluster(configuration, survivors, Copy);
+  if (configuration.transfers !== undefined) return new SnapshotCluster(configuration.transfers, Group);
   if (election !== undefined) return new RaftCluster(configuration, Group);
   return new ReplicaCluster(configuration, Object.freeze({ ...REPLICATOR_PARTS, ...parts }));
 }

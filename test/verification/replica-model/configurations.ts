@@ -1,5 +1,6 @@
 import type { ReplicaRole } from '../../../src/base/states.js';
 import { COMPARISON_CONFIGURATIONS, type ComparisonBounds } from './comparison-configurations.js';
+import { SNAPSHOT_CONFIGURATIONS, type TransferBounds } from './snapshot-configurations.js';
 
 /** The limits for the changes of members. */
 export interface MemberBounds {
@@ -80,6 +81,8 @@ export interface ReplicaConfiguration {
   };
   /** If given, only the comparison of replicas is explored, in the steps of `ComparisonCluster`. */
   readonly comparison?: ComparisonBounds;
+  /** If given, whole RaftGroups are explored while they transfer snapshots, in the steps of `SnapshotCluster`. */
+  readonly transfers?: TransferBounds;
   /** If given, whole RaftGroups are explored with changes of members, in the steps of `MemberCluster`. */
   readonly members?: MemberBounds;
   /** The same for `DiskCluster`. */
@@ -332,6 +335,7 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     step: 'exchange',
     reads: { mode: 'quorum', requests: 1, lostDisks: 1 },
   },
+  ...SNAPSHOT_CONFIGURATIONS,
   {
     name: 'survivors-voter',
     purpose: 'a recovery judges every disk while a voter is filled and the leader changes',
