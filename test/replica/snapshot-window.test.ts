@@ -257,3 +257,16 @@ test.each([
   await clock.advance(1);
   expect(committed).toEqual([clears]);
 });
+
+test('a paused transfer continues as soon as it has a permit again', async () => {
+  const sending = new TransferPermits(1);
+  const transfer = new Transfer({ length: MB, roundTripMs: 2, limits: { sending } });
+  const { clock, copies } = transfer;
+  clock.setTimer(3, () => {
+    transfer.copies = () => [];
+    const other = sending.request('b', 'beginning');
+    clock.setTimer(6_000, () => Object.assign(transfer, { copies }));
+    clock.setTimer(7_007, () => other.release());
+  });
+  expect((await transfer.run()) - 7_010).toBeLessThan(50);
+});

@@ -140,7 +140,7 @@ export class OutgoingSnapshots {
     if (outgoing === undefined) return;
     if (result.kind === 'unreadable') this.#report(outgoing, result.error, at);
     if (!isOpen(outgoing)) this.#continueBeginning(outgoing, result, at);
-    else if (result.kind === 'permitted') this.#resume(outgoing, result, at);
+    else if (result.kind === 'permitted') this.#resume(outgoing, at);
     else if (result.kind === 'measured') this.#onMeasured(outgoing, result.snapshot, at);
     else if (result.kind === 'read') this.#onRead(outgoing, result, at);
     else this.#finish(outgoing, undefined, at);
@@ -203,12 +203,11 @@ export class OutgoingSnapshots {
 
   // ---------------------------------------------------------------- sending
 
-  #resume(outgoing: OpenOutgoing, { hasWaited }: { readonly hasWaited: boolean }, at: Instant): void {
+  #resume(outgoing: OpenOutgoing, at: Instant): void {
     const { stage } = outgoing;
     if (stage.kind !== 'paused' || stage.response === undefined) return;
     outgoing.stage = { kind: 'waiting', probeAtMs: stage.probeAtMs };
-    // After a wait, the response to a later probe continues the transfer.
-    if (!hasWaited) this.onProgress(stage.response, at);
+    this.onProgress(stage.response, at);
   }
 
   #probe(outgoing: OpenOutgoing, at: Instant): void {
