@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { OutgoingSnapshots } from '../../src/core/raft/snapshots/outgoing-snapshots.js';
 import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
 import { DatabasePersistence } from '../../src/replica/machine/persistent/database-persistence.js';
+import { ReplicaShell } from '../../src/replica/replica-shell.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { Cluster } from './members/cluster.js';
 import { inMemory, Ledger, memberWith, mutate } from './persistent/ledger.js';
@@ -231,4 +232,22 @@ test.each([
   await cluster.until(() => captures === 1);
   await cluster.settled(members[0].map.replica.election.stepDown());
   expect([await sendersTo(z), captures, mislabelled.length > 0]).toEqual([['a'], 2, isMutant]);
+});
+
+test("a follower answers a new leader's first probe as soon as the term is durable", async () => {
+  const { cluster, members, compact, parts } = await compacted('abc', inMemory);
+  const [a, b, c] = members;
+  cluster.drop(({ from, to }) => from === a && to === c);
+  await compact();
+  const { logWritten } = ReplicaShell.prototype;
+  mutate(ReplicaShell, 'logWritten', function (write) {
+    cluster.clock.setTimer(this.settings.id === c.id ? 20 : 0, () => logWritten.call(this, write));
+  });
+  const timesMs: number[] = [];
+  cluster.record(
+    ({ from, message }) => from === b && message.kind === 'snapshotPart' && timesMs.push(cluster.clock.nowMs()),
+  );
+  await cluster.elect(b);
+  await cluster.until(() => parts.length > 0);
+  expect(timesMs.at(-1) - timesMs[0]).toBeLessThan(50);
 });

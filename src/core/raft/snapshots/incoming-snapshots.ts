@@ -43,6 +43,8 @@ export class IncomingSnapshots {
   protected readonly state: RaftState;
   protected readonly inbox: SnapshotInbox = new SnapshotInbox();
   #incoming: IncomingSnapshot | undefined;
+  /** The newest message that arrived before its term was durable. Its sender would repeat it only after a timeout. */
+  #early: SnapshotPart | undefined;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(state: RaftState) {
@@ -89,6 +91,10 @@ export class IncomingSnapshots {
     if (incoming?.stage.kind === 'waiting' && incoming.stage.leaderTerm !== this.#leaderTerm) {
       if (elector.state === 'LEADER') this.#discard();
       else incoming.stage = this.#waiting(incoming, at);
+    }
+    if (this.#early !== undefined && this.isDurable(this.#early.term)) {
+      this.inbox.push(this.#early);
+      this.#early = undefined;
     }
     while (this.#incoming === undefined || this.#incoming.stage.kind === 'waiting') {
       const part = this.inbox.shift();
@@ -137,8 +143,9 @@ export class IncomingSnapshots {
     const { term, last, length } = part;
     // A former leader may finish its transfer: a snapshot has only committed entries, which every later leader has too.
     if ((term !== elector.term && term !== this.#incoming?.term) || elector.state === 'LEADER') return;
-    if (replicator === undefined || !this.isDurable(term)) return;
-    if (last.index <= replicator.commitIndex) this.#respond(part, length);
+    if (replicator === undefined) return;
+    if (!this.isDurable(term)) this.#early = part;
+    else if (last.index <= replicator.commitIndex) this.#respond(part, length);
     else if (at.nowMs >= this.#notBeforeMs && !this.#isReceivingFromOther(term, at)) {
       const incoming = this.#incomingFor(part, at);
       this.inbox.buffer(part, incoming.writtenBytes);
