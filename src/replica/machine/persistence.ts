@@ -17,7 +17,7 @@ export interface CapturedState extends LogPosition {
 }
 
 /** A snapshot that is open for a follower. */
-export interface SnapshotSource extends SnapshotReader {
+export interface SendableSnapshot extends SnapshotReader {
   /** If present, the position and length are estimates, and nothing can be read, until it has resolved. */
   measure?(): Promise<void>;
 }
@@ -52,7 +52,7 @@ export interface Persistence {
   /** Captures the whole state. Undefined if there is none. */
   captureBackup(termOf: TermOf): Promise<CapturedState | undefined>;
   /** Undefined if the log has no snapshot. */
-  openForFollower(): Promise<SnapshotSource | undefined>;
+  openForFollower(): Promise<SendableSnapshot | undefined>;
   /** Call it before a snapshot from the leader becomes durable. */
   expectSnapshot(last: LogPosition): Promise<void>;
   /** Replaces the state by a snapshot, unless the state is further already. */
@@ -110,7 +110,7 @@ export class SnapshotPersistence implements Persistence {
     return this.checkpoint(termOf);
   }
 
-  openForFollower(): Promise<SnapshotSource | undefined> {
+  openForFollower(): Promise<SendableSnapshot | undefined> {
     return this.#deps.log.snapshots.open();
   }
 

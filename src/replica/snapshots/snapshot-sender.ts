@@ -7,7 +7,7 @@ import type { SnapshotReader } from '../../storage/segments/log-storage.js';
 import { StateDigest } from '../../storage/segments/snapshot-format.js';
 import { restoreWeight, type TransferPermit } from '../limits/transfer-permits.js';
 import { toGraftError } from '../log/replica-log.js';
-import type { SnapshotSource } from '../machine/persistence.js';
+import type { SendableSnapshot } from '../machine/persistence.js';
 import type { ReplicaConditions } from '../policy.js';
 import type { CatchingUp, SnapshotDeps } from './snapshots.js';
 
@@ -113,14 +113,14 @@ function extentOf({ term, index, bytes }: SnapshotReader): SnapshotExtent {
  * storage has verified all of it before the last part is sent. Calls must not overlap.
  */
 class PartReader {
-  readonly snapshot: SnapshotSource;
+  readonly snapshot: SendableSnapshot;
   #pieces: AsyncIterator<Uint8Array> | undefined;
   /** The pieces from the offset `#start` on that have been read. They stay until they are acknowledged, for retransmission. */
   #held: Uint8Array[] = [];
   #start = 0;
   #digest = new StateDigest();
 
-  constructor(snapshot: SnapshotSource) {
+  constructor(snapshot: SendableSnapshot) {
     this.snapshot = snapshot;
   }
 

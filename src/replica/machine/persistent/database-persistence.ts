@@ -10,7 +10,7 @@ import { encodeCheckpointMarker, isCheckpointMarker } from '../../../wire/replic
 import type { ReplicaLimits } from '../../limits/limits.js';
 import type { LogContent, ReplicaLog } from '../../log/replica-log.js';
 import type { ApplyQueue } from '../apply-queue.js';
-import type { CapturedState, Persistence, SnapshotSource } from '../persistence.js';
+import type { CapturedState, Persistence, SendableSnapshot } from '../persistence.js';
 import { readHeader } from '../replicated-state.js';
 import { decodeState } from '../state-stream.js';
 import { type CapturedDatabase, LiveSnapshot, type LiveSource } from './live-snapshot.js';
@@ -110,7 +110,7 @@ export class DatabasePersistence implements Persistence, LiveSource {
     this.#checkpointIndex = index;
   }
 
-  openForFollower(): Promise<SnapshotSource | undefined> {
+  openForFollower(): Promise<SendableSnapshot | undefined> {
     const newest = this.#deps.log.snapshot;
     return Promise.resolve(newest && new LiveSnapshot(this, newest));
   }
