@@ -20,12 +20,14 @@ import type { MemberRequests } from './requests/members.js';
 /** The parts of a `ReplicaShell` that its control uses. */
 interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
   readonly group: RaftGroup;
-  readonly members: MemberRequests;
-  readonly backups: Backups;
-  readonly proposals: { beforeHandOver(): void; finish(): Promise<void> };
-  readonly queue: { readonly applied: LogIndex };
-  readonly compactor: { readonly snapshots: { readonly savedCommandIndex: number } };
-  readonly caches: { footprint(machineScale: number): Footprint };
+  readonly parts: {
+    readonly members: MemberRequests;
+    readonly backups: Backups;
+    readonly proposals: { beforeHandOver(): void; finish(): Promise<void> };
+    readonly queue: { readonly applied: LogIndex };
+    readonly compactor: { readonly snapshots: { readonly savedCommandIndex: number } };
+    readonly caches: { footprint(machineScale: number): Footprint };
+  };
   readonly machineVersion: number;
   readonly hasJoined: boolean;
   readonly hasCallers: boolean;
@@ -107,7 +109,7 @@ export class ReplicaControl {
   }
 
   get #hasApplied(): boolean {
-    return this.shell.queue.applied >= this.#lastIndexAtStart;
+    return this.shell.parts.queue.applied >= this.#lastIndexAtStart;
   }
 
   /** Whether it has begun to take messages. */
@@ -150,7 +152,7 @@ export class ReplicaControl {
   }
 
   get savedCommandIndex(): number {
-    return this.shell.compactor.snapshots.savedCommandIndex;
+    return this.shell.parts.compactor.snapshots.savedCommandIndex;
   }
 
   get isSuccessor(): boolean {
@@ -176,7 +178,7 @@ export class ReplicaControl {
   get #isFilled(): boolean {
     if (this.isFilling) return false;
     this.#filledUpTo = Math.min(this.#filledUpTo, this.shell.group.replicator?.position.index ?? this.#filledUpTo);
-    return this.shell.queue.applied >= this.#filledUpTo;
+    return this.shell.parts.queue.applied >= this.#filledUpTo;
   }
 
   /**
@@ -185,7 +187,7 @@ export class ReplicaControl {
    * @param machineScale corrects the heap of a custom state machine.
    */
   footprint(machineScale: number): Footprint & { readonly isFilled: boolean } {
-    return { isFilled: this.#isFilled, ...this.shell.caches.footprint(machineScale) };
+    return { isFilled: this.#isFilled, ...this.shell.parts.caches.footprint(machineScale) };
   }
 
   /** The voters, if it is one of them. */
@@ -201,7 +203,7 @@ export class ReplicaControl {
   }
 
   get members(): Pick<MemberRequests, 'peek' | 'applyStep'> {
-    return this.shell.members;
+    return this.shell.parts.members;
   }
 
   /** The duration of the longest lease grant that this replica, or its previous process, may have outstanding. */
@@ -236,7 +238,7 @@ export class ReplicaControl {
   }
 
   get backups(): Pick<Backups, 'create'> {
-    return this.shell.backups;
+    return this.shell.parts.backups;
   }
 
   // ---------------------------------------------------------------- commands
@@ -275,7 +277,7 @@ export class ReplicaControl {
 
   async #stepDown(isReachable: (id: NodeId) => boolean): Promise<void> {
     const { elector, leadershipTransfer, term } = this.shell;
-    this.shell.proposals.beforeHandOver();
+    this.shell.parts.proposals.beforeHandOver();
     if (!elector.heirs().some(isReachable)) return;
     await leadershipTransfer.stepDown(term, () => {
       this.setYielding(true);
@@ -285,7 +287,7 @@ export class ReplicaControl {
 
   /** {@inheritDoc Proposals.finish} */
   finishProposals(): Promise<void> {
-    return this.shell.proposals.finish();
+    return this.shell.parts.proposals.finish();
   }
 
   /**

@@ -107,7 +107,7 @@ export class Replica<
     const given = checkedEnvironment(options);
     const settings = parseReplicaOptions(options);
     const shell = await ReplicaShell.start(settings, given, map);
-    return { replica: new Replica(settings, options.machine, shell), backpressure: shell.backpressure };
+    return { replica: new Replica(settings, options.machine, shell), backpressure: shell.parts.backpressure };
   }
 
   /**
@@ -121,7 +121,7 @@ export class Replica<
   ): Promise<Result> {
     replica.#assertServing('propose');
     replica.#shell.environment.called();
-    return await replica.#shell.proposals.propose(replica.#encode(command), signal, 'urgent');
+    return await replica.#shell.parts.proposals.propose(replica.#encode(command), signal, 'urgent');
   }
 
   /**
@@ -165,7 +165,7 @@ export class Replica<
 
   /** Lists and changes the members of the cluster. */
   get members(): ReplicaMembers {
-    return this.#shell.members;
+    return this.#shell.parts.members;
   }
 
   /** The status of the election, with that of the log in its field `replica`. It also works after {@link close}. */
@@ -216,7 +216,7 @@ export class Replica<
       this.#shell.environment.called();
       const bytes = this.#encode(command);
       const signal = options?.signal;
-      if (this.#migrations?.isOpen !== false) return this.#shell.proposals.propose(bytes, signal);
+      if (this.#migrations?.isOpen !== false) return this.#shell.parts.proposals.propose(bytes, signal);
       return this.#migrations.pass(() => this.#proposeLate(bytes, signal), bytes.length, signal);
     } catch (error) {
       return Promise.reject(error);
@@ -241,7 +241,7 @@ export class Replica<
     this.#assertServing('read');
     const signal = options?.signal;
     signal?.throwIfAborted();
-    const { reads, queue } = this.#shell;
+    const { reads, queue } = this.#shell.parts;
     if (reads.canReadAtOnce() && queue.restoring === undefined) return query(this.#machine);
     this.#shell.environment.called();
     const { clock, timeoutMs } = this.#settings;
@@ -263,7 +263,7 @@ export class Replica<
   async takeSnapshot(): Promise<void> {
     this.#assertOpen('takeSnapshot');
     try {
-      await this.#shell.compactor.request('user');
+      await this.#shell.parts.compactor.request('user');
     } catch (error) {
       // The caller gets the state machine's own error, as from propose().
       throw error instanceof GraftError && error.code === 'STATE_MACHINE_FAILED' ? (error.cause ?? error) : error;
@@ -282,7 +282,7 @@ export class Replica<
   async snapshot(options: SnapshotOptions = {}): Promise<SnapshotStream> {
     checkWaiting('snapshot', options, SNAPSHOT_OPTIONS);
     this.#assertOpen('snapshot');
-    return await this.#shell.backups.create(options);
+    return await this.#shell.parts.backups.create(options);
   }
 
   /** Runs `work` whenever this replica leads, as `Node.lead` does. */
@@ -324,7 +324,7 @@ export class Replica<
   /** Proposes after a wait, during which the replica may have closed. */
   async #proposeLate(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<Result> {
     this.#assertServing('propose');
-    return await this.#shell.proposals.propose(bytes, signal);
+    return await this.#shell.parts.proposals.propose(bytes, signal);
   }
 
   /** A closing leader serves until its work has returned, so that the work can still record what it has done. */

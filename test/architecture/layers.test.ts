@@ -53,6 +53,7 @@ const INNER_LAYERS: Readonly<Record<string, readonly string[]>> = {
       'admin.ts',
       'replica-control.ts',
       'environment.ts',
+      'replica-parts.ts',
       'replica-shell.ts',
       'replica.ts',
       'map',
@@ -111,7 +112,7 @@ test('every file is in a layer, and imports only what its layer may', () => {
 
 test('the host reaches the inside of a replica only through its control', () => {
   const inside =
-    /^src\/(?:replica\/replica-shell|core\/(?:election\/elector|raft\/raft-group|replication\/replicator))\.ts$/;
+    /^src\/(?:replica\/replica-(?:shell|parts)|core\/(?:election\/elector|raft\/raft-group|replication\/replicator))\.ts$/;
   const reaching = files
     .filter(({ path }) => layerOf(path) === 'host')
     .filter(

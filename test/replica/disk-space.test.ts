@@ -196,7 +196,7 @@ test('a write that waits for a compaction is applied once across two transfers, 
   const { cluster, members } = await onDisks([LARGE, LARGE, LARGE]);
   const shellOfA = await started.mock.results[0].value;
   const [a, b] = members;
-  const paused = vi.spyOn(shellOfA.space.guard, 'isPaused', 'get').mockReturnValue(true);
+  const paused = vi.spyOn(shellOfA.parts.space.guard, 'isPaused', 'get').mockReturnValue(true);
   const held = a.map.set('key', 'held');
   await cluster.elect(b);
   await cluster.settled(b.map.set('key', 'later'));
