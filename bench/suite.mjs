@@ -11,6 +11,7 @@ import { idle } from './idle.mjs';
 import { jetstream } from './jetstream.mjs';
 import { kv } from './kv.mjs';
 import { layers } from './layers.mjs';
+import { joinTimeline, restoreTimeline } from './membership/timelines.mjs';
 import { membership } from './membership.mjs';
 import { model } from './model.mjs';
 import { overload } from './overload.mjs';
@@ -70,4 +71,6 @@ export const BENCHMARKS = [
   blocks,
   timeline,
   handoverTimeline,
+  joinTimeline,
+  restoreTimeline,
 ];
