@@ -297,6 +297,9 @@ export class Elector {
       case 'pauseRenewal':
         this.#election.leaderState?.pauseRenewal(input.untilMs);
         break;
+      case 'heartbeatBy':
+        this.#leader.sendHeartbeatBy(input.atMs);
+        break;
       case 'covers':
         break;
       case 'close':

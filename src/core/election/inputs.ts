@@ -50,6 +50,8 @@ export type Input = InputContext &
     | { readonly kind: 'seats'; readonly seats: Seats }
     /** A leader is to renew its lease no earlier than this, or than its next configuration (rule 35). */
     | { readonly kind: 'pauseRenewal'; readonly untilMs: number }
+    /** A leader is to send its next heartbeat no later than this, because a change of members waits for it (rule 37). */
+    | { readonly kind: 'heartbeatBy'; readonly atMs: number }
     /** The covers of a hosted group may have changed. It rests on them only while `mayRest` (rule G8, idle groups). */
     | { readonly kind: 'covers'; readonly mayRest: boolean }
     | { readonly kind: 'close' }

@@ -50,6 +50,12 @@ export class LeaderRole {
     this.#publishLease(at);
   }
 
+  sendHeartbeatBy(atMs: number): void {
+    const { deadlines, leaderState } = this.state;
+    if (leaderState === undefined || leaderState.sleep !== undefined) return;
+    deadlines.set(DUE.heartbeat, Math.min(atMs, deadlines.at(DUE.heartbeat)));
+  }
+
   /** Renews the lease if this response completes a quorum. */
   onHeartbeatResponse(response: HeartbeatResponse, at: Instant): void {
     const { state } = this;

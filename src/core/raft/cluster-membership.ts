@@ -306,11 +306,13 @@ export class ClusterMembership {
   }
 
   /** Brings about what a change waits for. */
-  #prepareChange(changes: MemberChanges, { replicator }: LeaderView, at: Instant): void {
+  #prepareChange(changes: MemberChanges, view: LeaderView, at: Instant): void {
     const { nowMs, wallMs } = at;
+    const atMs = changes.heartbeatDueMs(view);
+    if (atMs !== undefined) this.#state.stepElector({ kind: 'heartbeatBy', atMs, nowMs, wallMs });
     const untilMs = changes.pausesRenewalUntilMs;
     if (untilMs !== undefined) this.#state.stepElector({ kind: 'pauseRenewal', untilMs, nowMs, wallMs });
-    if (replicator.position.index >= changes.awaitedIndex) return;
+    if (view.replicator.position.index >= changes.awaitedIndex) return;
     this.#state.stepReplicator({ kind: 'propose', payloads: [new Uint8Array()], nowMs }, at);
   }
 

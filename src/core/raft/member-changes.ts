@@ -52,6 +52,8 @@ const REQUEST_LIFETIME_MS = 300;
 const HELLO_LIFETIME_MS = 1_500;
 /** The limit for pending requests, and for applicants. Further ones are dropped, and their senders repeat them (rule 29). */
 const MAX_PENDING = 2 * MAX_MEMBERS;
+/** The longest wait for a heartbeat that a change needs. It is not 0: a member that cannot apply the log needs time to close. */
+const HEARTBEAT_WAIT_MS = 100;
 
 /**
  * Decides which configuration a leader appends next, during one term (docs/internals/replication.md, rules 34 to 39, 44 and
@@ -69,6 +71,8 @@ export class MemberChanges {
   readonly #promotions = new Map<NodeId, WriteProbe>();
   /** The newest entry that any probe waits for. */
   #probedIndex: LogIndex = 0;
+  /** The newest heartbeat that any change waits for. */
+  #awaitedRound = 0;
   readonly #upgrade: FormatUpgrade;
   readonly #roundTrips = new RoundTrips();
   /** The staging members that were reported as too distant for a vote. */
@@ -130,6 +134,8 @@ export class MemberChanges {
       this.#serveRequests(view, mayChange) ??
       (mayChange ? (this.#serveApplicants(view) ?? this.#promote(view)) : undefined);
     if (roster === undefined) return undefined;
+    // A new member accepts no entries until a heartbeat has told it the term.
+    if (roster.members.length > rosterOf(view.list).members.length) this.#awaitHeartbeat(view);
     // A catch-up that begins once this configuration is committed includes it.
     this.#catchUps.clear();
     this.#caughtUp.clear();
@@ -144,6 +150,22 @@ export class MemberChanges {
   /** The leader has to append an entry if its log ends before this index. */
   get awaitedIndex(): LogIndex {
     return Math.max(this.#upgrade.awaitedIndex, this.#probedIndex);
+  }
+
+  /** When the leader should send its next heartbeat at the latest; undefined if the regular one will do. */
+  heartbeatDueMs(view: LeaderView): number | undefined {
+    const isAwaited = this.#awaitedRound > view.heartbeats.rounds.newest;
+    return isAwaited && this.haveAllAnswered(view) ? view.nowMs + HEARTBEAT_WAIT_MS : undefined;
+  }
+
+  /** Silence is counted in heartbeats, so early ones would let a member that does not answer be replaced too soon (rule 38). */
+  protected haveAllAnswered({ list, elector, heartbeats }: LeaderView): boolean {
+    const others = rosterOf(list).members.filter(({ id }) => id !== elector.settings.id);
+    return others.every(({ id }) => heartbeats.roundOf(id) === heartbeats.rounds.newest);
+  }
+
+  #awaitHeartbeat({ heartbeats }: LeaderView): void {
+    if (heartbeats.intervalMs > HEARTBEAT_WAIT_MS) this.#awaitedRound = heartbeats.rounds.newest + 1;
   }
 
   takeEffects(): readonly ChangeEffect[] {
@@ -199,6 +221,7 @@ export class MemberChanges {
     const { next, final } = plan;
     const takesVote = votersOf(final).length < list.seats.length;
     const obstacle = this.findOldMembers(final, view) ?? this.#findMissingQuorum([final, next], probe, view);
+    if (takesVote && heartbeats.rounds.newest < firstRound) this.#awaitHeartbeat(view);
     if (takesVote && heartbeats.quorumRound < firstRound) return WAITING;
     if (obstacle !== undefined) return obstacle;
     if (!this.mustHandOver(next, own)) return next;
@@ -364,10 +387,11 @@ export class MemberChanges {
    * Rule 37: the heartbeat `round` was sent after it first caught up. A replica whose code is too old for the log acknowledges
    * it and then closes, and a cluster of one that had promoted it would have no quorum. Call it only once it has caught up.
    */
-  protected hasSurvivedCatchUp({ id, storageId }: RosterMember, round: number, { heartbeats }: LeaderView): boolean {
+  protected hasSurvivedCatchUp({ id, storageId }: RosterMember, round: number, view: LeaderView): boolean {
     const known = this.#caughtUp.get(id);
     if (known?.storageId === storageId) return round > known.round;
-    this.#caughtUp.set(id, { storageId, round: heartbeats.rounds.newest });
+    this.#caughtUp.set(id, { storageId, round: view.heartbeats.rounds.newest });
+    this.#awaitHeartbeat(view);
     return false;
   }
 
