@@ -5,7 +5,7 @@ import type { SeatList } from '../../core/membership/seats.js';
 import { isFromLaterRecovery, type LogProgress } from '../../core/raft/recovery.js';
 import type { LogPosition } from '../../core/replication/log.js';
 import { decodeStateHeader, formatOf } from '../../wire/replica/codec.js';
-import { ByteQueue, ChunkSplitter, firstChunkOf } from '../../wire/replica/state-chunks.js';
+import { ByteQueue, ChunkSplitter, copyViews, firstChunkOf } from '../../wire/replica/state-chunks.js';
 import { createFile, discardFile, publishFile } from '../files/durable-writes.js';
 import { type BasicFileHandle, type LogFileHandle, logFailure, unlessMissing } from '../files/file-system.js';
 import { BATCH_BLOCK_BYTES } from '../wal/batch-file.js';
@@ -184,6 +184,8 @@ class UnfinishedFile {
   /** Whether there may be a file with the temporary name. */
   #exists = false;
   #firstBlock: Uint8Array | undefined;
+  /** All full writes share it, since a new buffer for each costs page faults and garbage collections. */
+  #buffer: Uint8Array | undefined;
   #written = 0;
 
   constructor(log: SnapshotDirectory, path: string, last: LogPosition) {
@@ -203,7 +205,9 @@ class UnfinishedFile {
     // In slices, since the checksum of one very long piece would block the event loop.
     for (let at = 0; at < bytes.length; at += writeBytes) {
       this.#add(bytes.subarray(at, at + writeBytes));
-      if (this.#pending.length >= writeBytes) await this.#write(this.#pending.take(writeBytes));
+      if (this.#pending.length < writeBytes) continue;
+      this.#buffer ??= new Uint8Array(writeBytes);
+      await this.#write(copyViews(this.#pending.takeViews(writeBytes), this.#buffer));
     }
   }
 

@@ -59,6 +59,11 @@ export function joinViews(views: readonly Uint8Array[]): Uint8Array {
   const length = views.reduce((sum, view) => sum + view.length, 0);
   const bytes =
     length < MIN_UNZEROED_BYTES ? new Uint8Array(length) : new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
+  return copyViews(views, bytes);
+}
+
+/** Copies views to the start of `bytes`, and returns that. */
+export function copyViews(views: readonly Uint8Array[], bytes: Uint8Array): Uint8Array {
   let filled = 0;
   for (const view of views) {
     bytes.set(view, filled);
