@@ -184,12 +184,13 @@ test('mutant: restored over a newer state, that snapshot loses an applied write'
 });
 
 test('a former leader that needs a snapshot itself reports no failure of its own transfer', async () => {
-  const { cluster, members, compact, join, untilUnderway } = await compacted('abc', () => new Ledger());
+  const { cluster, members, compact, untilUnderway } = await compacted('abc', () => new Ledger());
   // The sender reads ahead, and must not have reached the end.
   for (let round = 0; round < 6; round++) await compact(50_000);
   const [a, b] = members;
   cluster.delay(({ from, message }) => from === a && message.kind === 'snapshotPart', 1_500);
-  const z = await join();
+  // For a staging member, the next leader would keep its log.
+  const z = await cluster.start('z', { ...memberWith(new Ledger()), join: true, role: 'learner' });
   await untilUnderway();
   await cluster.elect(b);
   const heal = cluster.drop(({ to, message }) => to === a && message.kind === 'appendRequest');
@@ -200,7 +201,7 @@ test('a former leader that needs a snapshot itself reports no failure of its own
   }
   heal();
   await cluster.until(() => ledgerOf(a).count('restore') === 1);
-  await cluster.until(() => z.role === 'voter');
+  await cluster.until(() => ledgerOf(z).rows.length === ledgerOf(b).rows.length);
   expect([ledgerOf(a).rows, ledgerOf(z).rows]).toEqual([ledgerOf(b).rows, ledgerOf(b).rows]);
   expect([a.codes, z.codes]).toEqual([[], []]);
 });

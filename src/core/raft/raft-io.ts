@@ -17,7 +17,19 @@ import type { SnapshotEffect, SnapshotInput, SnapshotMessage } from './snapshots
 /** Everything that can happen to a `RaftGroup`. */
 export type RaftInput = Instant &
   (
-    | Exclude<Input, { readonly kind: 'message' | 'persisted' | 'persistFailed' | 'seats' | 'pauseRenewal' | 'heartbeatBy' | 'covers' }>
+    | Exclude<
+        Input,
+        {
+          readonly kind:
+            | 'message'
+            | 'persisted'
+            | 'persistFailed'
+            | 'seats'
+            | 'pauseRenewal'
+            | 'heartbeatBy'
+            | 'covers';
+        }
+      >
     | Exclude<
         ReplicatorInput,
         { readonly kind: 'logMessage' | 'tick' | 'saveHardState' | 'saveConfiguration' | 'reconfigure' | 'clusterSeen' }

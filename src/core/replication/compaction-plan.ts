@@ -184,6 +184,8 @@ export interface RetentionFacts {
   /** The entry after which the followers that are catching up from a snapshot need the log; `Infinity` if none is. */
   readonly catchingUpAfter: LogIndex;
   readonly followers: readonly FollowerPosition[];
+  /** The match index of each other staging member; 0 where it is unknown, as it always is on a follower. */
+  readonly joining: readonly LogIndex[];
 }
 
 /**
@@ -191,7 +193,10 @@ export interface RetentionFacts {
  * could otherwise be gone before it has arrived, and so after each further one.
  */
 export function retainedAfter(facts: RetentionFacts): LogIndex {
-  const { logBytes, snapshotBytes, databaseBytes, afterBytes, catchingUpAfter, followers } = facts;
+  const { logBytes, snapshotBytes, databaseBytes, afterBytes, followers, joining } = facts;
+  // Only the sender of a snapshot knows where it ends, but any replica may lead by the time it is installed. If the others
+  // compacted as usual, a join that takes longer than a term would get one snapshot after another.
+  const catchingUpAfter = Number.isFinite(facts.catchingUpAfter) ? facts.catchingUpAfter : Math.min(...joining);
   const stateBytes = Math.max(snapshotBytes, databaseBytes);
   if (logBytes > Math.max(RETAINED.intervals * afterBytes, RETAINED.snapshots * stateBytes)) return Infinity;
   // Checkpoints are frequent however large a database is, so a leader keeps the log while that is the cheaper one to send.

@@ -4,6 +4,7 @@ import type { TransferProgress } from '../../base/states.js';
 import { hasMember, storageIdOf } from '../membership/configuration.js';
 import type { SeatList, StorageId } from '../membership/seats.js';
 import type { LogEntry, LogIndex } from './log.js';
+import { sliceByBytes } from './log-view.js';
 import type { Acknowledgement, Mismatch, SeatNotice } from './messages.js';
 import { Progress } from './progress.js';
 import type { ReplicationState } from './replication-state.js';
@@ -213,9 +214,14 @@ export class EntrySender {
       return;
     }
     const isNext = entries[0]?.index === follower.nextIndex;
-    if (isNext && entries.every(({ index, term }) => this.state.log.termOf(index) === term)) {
-      this.#send(follower, entries, nowMs);
-    }
+    if (!isNext || entries.some(({ index, term }) => this.state.log.termOf(index) !== term)) return;
+    let at = 0;
+    do {
+      const request = sliceByBytes(entries, at, follower.requestBytes);
+      this.#send(follower, request, nowMs);
+      at += request.length;
+      // Fewer entries are sent if the follower may not have them yet, or if their predecessor has been compacted.
+    } while (entries[at]?.index === follower.nextIndex && follower.hasRoom && !follower.isProbing);
   }
 
   onSnapshotAdvanced(to: NodeId, snapshot: TransferProgress): void {
@@ -359,7 +365,7 @@ export class EntrySender {
     const entries = this.state.log.recent(nextIndex, requestBytes);
     if (entries === undefined) {
       follower.isLoading = true;
-      this.state.add({ kind: 'load', to: id, from: nextIndex, maxBytes: requestBytes });
+      this.state.add({ kind: 'load', to: id, from: nextIndex, maxBytes: follower.loadBytes });
       return false;
     }
     this.#send(follower, entries, nowMs);

@@ -106,14 +106,7 @@ export class LogView {
   recent(from: LogIndex, maxBytes: number): readonly LogEntry[] | undefined {
     const oldest = this.#recent[0]?.index;
     if (oldest === undefined || from < oldest || from > this.#last.index) return undefined;
-    const start = from - oldest;
-    let end = start;
-    let bytes = 0;
-    do {
-      bytes += this.#recent[end]?.payload.length ?? 0;
-      end += 1;
-    } while (end < this.#recent.length && bytes + (this.#recent[end]?.payload.length ?? 0) <= maxBytes);
-    return this.#recent.slice(start, end);
+    return sliceByBytes(this.#recent, from - oldest, maxBytes);
   }
 
   /**
@@ -210,4 +203,15 @@ export function openLog({ snapshot, positions, nextIndex }: FoundLog): OpenedLog
     return { ...found, isRestarted: false };
   }
   return { base: snapshot, positions: [], isRestarted: true };
+}
+
+/** Returns the entry at `start`, and as many of the following ones as fit into `maxBytes` of payload with it. */
+export function sliceByBytes(entries: readonly LogEntry[], start: number, maxBytes: number): readonly LogEntry[] {
+  let end = start;
+  let bytes = 0;
+  do {
+    bytes += entries[end]?.payload.length ?? 0;
+    end += 1;
+  } while (end < entries.length && bytes + (entries[end]?.payload.length ?? 0) <= maxBytes);
+  return entries.slice(start, end);
 }

@@ -80,6 +80,16 @@ export class Progress {
     return Math.min(REQUEST_BYTES, this.#link.windowBytes);
   }
 
+  /**
+   * How much to read from the disk at once. A read takes several turns of the event loop, and a busy leader can commit more
+   * than one request in that time. It fills at most half of the window, so that the next read overlaps with the sending.
+   */
+  get loadBytes(): number {
+    const requests = this.isProbing ? 1 : Math.min(MAX_IN_FLIGHT / 2, MAX_IN_FLIGHT - this.#inFlight.length);
+    const roomBytes = Math.min(requests * REQUEST_BYTES, this.#link.windowBytes - this.#bytesInFlight);
+    return Math.max(this.requestBytes, roomBytes);
+  }
+
   get timeoutMs(): number {
     return this.#link.timeoutMs;
   }

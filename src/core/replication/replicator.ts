@@ -2,6 +2,7 @@ import type { Term, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { TransferProgress } from '../../base/states.js';
 import type { Configuration } from '../membership/configuration.js';
+import { RESERVED } from '../membership/roster.js';
 import type { SeatList } from '../membership/seats.js';
 import { ConfigurationExchange } from './configuration-exchange.js';
 import { EntryReceiver } from './entry-receiver.js';
@@ -162,6 +163,13 @@ export class Replicator {
   /** {@inheritDoc EntrySender.departing} */
   get departing(): readonly NodeId[] {
     return this.#sender?.departing ?? NOBODY;
+  }
+
+  /** {@inheritDoc RetentionFacts.joining} */
+  get joining(): readonly LogIndex[] {
+    return (this.configuration.newest?.roster?.members ?? [])
+      .filter(({ id, role, storageId }) => role === 'staging' && storageId !== RESERVED && id !== this.#state.id)
+      .map(({ id }) => this.progressOf(id)?.matchIndex ?? 0);
   }
 
   /** What this leader knows about a follower's log. */

@@ -169,6 +169,7 @@ export class SnapshotTaker {
       snapshotBytes: log.snapshot?.bytes ?? 0,
       databaseBytes: persistence.stateBytes,
       afterBytes: this.#afterBytes,
+      joining: group.replicator?.joining ?? [],
       catchingUpAfter: this.#catchingUp.neededAfter(newest),
       followers: persistence.isDatabase ? followersOf(group) : [],
     });

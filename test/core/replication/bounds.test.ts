@@ -126,3 +126,20 @@ test.each([
   leader.handle({ nowMs: 0, kind: 'written', write, applied }, election);
   expect(bytesInMemory(leader)).toBe(kept * PAYLOAD.length);
 });
+
+test('one read from the disk fills half of the window, in requests of the usual size', () => {
+  const leader = replicatorOf(A, EMPTY_LOG);
+  leader.handle({ nowMs: 0, kind: 'tick' }, election);
+  leader.handle(acknowledged(C, 1), election);
+  for (let index = 2; index < 40; index++) {
+    leader.handle({ nowMs: 0, kind: 'propose', payloads: [PAYLOAD] }, election);
+    leader.handle({ nowMs: 0, kind: 'written', write: index }, election);
+  }
+  leader.evict(39);
+  const { effects } = leader.handle(acknowledged(C, 2), election);
+  expect(effects).toContainEqual({ kind: 'load', to: C, from: 3, maxBytes: 2 * MIB });
+  // The window also holds if a storage returns more than it was asked for.
+  const entries = Array.from({ length: 30 }, (_, at) => ({ index: 3 + at, term: 1, payload: PAYLOAD }));
+  const sent = leader.handle({ nowMs: 0, kind: 'loaded', to: C, entries }, election).effects;
+  expect(sent.map(({ message }) => message.entries.length)).toEqual(Array(16).fill(1));
+});

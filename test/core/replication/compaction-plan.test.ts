@@ -157,19 +157,22 @@ test.each([
 const LOGS = combinations({
   ...{ logBytes: [2, 3, 8, 9, 12, 13], snapshotBytes: [0, 3], databaseBytes: [0, 3, 10], afterBytes: [1] },
   catchingUpAfter: [2, Infinity],
+  joining: [[], [0]],
   followers: [[], ...FOLLOWERS.map((follower) => [UP_TO_DATE, follower])],
 });
 
 function isWorthKeeping(index: number, log): boolean {
   const isAffordable = [8, 4 * log.snapshotBytes, 4 * log.databaseBytes].some((limit) => log.logBytes <= limit);
   const isMissed = log.followers.some(({ matchIndex, isInLog }) => matchIndex === 0 || (isInLog && matchIndex < index));
-  return (isAffordable && index > log.catchingUpAfter) || (isMissed && log.logBytes < log.databaseBytes);
+  const isAwaited = log.catchingUpAfter === Infinity ? log.joining.length > 0 : index > log.catchingUpAfter;
+  return (isAffordable && isAwaited) || (isMissed && log.logBytes < log.databaseBytes);
 }
 
 test.each([
   ['exactly the entries that are worth keeping for followers are retained', {}, []],
   ['mutant: an absent follower of a database is forgotten', { followers: [] }, ['too few']],
-  ['mutant: a follower that is catching up is forgotten', { catchingUpAfter: Infinity }, ['too few']],
+  ['mutant: a follower that is catching up is forgotten', { catchingUpAfter: Infinity, joining: [] }, ['too few']],
+  ['mutant: a member that joins through another replica is forgotten', { joining: [] }, ['too few']],
   ['mutant: the size of the log is ignored', { logBytes: 0 }, ['too many']],
 ])('%s', (_claim, mutation, expected) => {
   const mistakes = new Set<string>();

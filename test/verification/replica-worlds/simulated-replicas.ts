@@ -102,6 +102,11 @@ export class SimulatedReplicas extends StoryWorld {
     return this.restart(former, () => this.#storages.delete(former.id));
   }
 
+  /** Starts a further replica, which asks to become a voter. */
+  join(id: string): Promise<SimulatedReplica> {
+    return this.settled(this.#start(id));
+  }
+
   async #start(id: string): Promise<SimulatedReplica> {
     const clock = new NodeClock(this.clock);
     const cpu = new BusyClock(clock, this.clock);
@@ -125,7 +130,9 @@ export class SimulatedReplicas extends StoryWorld {
     this.#storages.set(id, storage);
     const rpc = new MockRpcDriver(this.network, { clock });
     if (this.#format === 1) Object.assign(rpc, { format: undefined });
-    const cluster = { name: 'tally', voters: VOTERS };
+    const place = VOTERS.includes(id)
+      ? { cluster: { name: 'tally', voters: VOTERS } }
+      : { cluster: { name: 'tally' }, join: true };
     const errors: string[] = [];
     const messages: string[] = [];
     const asyncError = ({ code, message }: GraftError): void => {
@@ -133,7 +140,7 @@ export class SimulatedReplicas extends StoryWorld {
       messages.push(message);
     };
     const handler = { asyncError };
-    const options = { cluster, id, rpc, storage, clock: cpu, rng, handler, machine: tally, ...this.#more };
+    const options = { ...place, id, rpc, storage, clock: cpu, rng, handler, machine: tally, ...this.#more };
     const replica = await Replica.start<string, number, Tally>(options);
     const { disk } = storage;
     const started = { id, replica, tally, clock, cpu, disk, errors, messages, isDiskFull: false, isDiskHanging: false };
