@@ -34,7 +34,12 @@ export async function measureIdle({ library, groups, ms }) {
   };
 }
 
-async function measureHosts({ library, groups, ms }) {
+function measureHosts({ library, groups, ms }) {
+  return withIdleHosts({ library, groups }, (measure) => measure(ms));
+}
+
+/** Calls `use` once every group has a leader, with a function that measures each process for so many milliseconds. */
+export async function withIdleHosts({ library, groups }, use) {
   const server = await NatsServer.start();
   const children = PROCESSES.map((id) => {
     const options = {
@@ -48,7 +53,7 @@ async function measureHosts({ library, groups, ms }) {
   });
   try {
     await Promise.all(children.map(untilElected));
-    return await Promise.all(children.map((child) => child.ask({ order: 'measure', ms })));
+    return await use((ms) => Promise.all(children.map((child) => child.ask({ order: 'measure', ms }))));
   } finally {
     await Promise.all(children.map((child) => child.stop()));
     await server.kill();

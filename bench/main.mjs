@@ -22,6 +22,9 @@ Runs the benchmarks NAME, or all, prints a table for each and writes all figures
   --beside FOLDER   the dist/ of another build, for the benchmarks "pairs", "kv" and "layers"
   --help
 
+For the benchmark "pairs":
+  --case NAME       only this case; may be repeated: elections, idle-start, idle, commits
+
 For the benchmark "kv":
   --case NAME       only this case; may be repeated: rates, watchers, crowd
 
@@ -78,7 +81,8 @@ async function main() {
 async function caseOptions({ case: cases, groups, 'without-peers': withoutPeers, profile }, chosen) {
   const { GROUP_CASES } = await import('./groups.mjs');
   const { KV_CASES } = await import('./kv.mjs');
-  const known = chosen.flatMap(({ name }) => ({ groups: GROUP_CASES, kv: KV_CASES })[name] ?? []);
+  const { PAIR_CASES } = await import('./pairs.mjs');
+  const known = chosen.flatMap(({ name }) => ({ groups: GROUP_CASES, kv: KV_CASES, pairs: PAIR_CASES })[name] ?? []);
   const unknown = cases?.find((name) => known.length > 0 && !known.includes(name));
   if (unknown !== undefined) throw new TypeError(`--case is ${unknown}: give one of ${known.join(', ')}`);
   const count = groups === undefined ? undefined : Number(groups);

@@ -4,12 +4,14 @@ import { fileURLToPath } from 'node:url';
 import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { Cluster } from './cluster/cluster.mjs';
 import { crash } from './failover.mjs';
-import { measureIdle } from './idle.mjs';
+import { measureIdle, withIdleHosts } from './idle.mjs';
 import { handOver } from './planned.mjs';
 import { Trio } from './replica/trio.mjs';
 import { inTurns, median } from './statistics.mjs';
 
 const REPLICA = fileURLToPath(new URL('replica/ours.mjs', import.meta.url));
+const CASES = { elections, 'idle-start': idleAfterStart, idle: idleWhenWarm, commits };
+export const PAIR_CASES = Object.keys(CASES);
 
 /**
  * Compares this build with another one, in alternating turns, because a machine's speed drifts by more than most changes
@@ -18,12 +20,12 @@ const REPLICA = fileURLToPath(new URL('replica/ours.mjs', import.meta.url));
 export const pairs = {
   name: 'pairs',
   about: 'this build beside the one in --beside, in turns: failover, handover, idle cost, commits',
-  async run({ library, beside, tiny, progress }) {
+  async run({ library, beside, tiny, progress, cases = PAIR_CASES }) {
     const libraries = [library, beside === undefined ? library : libraryIn(beside)];
     const rows = [];
-    for (const measure of [elections, idleCost, commits]) {
-      progress(measure.name);
-      rows.push(...(await measure(libraries, tiny)));
+    for (const name of PAIR_CASES.filter((each) => cases.includes(each))) {
+      progress(name);
+      rows.push(...(await CASES[name](libraries, tiny)));
     }
     return { rows };
   },
@@ -57,7 +59,8 @@ async function elections(libraries, tiny) {
   }
 }
 
-async function idleCost(libraries, tiny) {
+/** The first seconds after the elections, in which V8 is still compiling. */
+async function idleAfterStart(libraries, tiny) {
   const [groups, ms] = tiny ? [1, 200] : [100, 5_000];
   const cpu = await inTurns(
     libraries,
@@ -65,6 +68,33 @@ async function idleCost(libraries, tiny) {
     async (library) => (await measureIdle({ library, groups, ms })).cpu,
   );
   return [row(`CPU of ${groups} idle groups`, 's a minute', cpu)];
+}
+
+/** Both builds run at the same time, since they leave most of the machine idle. */
+async function idleWhenWarm(libraries, tiny) {
+  const [warmUpMs, ms] = tiny ? [0, 200] : [30_000, 20_000];
+  const rows = [];
+  for (const groups of tiny ? [1] : [100, 1]) {
+    const during = (index, use) => withIdleHosts({ library: libraries[index], groups }, use);
+    const builds = await during(0, (ours) =>
+      during(1, (theirs) => sleep(warmUpMs).then(() => Promise.all([ours(ms), theirs(ms)]))),
+    );
+    const cpu = builds.map((hosts) => hosts.map(({ cpuSecondsPerMinute }) => cpuSecondsPerMinute));
+    const messages = builds.map((hosts) => [sum(hosts.map(({ messagesPerSecond }) => messagesPerSecond))]);
+    const busiest = cpu.map((each) => [Math.max(...each)]);
+    const total = cpu.map((each) => [sum(each)]);
+    const name = `${groups} idle ${groups === 1 ? 'group' : 'groups'}, warm`;
+    rows.push(
+      row(`${name}: CPU of the busiest process`, 's a minute', busiest),
+      row(`${name}: CPU of all three`, 's a minute', total),
+      row(`${name}: messages sent by all`, 'a second', messages),
+    );
+  }
+  return rows;
+}
+
+function sum(values) {
+  return values.reduce((total, value) => total + value, 0);
 }
 
 async function commits(libraries, tiny) {
