@@ -20,3 +20,12 @@ export function isPast(instantMs: number | undefined, nowMs: number): boolean {
 
 /** The longest delay of a Node.js timer, 24.8 days. A longer one fires immediately. */
 export const MAX_TIMER_MS: number = 2 ** 31 - 1;
+
+/** With fewer slots, more clusters would fail over at the same instant, and wait for each other. */
+const SLOTS_PER_INTERVAL = 4;
+
+/** Rounds a time down to a fixed fraction of a heartbeat interval, so that the nodes of a process wake up together. */
+export function slotStartMs(atMs: number, intervalMs: number): number {
+  const slotMs = intervalMs / SLOTS_PER_INTERVAL;
+  return Math.floor(atMs / slotMs) * slotMs;
+}

@@ -43,8 +43,9 @@ export class ElectorShell extends Shell<Effect, WriteEnd> {
   }
 
   private constructor(options: NodeSettings, recovered: DurableState, publisher: StatusPublisher | undefined) {
-    const { clock, rng, election } = options;
-    const settings = settle(ownId(options, recovered), { ...election, firstTerm: firstTermOf(election, clock) });
+    const { runtime, clock, rng, election } = options;
+    const firstTerm = firstTermOf(election, clock);
+    const settings = settle(ownId(options, recovered), { ...election, firstTerm }, { sharesTimer: runtime.isShared });
     const identity = { incarnation: drawIncarnation(rng), location: ownLocation(clock) };
     super(
       options,

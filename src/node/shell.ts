@@ -1,5 +1,5 @@
 import { causeText, GraftError } from '../base/errors.js';
-import type { Instant } from '../base/instants.js';
+import { type Instant, slotStartMs } from '../base/instants.js';
 import type { Message, ProcessLocation, Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { StateChange } from '../base/node-events.js';
@@ -131,6 +131,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
       perform: (effect) => this.perform(effect),
       afterStep: () => this.afterStep(),
       timeoutAtMs: () => elector.electionTimeoutAtMs,
+      earlyCheckMs: settings.sharesTimer ? (atMs) => slotStartMs(atMs, timings.heartbeatIntervalMs) : undefined,
       delayed: (delayMs) => this.#onDelay(delayMs),
       failureText: `the election of node ${settings.id} has failed, and the node closes`,
       failed: (error) => this.#onLoopFailed(error),

@@ -9,6 +9,8 @@ export interface DeadlineTimerOwner {
   readonly due: () => void;
   /** The deadline that unread input may postpone; `Infinity`, the default, if there is none. */
   readonly timeoutAtMs?: () => number;
+  /** An earlier time at which to check whether that timeout was postponed, because the process is awake then anyway. */
+  readonly earlyCheckMs?: ((timeoutAtMs: number) => number) | undefined;
   /**
    * The timer fired `delayMs` late, and everything that was due has been handled. After {@link DeadlineTimer.wake},
    * this is the delay that was given there, if it is longer.
@@ -51,8 +53,11 @@ export class DeadlineTimer implements Timers {
     this.#timer?.cancel();
     this.#timer = undefined;
     if (atMs === Number.POSITIVE_INFINITY) return;
-    this.#timerAtMs = atMs;
-    this.#timer = this.#clock.setTimer(Math.max(0, atMs - this.#clock.nowMs()), this.#onTimer);
+    const nowMs = this.#clock.nowMs();
+    const { earlyCheckMs, timeoutAtMs } = this.#owner;
+    const checkMs = earlyCheckMs !== undefined && atMs === timeoutAtMs?.() ? earlyCheckMs(atMs) : atMs;
+    this.#timerAtMs = checkMs > nowMs ? checkMs : atMs;
+    this.#timer = this.#clock.setTimer(Math.max(0, this.#timerAtMs - nowMs), this.#onTimer);
   }
 
   /**

@@ -58,6 +58,10 @@ export class Runtime {
     });
   }
 
+  get isShared(): boolean {
+    return this.#timers !== undefined;
+  }
+
   /** Keeps merged timers punctual enough for a user: they are delayed by at most a tenth of its heartbeat interval. */
   keepPaceWith(heartbeatIntervalMs: number): void {
     this.#timers?.limitBatching(heartbeatIntervalMs / 10);

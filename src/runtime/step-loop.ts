@@ -1,6 +1,6 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { Clock } from './clock.js';
-import { DeadlineTimer } from './deadline-timer.js';
+import { DeadlineTimer, type DeadlineTimerOwner } from './deadline-timer.js';
 
 /** What a pure core returns for one input. */
 export interface StepResult<Effect> {
@@ -29,6 +29,7 @@ export interface StepHandler<Input, Effect> {
   delayed?(delayMs: number): void;
   /** The deadline that unread input may postpone, such as the election timeout. See {@link DeadlineTimer}. */
   timeoutAtMs?(): number;
+  readonly earlyCheckMs?: DeadlineTimerOwner['earlyCheckMs'];
 }
 
 /** What the parts around a core need of its loop. */
@@ -59,6 +60,7 @@ export class StepLoop<Input, Effect> {
       nextDeadlineMs: () => this.#nextDeadlineMs,
       due: () => this.post({ kind: 'deadline' }),
       timeoutAtMs: () => handler.timeoutAtMs?.() ?? Number.POSITIVE_INFINITY,
+      earlyCheckMs: handler.earlyCheckMs,
       delayed: (delayMs) => handler.delayed?.(delayMs),
     });
   }

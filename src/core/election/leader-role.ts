@@ -1,4 +1,4 @@
-import type { Instant } from '../../base/instants.js';
+import { type Instant, slotStartMs } from '../../base/instants.js';
 import type { HeartbeatResponse } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { ChangeReason } from '../../base/states.js';
@@ -46,7 +46,9 @@ export class LeaderRole {
       heir: interop ? undefined : leaderState.heir,
       incarnation,
     });
-    deadlines.set(DUE.heartbeat, at.nowMs + leaderState.intervalMs);
+    const { intervalMs } = leaderState;
+    const dueMs = at.nowMs + intervalMs;
+    deadlines.set(DUE.heartbeat, settings.sharesTimer ? slotStartMs(dueMs, intervalMs) : dueMs);
     this.#publishLease(at);
   }
 

@@ -78,6 +78,8 @@ export interface Settings {
   readonly interop: boolean;
   readonly preVote: boolean;
   readonly firstTerm: Term;
+  /** Whether other nodes may run on the same timer, so that aligning heartbeats saves wake-ups and packets (rule 5). */
+  readonly sharesTimer: boolean;
 }
 
 /** The maximum value of a `Date`. It leaves more terms above it than any cluster can use up. */
@@ -92,7 +94,7 @@ const SIZE = { ...integerIn(1, 255, 'it is a whole number from 1 to 255'), code:
  * Validates the options and their combinations, and fills in defaults.
  * @throws GraftError `INVALID_CLUSTER`, `INVALID_ID`, `INVALID_OPTION` or `CONTRADICTING_TIMINGS`.
  */
-export function settle(id: NodeId, options: ElectionOptions): Settings {
+export function settle(id: NodeId, options: ElectionOptions, { sharesTimer = false } = {}): Settings {
   const { observer = false, interop = false, preVote = true, firstTerm = 1 } = options;
   for (const [name, value] of Object.entries({ observer, interop, preVote })) checkValue(name, value, FLAG);
   const membership = parseCluster(options.cluster);
@@ -129,6 +131,7 @@ export function settle(id: NodeId, options: ElectionOptions): Settings {
     interop,
     preVote: preVote && !interop,
     firstTerm,
+    sharesTimer,
   });
 }
 
