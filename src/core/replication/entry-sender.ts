@@ -397,7 +397,10 @@ export class EntrySender {
       acknowledgedBy,
     });
     follower.sentCommitIndex = commitIndex;
-    follower.resendAtMs = Math.min(follower.resendAtMs, nowMs + follower.timeoutMs);
+    // The first entries in flight get a whole timeout. What is left of that of a commit notice may be less than a round trip.
+    const isFirst = entries.length > 0 && follower.inFlight === 0;
+    const timeoutAtMs = nowMs + follower.timeoutMs;
+    follower.resendAtMs = isFirst ? timeoutAtMs : Math.min(follower.resendAtMs, timeoutAtMs);
     follower.sent(entries, nowMs);
   }
 
