@@ -1,9 +1,11 @@
 // Rule 28, snapshots: a join that makes progress needs one snapshot, however slow it is and whoever leads meanwhile.
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { OutgoingSnapshots } from '../../src/core/raft/snapshots/outgoing-snapshots.js';
+import { ReplicaLog } from '../../src/replica/log/replica-log.js';
 import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
 import { DatabasePersistence } from '../../src/replica/machine/persistent/database-persistence.js';
 import { ReplicaShell } from '../../src/replica/replica-shell.js';
+import { Compactor } from '../../src/replica/snapshots/compactor.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { Cluster } from './members/cluster.js';
 import { inMemory, Ledger, memberWith, mutate } from './persistent/ledger.js';
@@ -251,4 +253,25 @@ test("a follower answers a new leader's first probe as soon as the term is durab
   await cluster.elect(b);
   await cluster.until(() => parts.length > 0);
   expect(timesMs.at(-1) - timesMs[0]).toBeLessThan(50);
+});
+
+test.each([
+  ['logGrown', true],
+  ['corruptEntries', false],
+  ['memory', false],
+  ['idle', false],
+  ['cleaning', false],
+] as const)('a compaction for %s keeps the log for a staging member that is down: %s', async (reason, isKept) => {
+  using request = vi.spyOn(Compactor.prototype, 'request');
+  const { cluster, compact, join } = await compacted('a', inMemory);
+  cluster.drop(({ message }) => message.kind === 'snapshotPart');
+  const z = await join();
+  await cluster.until(() => cluster.leader.roles.includes('staging'));
+  z.kill();
+  await compact();
+  await cluster.write('later');
+  await cluster.run(3_000);
+  using dropPrefix = vi.spyOn(ReplicaLog.prototype, 'dropPrefix');
+  await cluster.settled(request.mock.contexts[0].request(reason));
+  expect(dropPrefix.mock.calls.length === 0).toBe(isKept);
 });

@@ -88,6 +88,11 @@ export function isForDisk(reason: CompactionReason): boolean {
   return DISK_REASONS.some((each) => each === reason);
 }
 
+/** A staging member may be down for good, so it must not keep a compaction from freeing memory or space, or from a repair. */
+export function keepsLogForJoins(reason: CompactionReason): boolean {
+  return reason === 'logGrown' || reason === 'user';
+}
+
 /** An ordinary snapshot may have failed for lack of space, so its failure does not delay a compaction that frees some. */
 export function mustBackOff(reason: CompactionReason, failed: CompactionReason | undefined): boolean {
   return failed !== undefined && (isForDisk(failed) || !isForDisk(reason));

@@ -6,6 +6,7 @@ import {
   type CompactionAction,
   type CompactionReason,
   isForDisk,
+  keepsLogForJoins,
   mustBackOff,
   nextAction,
   type Retention,
@@ -218,9 +219,9 @@ export class Compactor {
   }
 
   async #snapshot({ reason, disk }: Run, keeps: Retention): Promise<void> {
-    const { clock } = this.#deps;
+    const { clock, group } = this.#deps;
     const [stateBytes, startMs] = [disk?.sizedState?.bytes ?? 0, clock.nowMs()];
-    await this.#taker.take(keeps);
+    await this.#taker.take(keeps, keepsLogForJoins(reason) ? group.replicator : undefined);
     if (isForDisk(reason)) disk?.snapshotTaken({ stateBytes, durationMs: clock.nowMs() - startMs });
   }
 

@@ -7,6 +7,7 @@ import {
   type FollowerPosition,
   lastUnwanted,
   type Retention,
+  type RetentionFacts,
   retainedAfter,
 } from '../../core/replication/compaction-plan.js';
 import type { LogIndex } from '../../core/replication/log.js';
@@ -121,11 +122,14 @@ export class SnapshotTaker {
     if (upTo > 0) await log.dropPrefix(upTo, () => loop.post({ kind: 'compact', upTo }));
   }
 
-  /** Takes a snapshot, after the one in progress. Rejects when it could not be written. */
-  async take(keeps: Retention = 'sincePrevious'): Promise<void> {
+  /**
+   * Takes a snapshot, after the one in progress. Rejects when it could not be written.
+   * @param joins the staging members for which the log is kept too. A later trim ignores them.
+   */
+  async take(keeps: Retention = 'sincePrevious', joins?: Pick<RetentionFacts, 'joining'>): Promise<void> {
     while (this.#taking !== undefined) await this.#taking.catch(() => undefined);
     const { taking } = this.#deps.limits;
-    const take = (release: () => void): Promise<void> => this.#take(keeps).finally(release);
+    const take = (release: () => void): Promise<void> => this.#take(keeps, joins).finally(release);
     const permit = taking.tryAcquire();
     this.#taking = (permit === undefined ? taking.acquire().then(take) : take(permit)).finally(() => {
       this.#taking = undefined;
@@ -133,7 +137,7 @@ export class SnapshotTaker {
     await this.#taking;
   }
 
-  async #take(keeps: Retention): Promise<void> {
+  async #take(keeps: Retention, joins: Pick<RetentionFacts, 'joining'> | undefined): Promise<void> {
     const { clock, group, log, persistence, queue } = this.#deps;
     // With nothing applied since, a snapshot is written only to replace a corrupt one (rule 30, damage) or a redundant one.
     const mustReplace =
@@ -156,23 +160,25 @@ export class SnapshotTaker {
     } finally {
       captured.chunks.close();
     }
-    this.#retained = this.#retainedAfter(captured.index);
-    const wanted = lastUnwanted(keeps, { snapshot: captured.index, previous, retained: this.#retained });
+    const facts = this.#retentionFacts(captured.index);
+    this.#retained = retainedAfter(facts);
+    const retained = retainedAfter({ ...facts, joining: joins?.joining ?? [] });
+    const wanted = lastUnwanted(keeps, { snapshot: captured.index, previous, retained });
     await this.#drop(wanted, Math.max(previous, captured.index));
     this.#bytesBefore = log.diskBytes;
   }
 
-  #retainedAfter(newest: LogIndex): LogIndex {
+  #retentionFacts(newest: LogIndex): RetentionFacts {
     const { group, log, persistence } = this.#deps;
-    return retainedAfter({
+    return {
       logBytes: log.diskBytes,
       snapshotBytes: log.snapshot?.bytes ?? 0,
       databaseBytes: persistence.stateBytes,
       afterBytes: this.#afterBytes,
-      joining: group.replicator?.joining ?? [],
+      joining: [],
       catchingUpAfter: this.#catchingUp.neededAfter(newest),
       followers: persistence.isDatabase ? followersOf(group) : [],
-    });
+    };
   }
 }
 
