@@ -170,8 +170,9 @@ export class Cleaner {
     const { copies, segments, droppedUpTo } = log.index;
     const forcedUpTo = this.#forcedUpTo > droppedUpTo ? this.#forcedUpTo : 0;
     if (log.hasSurplusSpares) await log.dropSegments(droppedUpTo);
-    // On a full disk, the space for a new segment may have to come from the older ones.
-    const canRoll = forcedUpTo > (segments.at(-2)?.lastIndex ?? 0) && !(await log.lacksRoomFor(0));
+    // On a nearly full disk the older segments go first, since a new one would take the room for their live records.
+    const keptBytes = segments.length < 2 ? 0 : log.segmentBytes;
+    const canRoll = forcedUpTo > (segments.at(-2)?.lastIndex ?? 0) && !(await log.lacksRoomFor(keptBytes));
     if (canRoll) await log.beginSegment();
     else if (forcedUpTo > 0 && segments.length < 2) throw noRoom();
     const neededFrom = oldestAddressOf(copies.values());
