@@ -81,7 +81,7 @@ test('after a failed write, a log is not read again while an old segment is bein
   const { log, listener } = await openLog(storage);
   for (let term = 1; term <= 5; term++) {
     log.write(term, [{ kind: 'hardState', term, votedFor: undefined }]);
-    await vi.waitUntil(() => log.durableTerm === term, { timeout: 30_000, interval: 1 });
+    await vi.waitUntil(() => listener.logWritten.mock.lastCall?.[0] === term, { timeout: 30_000, interval: 1 });
   }
   const open = vi.spyOn(storage, 'open');
   isHeld = true;
@@ -97,7 +97,7 @@ test('after a failed write, a log is not read again while an old segment is bein
   expect(open).not.toHaveBeenCalled();
   remove?.();
   await dropped;
-  await vi.waitUntil(() => log.durableTerm === 5, { timeout: 30_000 });
+  await vi.waitUntil(() => listener.logReopened.mock.lastCall?.[0].hardState.term === 5, { timeout: 30_000 });
   await log.close();
 });
 
