@@ -56,9 +56,10 @@ export class ReplicaCaches implements Reclaimable {
   }
 
   footprint(machineScale: number): Footprint {
-    const { log, persistence } = this.#deps;
+    const { log, persistence, queue } = this.#deps;
     return {
-      heap: Math.ceil((this.isMap ? 1 : machineScale) * this.heapBytes),
+      // A host counts a replica's heap from its first applied entry. Until then, all of it has to stay reserved.
+      heap: queue.applied === 0 ? 0 : Math.ceil((this.isMap ? 1 : machineScale) * this.heapBytes),
       log: (log.snapshot?.bytes ?? 0) + log.diskBytes,
       database: persistence.stateBytes,
     };
