@@ -243,7 +243,10 @@ export class RecoveryCluster extends ExchangeCluster {
     const meetsSuccessor = isLater && theirs.group.elector.state === 'LEADER';
     const mustStop = meetsSuccessor && (!own.hasHadLeader || hasGrown(theirs));
     const mustHold = meetsSuccessor && !mustStop && own.group.elector.state === 'LEADER';
+    const wasYielding = theirs.group.isYielding;
     this.tick(at, between(at, other));
+    // The sender may have campaigned. A vote request advances its receiver's clock, which ends the wait of a recovered one.
+    if (wasYielding && theirs.group.elector.state === 'LEADER') this.onElected(other);
     for (const { from, to } of this.#snapshots.splice(0)) this.#sendSnapshot(from, to, [at, other].includes(to));
     this.deliver(between(at, other));
     if (mustHold) this.missing.delete(STEPS_DOWN);
