@@ -32,7 +32,7 @@ const BUGS: readonly MapBug[] = [
     replaces: MACHINE,
     by: 'TransactsInPart',
     breaks: ['linearizable'],
-    likelySeed: 7,
+    likelySeed: 13,
   },
   {
     name: 'a condition checked at the proposer',
@@ -49,7 +49,7 @@ const BUGS: readonly MapBug[] = [
     by: 'IgnoresTheLimit',
     breaks: ['the size limit holds'],
     fits: ({ features }) => features?.limits.maxBytes !== undefined,
-    likelySeed: 79,
+    likelySeed: 94,
   },
   {
     name: 'expiry by the local clock',
