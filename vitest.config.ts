@@ -104,6 +104,7 @@ const long = 'test/**/*.long.test.ts';
 /** Long tests with leases so short that another test's load would end them. They run one at a time. */
 const longAlone = [
   'test/bench/*.long.test.ts',
+  'test/cli/kv/https.long.test.ts',
   'test/node/real-clock.long.test.ts',
   'test/verification/chaos/faults.long.test.ts',
   'test/verification/processes/{short-lease,thread}.long.test.ts',
