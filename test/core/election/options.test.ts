@@ -32,6 +32,7 @@ describe('defaults', () => {
     expect(settle(A, { cluster: CLUSTER })).toEqual({
       id: 'a',
       firstTerm: 1,
+      sharesTimer: false,
       membership: { name: 'test', voters: ['a', 'b', 'c'], size: 3 },
       electorate: { voters: ['a', 'b', 'c'], size: 3 },
       timings: {
