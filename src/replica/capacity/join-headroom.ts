@@ -40,7 +40,7 @@ const KEPT_SHARE = 1 / 2;
 /** The speeds of a member, relative to the commits, at which a slowdown is both enough and needed. */
 const HELPED_SPEED = { min: 0.6, max: 1.1 } as const;
 /** In election timeouts: the time between samples, how long a slowdown lasts without a gain, and the longest backoff. */
-const OF_ELECTION_TIMEOUT = { interval: 2, patience: 6, maxBackoff: 128 } as const;
+const OF_ELECTION_TIMEOUT = { interval: 2, timeout: 6, maxBackoff: 128 } as const;
 /** Callers that await their results wait about twice as long at half the rate. Much more means that a backlog is growing. */
 const MAX_WAIT = { growth: 3, slackOfTimeout: 1 / 20, ofTimeout: 1 / 2 } as const;
 /** Half of the limit at which commands are refused. */
@@ -126,7 +126,7 @@ export class JoinHeadroom {
     const lag = lags.get(slowdown.id) ?? Number.POSITIVE_INFINITY;
     if (lag >= slowdown.leastLag) return;
     slowdown.leastLag = lag;
-    slowdown.untilMs = atMs + OF_ELECTION_TIMEOUT.patience * electionTimeoutMinMs;
+    slowdown.untilMs = atMs + OF_ELECTION_TIMEOUT.timeout * electionTimeoutMinMs;
   }
 
   #planSlowdown(
@@ -140,7 +140,7 @@ export class JoinHeadroom {
     const bytesPerMs = (KEPT_SHARE * (sentBytes - previous.sentBytes)) / elapsedMs;
     // After delayed answers, or a pause of the writes, the samples do not show the current rates.
     const isSteady =
-      elapsedMs >= electionTimeoutMinMs && elapsedMs <= OF_ELECTION_TIMEOUT.patience * electionTimeoutMinMs;
+      elapsedMs >= electionTimeoutMinMs && elapsedMs <= OF_ELECTION_TIMEOUT.timeout * electionTimeoutMinMs;
     if (!isSteady || committed <= 0 || bytesPerMs === 0) return undefined;
     for (const [id, lag] of lags) {
       const speed = 1 + ((previous.lags.get(id) ?? Number.POSITIVE_INFINITY) - lag) / committed;
