@@ -23,6 +23,7 @@ class GroupHost {
   readonly id: NodeId;
   readonly group: RaftGroup;
   readonly outbox: Flight<Payload>[] = [];
+  readonly readResponses: RaftEffect[] = [];
   readonly #beats: Beats;
   readonly #dueMs = { beats: 0, group: 0 };
 
@@ -71,6 +72,7 @@ class GroupHost {
   #perform(effect: RaftEffect): void {
     const clusterId = CLUSTER_ID;
     if (effect.kind === 'write') this.#send(this.id, { kind: 'written', write: effect.write });
+    else if (effect.kind === 'answerRead') this.readResponses.push(effect);
     else if (effect.kind === 'sendLog')
       this.#send(effect.to, { kind: 'logMessage', message: { ...effect.message, clusterId } });
     else if (effect.kind === 'send' || effect.kind === 'broadcast') {
@@ -134,6 +136,7 @@ describe('a sleeping leader', () => {
     } as const;
     a.tell({ kind: 'logMessage', message }, network.nowMs);
     network.run(500);
+    expect(a.readResponses).toMatchObject([{ to: B, message: { serial: 1, index: 1 } }]);
     expect(kindsSent()).toEqual(new Set(['beat', 'answer', 'logMessage']));
   });
 
