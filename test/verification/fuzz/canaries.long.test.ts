@@ -12,15 +12,16 @@ describe('npm run fuzz finds', () => {
   const CANARIES = [
     ['canary-crash', 'TypeError: planted'],
     ['canary-late-crash', 'crashes: TypeError: planted'],
-    ['canary-hang', 'hangs: no end after 5000 ms'],
+    ['canary-hang', 'hangs: no end after 2000 ms'],
     ['canary-growth', 'memory has grown by'],
   ] as const;
   test.each(CANARIES)('%s, and its replay command finds it again', LIMIT, (name, text) => {
-    const found = fuzz('--target', name, '--seed', '1', '--cases', '200000', '--hang', '5');
+    const hang = name === 'canary-hang' ? ['--hang', '2'] : [];
+    const found = fuzz('--target', name, '--seed', '1', '--cases', '200000', ...hang);
     expect(found.stdout).toContain(text);
     expect(found.status).toBe(1);
     const replay = /npm run fuzz -- (.*)/.exec(found.stdout)?.[1]?.split(' ') ?? [];
-    const again = fuzz(...replay, '--hang', '5');
+    const again = fuzz(...replay, ...hang);
     // What has been growing all along does not grow as much in the few cases since it was last measured.
     if (name !== 'canary-growth') expect(again.stdout).toContain(text);
   });

@@ -33,7 +33,8 @@ export const CANARIES: readonly Target[] = [
     return 'taken';
   }),
   canary('canary-hang', 'never comes back', (bytes) => {
-    while (isRare(bytes));
+    // Blocks the thread as an endless loop does, without using a processor.
+    if (isRare(bytes)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
     return 'taken';
   }),
   canary('canary-growth', 'keeps what it is given', (_bytes, source) => {

@@ -1,10 +1,10 @@
 import { parseArgs } from 'node:util';
 import type { Fuzzed, Plan } from './fuzzer.js';
-import { TARGETS, targetNamed } from './targets.js';
+import { TARGET_NAMES, targetNamed } from './targets.js';
 import { watch } from './watch.js';
 
 const HELP = `npm run fuzz -- --minutes 5             every target, for so long together
-npm run fuzz -- --target codec          one of: ${TARGETS.map(({ name }) => name).join(', ')}
+npm run fuzz -- --target codec          one of: ${TARGET_NAMES.join(', ')}
 
 --minutes N   default 1; a fraction is fine
 --cases N     ends after so many cases of each target, whatever the time
@@ -38,15 +38,16 @@ export async function main(args: readonly string[], { fixtures, startServer }: M
     console.log(HELP);
     return 0;
   }
-  const targets = values.target === undefined ? TARGETS : [targetNamed(values.target)];
+  const names = values.target === undefined ? TARGET_NAMES : [values.target];
   const seed = values.seed === undefined ? Math.floor(Math.random() * 2 ** 31) : numberOf('seed', values.seed);
   const cases = values.cases === undefined ? {} : { cases: numberOf('cases', values.cases) };
   const minutes = values.minutes === undefined ? undefined : numberOf('minutes', values.minutes);
   const isTimed = minutes !== undefined || values.cases === undefined;
-  const time = isTimed ? { forMs: ((minutes ?? 1) * 60_000) / targets.length } : {};
+  const time = isTimed ? { forMs: ((minutes ?? 1) * 60_000) / names.length } : {};
   const plan: Plan = { seed, from: numberOf('from', values.from ?? '0'), ...cases, ...time };
 
   const hangMs = numberOf('hang', values.hang ?? '60') * 1_000;
+  const targets = await Promise.all(names.map(targetNamed));
 
   console.log(`seed ${seed}`);
   const server = targets.some(({ needsServer }) => needsServer) ? await startServer() : undefined;

@@ -17,4 +17,4 @@ const onCase = (caseNumber: number, inspected: number) => {
   Atomics.store(progress, 0, caseNumber);
   Atomics.store(progress, 1, inspected);
 };
-parentPort?.postMessage(await fuzz(targetNamed(target), surroundings, { ...plan, onCase }));
+parentPort?.postMessage(await fuzz(await targetNamed(target), surroundings, { ...plan, onCase }));
