@@ -31,7 +31,7 @@ import { CI_CONFIGURATIONS, configurationNamed, LARGE_CONFIGURATIONS } from './c
 import type { Harm } from './explorer.js';
 import { exploreAll, type Job } from './jobs.js';
 import type { MakeElector } from './opened-elector.js';
-import { confirms, replay } from './replay.js';
+import { confirms, needsMutant, replay } from './replay.js';
 import { grouped, table } from './report.js';
 import type { Story } from './story.js';
 
@@ -217,7 +217,7 @@ function search(bug: AnyBug, told: boolean) {
 function findBug({ name, make, configuration: where }: Bug) {
   const configuration = configurationNamed(where);
   const { story, states, seconds } = check(configuration, { make });
-  const isFound = story !== undefined && confirms(story, configuration, make);
+  const isFound = story !== undefined && confirms(story, configuration, make) && needsMutant(story, configuration);
   return { story: story && { ...story, bug: name }, isFound, states, seconds };
 }
 

@@ -8,13 +8,13 @@ import { BUGS } from './bugs.js';
 import type { Cluster, Step } from './cluster.js';
 import { configurationNamed } from './configurations.js';
 import * as opened from './opened-model.js';
-import { confirms, replay, shownOf } from './replay.js';
+import { confirms, needsMutant, replay, shownOf } from './replay.js';
 
-/** `npm run model -- --bugs` tries them all too. */
-const TRIED_BUGS = BUGS.filter((_, index) => index % rounds({ quick: 8, all: 1 }) === 0);
+/** A sample: `npm run model -- --bugs` checks the same for all of them, on the opened core. */
+const TRIED_BUGS = BUGS.filter((_, index) => index % 8 === 0);
 const RUNS = rounds({ quick: 2, all: 20 });
 
-const TINY = ['names-and-hints', 'votes', 'return'];
+const TINY = ['names-and-hints', 'return'];
 
 const explored = new Map<string, ReturnType<typeof opened.check>>();
 /** Explores a configuration, the first time that a test asks for it. */
@@ -50,7 +50,7 @@ test('an exploration that never gets to what its bounds allow is said to be idle
   expect(explore('return').unreached).toEqual([]);
 });
 
-describe('each mutant is found, by a run that shows it again on the core as it ships', () => {
+describe('a mutant is found, by a run that shows it again on the core as it ships', () => {
   test.each(TRIED_BUGS.map(({ name }) => name))('%s', (name) => {
     const bug = opened.BUGS.find((one) => one.name === name);
     const sealed = BUGS.find((one) => one.name === name);
@@ -59,16 +59,7 @@ describe('each mutant is found, by a run that shows it again on the core as it s
     const { story } = opened.check(configuration, { make: bug.make, mostStates: 500_000 });
     if (story === undefined) throw new Error(`${name} was not found`);
     expect(confirms(story, configuration, sealed.make)).toBe(true);
-
-    // The rule alone makes the difference: without the bug the same run breaks nothing, or does not even come about,
-    // since the real elector does not send what the run goes on with.
-    let without = false;
-    try {
-      without = confirms(story, configuration, (start) => new Elector(start));
-    } catch (error) {
-      expect(String(error)).toContain('has not sent');
-    }
-    expect(without).toBe(false);
+    expect(needsMutant(story, configuration)).toBe(true);
   });
 });
 

@@ -2,7 +2,7 @@ import type { Instant } from '../../../src/base/instants.js';
 import type { Message, Term, WriteNumber } from '../../../src/base/messages.js';
 import type { State } from '../../../src/base/states.js';
 import { type Effect, type Persist, receiverOf, type Sending } from '../../../src/core/election/effects.js';
-import type { Elector } from '../../../src/core/election/elector.js';
+import { Elector } from '../../../src/core/election/elector.js';
 import type { Input } from '../../../src/core/election/inputs.js';
 import type { Recovered } from '../../../src/core/election/voter-state.js';
 import { type Configuration, grantsVote } from './configuration.js';
@@ -88,6 +88,16 @@ export function confirms(story: Story, configuration: Configuration, make: MakeE
     return again.heal(name, ticksToLeader(configuration)) === undefined;
   };
   return violation === undefined && standing.some(({ id }) => isStuck(id));
+}
+
+/** Whether the run does no harm to real electors, or cannot happen because they do not send one of its messages. */
+export function needsMutant(story: Story, configuration: Configuration): boolean {
+  try {
+    return !confirms(story, configuration, (start) => new Elector(start));
+  } catch (error) {
+    if (String(error).includes('has not sent')) return true;
+    throw error;
+  }
 }
 
 class Replay {

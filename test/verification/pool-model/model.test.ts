@@ -1,6 +1,6 @@
 /**
- * Exhaustive exploration of small pools of real voters and members (docs/internals/verification.md). `npm run model -- --ci`
- * runs the larger ones.
+ * Tests the model of small pools of real voters and members (docs/internals/verification.md). `npm run model -- --ci`
+ * explores its configurations.
  */
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../../support/rounds.js';
@@ -13,20 +13,11 @@ import * as opened from './opened-model.js';
 import type { Makers } from './places.js';
 import type { PoolCluster } from './pool-cluster.js';
 import { confirmsPool, replayPool } from './replay.js';
+import { needsPoolMutant } from './report.js';
 
-/** `npm run model -- --bugs` tries them all too. */
-const TRIED_BUGS = POOL_BUGS.filter((_, index) => (index + 1) % rounds({ quick: 4, all: 1 }) === 0);
+/** A sample: `npm run model -- --bugs` checks the same for all of them, on the opened core. */
+const TRIED_BUGS = POOL_BUGS.filter((_, index) => (index + 1) % 4 === 0);
 const RUNS = rounds({ quick: 5, all: 20 });
-
-describe('every state that a small pool can reach keeps every invariant, and all becomes well again from it', () => {
-  test('pool-long-lease', () => {
-    const checked = opened.checkPool(poolConfigurationNamed('pool-long-lease'));
-    expect(checked.story).toBeUndefined();
-    expect(checked.complete).toBe(true);
-    expect(checked.unreached).toEqual([]);
-    expect(checked.states).toBeGreaterThan(10_000);
-  });
-});
 
 test('an exploration that never gets to what its bounds allow is said to be idle', () => {
   const crash = poolConfigurationNamed('pool-voter-crash');
@@ -35,7 +26,7 @@ test('an exploration that never gets to what its bounds allow is said to be idle
   expect(tooShort.unreached).toEqual(['an election', 'an election after a crash of a voter']);
 });
 
-describe('each mutant is found, by a run that shows it again on the rules as they ship', () => {
+describe('a mutant is found, by a run that shows it again on the rules as they ship', () => {
   test.each(TRIED_BUGS.map(({ name }) => name))('%s', (name) => {
     const bug = opened.POOL_BUGS.find((one) => one.name === name);
     const sealed = POOL_BUGS.find((one) => one.name === name);
@@ -44,16 +35,7 @@ describe('each mutant is found, by a run that shows it again on the rules as the
     const { story } = opened.checkPool(configuration, { makers: bug.makers, mostStates: 500_000 });
     if (story === undefined) throw new Error(`${name} was not found`);
     expect(confirmsPool(story, configuration, makersWith(sealed.makers))).toBe(true);
-
-    // The missing rule makes the difference. With it, the same run breaks nothing, or cannot take place, since
-    // somebody does not send what the run goes on with.
-    let isHarmful = false;
-    try {
-      isHarmful = confirmsPool(story, configuration, makersWith());
-    } catch (error) {
-      expect(String(error)).toContain('nobody has sent');
-    }
-    expect(isHarmful).toBe(false);
+    expect(needsPoolMutant(story)).toBe(true);
   });
 });
 

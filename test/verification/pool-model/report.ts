@@ -34,8 +34,19 @@ export interface FoundPoolBug {
 export function findPoolBug({ name, makers, configuration: where }: PoolBug): FoundPoolBug {
   const configuration = poolConfigurationNamed(where);
   const { story, states, seconds } = checkPool(configuration, { makers });
-  const isFound = story !== undefined && confirmsPool(story, configuration, makersWith(makers));
+  const isFound =
+    story !== undefined && confirmsPool(story, configuration, makersWith(makers)) && needsPoolMutant(story);
   return { story: story && { ...story, bug: name }, isFound, states, seconds };
+}
+
+/** Whether the run does no harm under the real rules, or cannot happen because nobody sends one of its messages. */
+export function needsPoolMutant(story: PoolStory): boolean {
+  try {
+    return !confirmsPool(story, poolConfigurationNamed(story.configuration), makersWith());
+  } catch (error) {
+    if (String(error).includes('nobody has sent')) return true;
+    throw error;
+  }
 }
 
 /** Runs a story again. @returns the lines to print, and whether it ends as it says. */
