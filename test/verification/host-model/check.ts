@@ -66,8 +66,12 @@ class Livelocks implements Watcher {
     this.#steps.push(to);
   }
 
-  atEnd(explored: number): { readonly index: number; readonly text: string } | undefined {
-    const canEnd = this.#canEnd.fill(true, explored);
+  explored(index: number, isCut: boolean): void {
+    if (isCut) this.#canEnd[index] = true;
+  }
+
+  atEnd(): { readonly index: number; readonly text: string } | undefined {
+    const canEnd = this.#canEnd;
     for (let hasGrown = true; hasGrown; ) {
       hasGrown = false;
       for (let at = this.#steps.length - 2; at >= 0; at -= 2) {

@@ -3,16 +3,22 @@ import type { Step, Visit } from '../model/cluster.js';
 import type { Explorable } from '../model/explorer.js';
 import type { HostConfiguration } from './configurations.js';
 import { aftereffects, faultsIn, nextOperation } from './disturbances.js';
+import { Interned } from './interned.js';
 import { needsOperator, unfinishedWork, violationIn } from './invariants.js';
 import { Machines, type Mutation } from './machines.js';
 import { INVARIANTS } from './properties.js';
 import { catchUp, isBehind, offerGroupSteps } from './raft.js';
 import { applyEntry, offerHostSteps, startProcess } from './shell.js';
-import { type Group, HOSTS, type Host, Interned, newProcess, required, type Schedule, type Shared } from './state.js';
+import { type Group, HOSTS, type Host, newProcess, required, type Schedule, type Shared } from './state.js';
 import { type Action, type Activity, type Context, type Offer, World } from './world.js';
 
 /** The `outcome` of a step: the hosts' own progress, something done to them, or the end of a run. */
 export const [PROGRESS, DISTURBANCE, END] = [0, 1, 2];
+
+interface Lane {
+  readonly lane: string;
+  readonly isSlow: boolean;
+}
 
 interface Choice {
   readonly action: Action;
@@ -38,6 +44,7 @@ export class HostCluster implements Explorable {
   readonly context: Context;
   readonly #configuration: HostConfiguration;
   readonly #slow: ReadonlySet<string>;
+  readonly #lanes = new Map<Activity, readonly Lane[]>();
   readonly #schedules = new Interned<Schedule>();
   readonly #shared = new Interned<Shared>();
   readonly #groups = new Interned<readonly Group[]>();
@@ -129,11 +136,9 @@ export class HostCluster implements Explorable {
     const [choices, timers, delays]: [Choice[], Choice[], Choice[]] = [[], [], []];
     let nextLane: string | undefined;
     this.#offerSteps(world, (activity: Activity, action: Action): void => {
-      // Any candidate may win.
-      const lane = activity === 'elect' ? activity : `${activity} ${action.id}`;
+      const { lane, isSlow } = this.#laneOf(activity, action.id);
       const choice = { action, outcome: PROGRESS, lane };
-      if (this.#slow.has(activity) || this.#slow.has(lane) || delayed.includes(lane) || lane === nextLane)
-        choices.push(choice);
+      if (isSlow || delayed.includes(lane) || lane === nextLane) choices.push(choice);
       else if (activity === 'timer') timers.push(choice);
       else if (nextLane === undefined) {
         nextLane = lane;
@@ -175,7 +180,20 @@ export class HostCluster implements Explorable {
   }
 
   #isSlow(activity: Activity, { id }: Host): boolean {
-    return this.#slow.has(activity) || this.#slow.has(`${activity} ${id}`);
+    return this.#laneOf(activity, id).isSlow;
+  }
+
+  #laneOf(activity: Activity, id: NodeId): Lane {
+    let lanes = this.#lanes.get(activity);
+    if (lanes === undefined) {
+      lanes = HOSTS.map((host) => {
+        // Any candidate may win.
+        const lane = activity === 'elect' ? activity : `${activity} ${host}`;
+        return { lane, isSlow: this.#slow.has(activity) || this.#slow.has(lane) };
+      });
+      this.#lanes.set(activity, lanes);
+    }
+    return required(lanes[HOSTS.indexOf(id)]);
   }
 
   #after(world: World, { action, lane, isFault }: Choice): World {

@@ -18,7 +18,9 @@ import { LeaderRules } from '../../../src/core/host/leader-rules.js';
 import { PlacementRules } from '../../../src/core/host/placement-rules.js';
 import { RemovalRules } from '../../../src/core/host/removal-rules.js';
 import { RestoreRules } from '../../../src/core/host/restore-rules.js';
-import { type Configuration, Interned, NAME } from './state.js';
+import { PairTable } from '../model/pair-table.js';
+import { Interned } from './interned.js';
+import { type Configuration, NAME } from './state.js';
 
 const REAL_CLASSES = { CatalogueState, CopyDiagnosis, CopyRules, LeaderRules, RestoreRules, RemovalRules };
 /** The classes that a mutant replaces. */
@@ -85,7 +87,9 @@ export class Machines {
   readonly #classes: typeof REAL_CLASSES;
   readonly #hasStalls: boolean;
   readonly #usesCopies: boolean;
-  readonly #handled = new Map<string, Handled>();
+  readonly #inputs = new Interned<HostInput>();
+  readonly #keys = new PairTable();
+  readonly #handled = new Map<number, Handled>();
   readonly #applied = new Map<string, number | undefined>();
 
   /** Id 0 is the empty core, catalogue or configuration. */
@@ -125,9 +129,10 @@ export class Machines {
 
   // ---------------------------------------------------------------- the core
 
-  /** @param factsKey is equal only for equal facts. */
-  handle(id: number, input: HostInput, factsKey: string, facts: () => HostFacts): Handled {
-    const key = `${id} ${factsKey} ${input.kind === 'changed' ? input.name : JSON.stringify(input)}`;
+  /** @param factsId is equal only for facts that differ in nothing but the `mark`. */
+  handle(id: number, input: HostInput, factsId: number, mark: GroupNumber, facts: () => HostFacts): Handled {
+    const inputId = input.kind === 'changed' ? Number(input.name === undefined) : 2 + this.#inputs.idOf(input);
+    const key = this.#keys.idOf(this.#keys.idOf(id, inputId), this.#keys.idOf(factsId, mark));
     const known = this.#handled.get(key);
     if (known !== undefined) return known;
     const before = this.cores.at(id);

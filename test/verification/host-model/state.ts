@@ -171,24 +171,3 @@ export function required<T>(value: T | undefined): T {
   if (value === undefined) throw new Error('the host model refers to something that does not exist');
   return value;
 }
-
-/** Gives equal values the same id, counting from 0. */
-export class Interned<T> {
-  readonly #ids = new Map<string, number>();
-  readonly #values: T[] = [];
-
-  get size(): number {
-    return this.#values.length;
-  }
-
-  idOf(value: T, key: string = JSON.stringify(value)): number {
-    const known = this.#ids.get(key);
-    if (known !== undefined) return known;
-    this.#ids.set(key, this.#values.length);
-    return this.#values.push(value) - 1;
-  }
-
-  at(id: number | undefined): T {
-    return required(this.#values[required(id)]);
-  }
-}

@@ -3,6 +3,7 @@ import { isDown } from '../../../src/core/host/condition.js';
 import type { HostEffect, HostFacts, HostInput, HostRequest, NameEvent } from '../../../src/core/host/host-io.js';
 import type { MembershipView } from '../../../src/core/membership/membership-view.js';
 import type { Operation } from './calls.js';
+import type { Interned } from './interned.js';
 import type { Catalogue, Machines } from './machines.js';
 import { INVARIANTS, type Situation } from './properties.js';
 import {
@@ -12,7 +13,6 @@ import {
   HOSTS,
   type Host,
   holdsForMajority,
-  type Interned,
   type Member,
   NAME,
   type Owner,
@@ -28,7 +28,7 @@ export interface Context {
   readonly machines: Machines;
   readonly script: readonly Operation[];
   readonly hasVitals: boolean;
-  readonly factKeys: Interned<string>;
+  readonly factKeys: Interned<readonly number[]>;
   readonly reached: Set<Situation>;
 }
 
@@ -193,9 +193,7 @@ export class World {
       values.push(number, known, storageId, +replica.isRemoved, +replica.hasApplied);
       if (leader === id) values.push(term, +(inFlight !== undefined));
     }
-    if (values.some((value) => value > 0xffff)) throw new RangeError('an id does not fit into the key of the facts');
-    const key = String.fromCharCode(...values);
-    return this.context.factKeys.idOf(key, key);
+    return this.context.factKeys.idOf(values);
   }
 
   #isSilent({ id, status }: Host): boolean {
@@ -233,7 +231,7 @@ export class World {
   }
 
   handle(host: Host, input: HostInput, facts: number = this.factsIdOf(host)): void {
-    const { core, effects } = this.context.machines.handle(host.core, input, `${facts} ${host.mark}`, () =>
+    const { core, effects } = this.context.machines.handle(host.core, input, facts, host.mark, () =>
       this.factsOf(host),
     );
     host.core = core;

@@ -5,6 +5,9 @@ import { type MachineStep, Machines, MESSAGE, RESTART, TICK, TRANSFER, WAKE, WRI
 import { Network } from './network.js';
 import { notesOf, overlap } from './observations.js';
 import type { MakeElector } from './opened-elector.js';
+import { PairTable } from './pair-table.js';
+import { copyWords } from './state-store.js';
+import { StepCache, type Tally } from './step-cache.js';
 import { Symmetry } from './symmetry.js';
 
 /** One step of the whole cluster. */
@@ -30,6 +33,7 @@ export class Cluster implements Explorable {
   readonly machines: Machines;
   /** How many whole numbers one state is. */
   readonly words: number;
+  readonly flightsWord: number;
   /** Steps that the bounds cut off. */
   cutOff = 0;
   /** Steps taken without a message that the bounds cut off: it gets lost. */
@@ -40,6 +44,8 @@ export class Cluster implements Explorable {
   readonly #symmetry: Symmetry | undefined;
   readonly #next: Uint32Array;
   readonly #terms: number[];
+  readonly #waitingNotes = new PairTable();
+  #cache: StepCache | undefined;
   readonly #step = { voter: 0, input: 0, outcome: 0 };
 
   /** @throws RangeError when the configuration asks for a symmetry that is none. */
@@ -51,6 +57,7 @@ export class Cluster implements Explorable {
     this.machines = new Machines(configuration, this.network, this.histories, make);
     this.#names = this.machines.ids;
     this.words = configuration.voters + 2;
+    this.flightsWord = configuration.voters;
     this.#next = new Uint32Array(this.words);
     this.#terms = Array.from({ length: configuration.voters }, () => 0);
     if (configuration.symmetric) {
@@ -99,32 +106,36 @@ export class Cluster implements Explorable {
 
   /** Every step that the bounds allow, and what it leads to. */
   visitSteps(state: Uint32Array, visit: Visit): void {
-    const { bounds, lateTimers } = this.configuration;
+    if (this.#cache === undefined || this.#cache.isFull)
+      this.#cache = new StepCache(this.#voters, this.#visitVoter.bind(this));
+    let terms = 0;
+    for (let voter = 0; voter < this.#voters; voter++)
+      terms = terms * 64 + (this.machines.durableTerm[state[voter] ?? 0] ?? 0);
+    const { cutOff, cutShort, wakes } = this.#cache.visitSteps(state, terms, visit);
+    this.cutOff += cutOff;
+    this.cutShort += cutShort;
+    if (wakes === 0 || this.configuration.lateTimers) this.#tick(state, visit);
+  }
+
+  /** The result is cached, so it must depend on nothing of the other voters but their durable terms. */
+  #visitVoter(state: Uint32Array, voter: number, visit: Visit, tally: Tally): void {
+    const { bounds } = this.configuration;
     const { machines, network } = this;
     const history = this.histories.at(state[this.#voters + 1] ?? 0);
-    let timePasses = true;
-    for (let voter = 0; voter < this.#voters; voter++) {
-      const machine = state[voter] ?? 0;
-      if (machines.isDue[machine] && this.#take(state, voter, WAKE, visit) && !lateTimers) timePasses = false;
-      if (machines.isWriting[machine]) this.#take(state, voter, WRITTEN, visit);
-      if (history.restarts < bounds.restarts) this.#take(state, voter, RESTART, visit);
-      if (history.transfers < bounds.transfers && machines.mayHandOver[machine]) {
-        for (let to = 0; to < this.#voters; to++) {
-          if (to !== voter) this.#take(state, voter, TRANSFER + to, visit);
-        }
+    const machine = state[voter] ?? 0;
+    if (machines.isDue[machine] && this.#take(state, voter, WAKE, visit, tally)) tally.wakes += 1;
+    if (machines.isWriting[machine]) this.#take(state, voter, WRITTEN, visit, tally);
+    if (history.restarts < bounds.restarts) this.#take(state, voter, RESTART, visit, tally);
+    if (history.transfers < bounds.transfers && machines.mayHandOver[machine]) {
+      for (let to = 0; to < this.#voters; to++) {
+        if (to !== voter) this.#take(state, voter, TRANSFER + to, visit, tally);
       }
     }
     for (const flight of network.setAt(state[this.#voters] ?? 0)) {
       const { from, to, after } = network.flightAt(flight);
-      if (after > 0) continue;
-      if (to >= 0) this.#take(state, to, MESSAGE + flight, visit);
-      else {
-        for (let voter = 0; voter < this.#voters; voter++) {
-          if (voter !== from) this.#take(state, voter, MESSAGE + flight, visit);
-        }
-      }
+      if (after === 0 && (to >= 0 ? to === voter : from !== voter))
+        this.#take(state, voter, MESSAGE + flight, visit, tally);
     }
-    if (timePasses) this.#tick(state, visit);
   }
 
   /** A step that nobody should wait for. */
@@ -136,9 +147,13 @@ export class Cluster implements Explorable {
 
   /** What must hold of a state as a whole (rule 8): no two leases at once. */
   violationIn(state: Uint32Array): string | undefined {
+    return this.countLeaders(state) < 2 ? undefined : overlap(this.leadersOf(state));
+  }
+
+  countLeaders(state: Uint32Array): number {
     let leaders = 0;
     for (let voter = 0; voter < this.#voters; voter++) if (this.machines.isLeader[state[voter] ?? 0]) leaders += 1;
-    return leaders < 2 ? undefined : overlap(this.leadersOf(state));
+    return leaders;
   }
 
   /** Of whom isLeader() is true. */
@@ -161,7 +176,7 @@ export class Cluster implements Explorable {
   }
 
   /** @returns whether any outcome is within the bounds. */
-  #take(state: Uint32Array, voter: number, input: number, visit: Visit): boolean {
+  #take(state: Uint32Array, voter: number, input: number, visit: Visit, tally: Tally): boolean {
     const steps = this.machines.steps(state[voter] ?? 0, input);
     if (steps.length === 0) return false;
     let isAllowed = false;
@@ -170,12 +185,12 @@ export class Cluster implements Explorable {
       if (step === undefined) continue;
       const { next, violation } = step;
       if (this.machines.isBeyondBounds[next] || this.#failsTooOften(state, step)) {
-        this.cutOff += 1;
+        tally.cutOff += 1;
         continue;
       }
       isAllowed = true;
-      if (this.network.isCut[step.posting]) this.cutShort += 1;
-      copy(state, this.#next);
+      if (this.network.isCut[step.posting]) tally.cutShort += 1;
+      copyWords(state, this.#next);
       const broken = this.#apply(this.#next, voter, step);
       this.#step.voter = voter;
       this.#step.input = input;
@@ -193,19 +208,33 @@ export class Cluster implements Explorable {
   #apply(state: Uint32Array, voter: number, { next, posting, notes }: MachineStep): string | undefined {
     const { durableTerm } = this.machines;
     const { held } = this.network.postingAt(posting);
-    const left = held?.end === 'written' ? this.network.waitingFor(state[this.#voters] ?? 0, voter) : undefined;
+    const left = held?.end === 'written' ? this.#notesOfWaiting(state[this.#voters] ?? 0, voter) : 0;
     const newTerm = durableTerm[next] !== durableTerm[state[voter] ?? 0];
     state[voter] = next;
-    if (posting !== 0 || newTerm) {
+    const before = state[this.#voters] ?? 0;
+    const posted = this.network.post(before, posting);
+    // The set of a state is already pruned for its terms.
+    if (posted !== before || newTerm) {
       for (let other = 0; other < this.#voters; other++) this.#terms[other] = durableTerm[state[other] ?? 0] ?? 0;
-      state[this.#voters] = this.network.prune(this.network.post(state[this.#voters] ?? 0, posting), this.#terms);
+      state[this.#voters] = this.network.prune(posted, this.#terms);
     }
-    const broken = left && this.#note(state, this.histories.noteListId(notesOf(voter, left)));
+    const broken = this.#note(state, left);
     return broken ?? this.#note(state, notes);
+  }
+
+  /** The notes of the messages that leave when the write of `voter` ends. */
+  #notesOfWaiting(set: number, voter: number): number {
+    let notes = this.#waitingNotes.get(set, voter);
+    if (notes < 0) {
+      notes = this.histories.noteListId(notesOf(voter, this.network.waitingFor(set, voter)));
+      this.#waitingNotes.set(set, voter, notes);
+    }
+    return notes;
   }
 
   /** Adds notes to the history. @returns the invariant that they break, if any. */
   #note(state: Uint32Array, noteList: number): string | undefined {
+    if (noteList === 0) return undefined;
     const history = this.histories.after(state[this.#voters + 1] ?? 0, noteList);
     if (history < 0) return this.histories.violation(history);
     state[this.#voters + 1] = history;
@@ -213,7 +242,7 @@ export class Cluster implements Explorable {
   }
 
   #tick(state: Uint32Array, visit: Visit): void {
-    copy(state, this.#next);
+    copyWords(state, this.#next);
     this.#passTick(this.#next);
     this.#step.voter = -1;
     this.#step.input = TICK;
@@ -253,11 +282,6 @@ export class Cluster implements Explorable {
         return never(told);
     }
   }
-}
-
-/** Faster than `set` for a few words. */
-function copy(from: Uint32Array, to: Uint32Array): void {
-  for (let word = 0; word < from.length; word++) to[word] = from[word] ?? 0;
 }
 
 function never(told: never): never {

@@ -1,7 +1,7 @@
 import type { Cluster } from './cluster.js';
 import type { Configuration } from './configuration.js';
 import { MESSAGE, TICK, WAKE } from './machines.js';
-import { StateStore } from './state-store.js';
+import { copyWords, StateStore } from './state-store.js';
 
 const ELECTION_TIMEOUTS = 8;
 /** A voter that is woken more often at one instant will never rest. */
@@ -22,6 +22,8 @@ export class Continuation {
   readonly #limitTicks: number;
   /** The machines of the state that is being checked. */
   readonly #voters: Uint32Array;
+  /** The same, as a run changes them. */
+  readonly #running: Uint32Array;
   /** The machines of states from which a leader came. */
   readonly #good: StateStore;
 
@@ -29,54 +31,51 @@ export class Continuation {
     this.#cluster = cluster;
     this.#limitTicks = ticksToLeader(cluster.configuration);
     this.#voters = new Uint32Array(cluster.configuration.voters);
+    this.#running = this.#voters.slice();
     this.#good = new StateStore(cluster.configuration.voters);
   }
 
   /** What is wrong, if anything: who could not become leader, nor anyone else meanwhile. */
   violationIn(state: Uint32Array): string | undefined {
     const { machines } = this.#cluster;
-    const voters = this.#voters;
-    for (let voter = 0; voter < voters.length; voter++) voters[voter] = state[voter] ?? 0;
+    const voters = copyWords(state, this.#voters);
     if (this.#good.has(voters)) return undefined;
     for (const [voter, { id, priority }] of machines.settings.entries()) {
-      if (priority === 0 || this.#comesToLeader([...voters], voter)) continue;
+      if (priority === 0 || this.#comesToLeader(copyWords(voters, this.#running), voter)) continue;
       return `a leader can always come (rule 6): with everyone reachable, ${id} stands for ${this.#limitTicks} ticks and nobody leads`;
     }
     this.#good.add(voters, 0);
     return undefined;
   }
 
-  #comesToLeader(voters: number[], standing: number): boolean {
-    const { isLeader } = this.#cluster.machines;
+  #comesToLeader(voters: Uint32Array, standing: number): boolean {
     for (let tick = 0; tick <= this.#limitTicks; tick++) {
       this.#act(voters, standing);
-      if (voters.some((machine) => isLeader[machine])) return true;
-      for (const voter of voters.keys()) this.#step(voters, voter, TICK);
+      if (this.#cluster.countLeaders(voters) > 0) return true;
+      for (let voter = 0; voter < voters.length; voter++) this.#step(voters, voter, TICK);
     }
     return false;
   }
 
-  #act(voters: number[], standing: number): void {
+  #act(voters: Uint32Array, standing: number): void {
     const { isDue } = this.#cluster.machines;
     for (let wakes = 0; isDue[voters[standing] ?? 0] && wakes < MOST_WAKES; wakes++) {
-      const inFlight = this.#step(voters, standing, WAKE);
-      for (let flight = inFlight.shift(); flight !== undefined; flight = inFlight.shift()) {
-        for (const voter of this.#receivers(flight)) inFlight.push(...this.#step(voters, voter, MESSAGE + flight));
+      const inFlight = this.#step(voters, standing, WAKE).slice();
+      for (const flight of inFlight) {
+        const { from, to } = this.#cluster.network.flightAt(flight);
+        for (let voter = 0; voter < voters.length; voter++) {
+          if (to >= 0 ? voter !== to : voter === from) continue;
+          for (const sent of this.#step(voters, voter, MESSAGE + flight)) inFlight.push(sent);
+        }
       }
     }
   }
 
-  #receivers(flight: number): readonly number[] {
-    const { from, to } = this.#cluster.network.flightAt(flight);
-    if (to >= 0) return [to];
-    return [...this.#cluster.machines.ids.keys()].filter((voter) => voter !== from);
-  }
-
   /** @returns what the voter sends. */
-  #step(voters: number[], voter: number, input: number): number[] {
-    const [step] = this.#cluster.machines.steps(voters[voter] ?? 0, input);
+  #step(voters: Uint32Array, voter: number, input: number): readonly number[] {
+    const step = this.#cluster.machines.steps(voters[voter] ?? 0, input)[0];
     if (step === undefined) return [];
     voters[voter] = step.next;
-    return [...this.#cluster.network.postingAt(step.posting).flights];
+    return this.#cluster.network.postingAt(step.posting).flights;
   }
 }

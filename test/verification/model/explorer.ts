@@ -1,5 +1,5 @@
 import type { Step, Visit } from './cluster.js';
-import { StateStore } from './state-store.js';
+import { areEqual, StateStore } from './state-store.js';
 import type { Watcher } from './watcher.js';
 
 /** What can be explored: states that are whole numbers, and the steps between them. */
@@ -11,6 +11,11 @@ export interface Explorable {
   /** Steps that the bounds cut off, and steps taken without a message that the bounds cut off. */
   readonly cutOff: number;
   readonly cutShort: number;
+  /**
+   * The word that numbers the set of messages in flight. States of one depth with the same set are explored together, since
+   * they read the same table entries and lead to the same states, which then stay in the processor's cache.
+   */
+  readonly flightsWord?: number;
   first(): Uint32Array;
   /** Turns a state into the one that stands for all that it is the same as. */
   settle(state: Uint32Array): void;
@@ -62,13 +67,16 @@ const PROGRESS_EVERY = 1 << 17;
 /** Looks at every state of the cluster, nearest first, until one breaks an invariant. */
 export function explore(cluster: Explorable, limits: Limits = {}): Exploration {
   const { stuckIn, watchers = [] } = limits;
+  const stepWatchers = watchers.filter((watcher) => watcher.stepped !== undefined);
   const store = new StateStore(cluster.words);
   const most = limits.states ?? Number.POSITIVE_INFINITY;
   const mostSteps = cluster.mostSteps ?? Number.POSITIVE_INFINITY;
   const state = cluster.first();
   let transitions = 0;
   let depth = 0;
-  let layerEnd = 1;
+  let explored = 0;
+  let layerStart = 0;
+  let layer: Uint32Array = Uint32Array.of(0);
   let harmed: Harmed | undefined;
 
   const find = (found: Uint32Array, index: number) => {
@@ -89,36 +97,46 @@ export function explore(cluster: Explorable, limits: Limits = {}): Exploration {
       harmed = { harm: 'broken', text: broken, parent: index, last: { ...step } };
       return;
     }
-    cluster.settle(next);
     const known = store.size;
-    const to = store.add(next, index);
-    for (const watcher of watchers) watcher.stepped?.(index, to, step, state);
+    let to = index;
+    // Many steps change nothing, such as a repeated request whose answer is still in flight.
+    if (!areEqual(next, state)) {
+      cluster.settle(next);
+      to = store.add(next, index);
+    }
+    for (const watcher of stepWatchers) watcher.stepped?.(index, to, step, state);
     if (to === known) find(next, to);
   };
-  for (; harmed === undefined && index < store.size && store.size < most; index++) {
-    if (index === layerEnd) {
+  for (; harmed === undefined && explored < store.size && store.size < most; explored++) {
+    if (explored === layerStart + layer.length) {
       depth += 1;
-      layerEnd = store.size;
       if (depth === mostSteps) break;
+      layerStart = explored;
+      layer = store.indexesFrom(layerStart, cluster.flightsWord);
     }
+    index = layer[explored - layerStart] ?? 0;
     store.read(index, state);
     const cutBefore = cluster.cutOff + cluster.cutShort;
     cluster.visitSteps(state, visit);
     const isCut = cluster.cutOff + cluster.cutShort > cutBefore;
     for (const watcher of watchers) watcher.explored?.(index, isCut);
-    if (index % PROGRESS_EVERY === 0) limits.onProgress?.({ states: store.size, explored: index, transitions, depth });
+    if (explored % PROGRESS_EVERY === 0) limits.onProgress?.({ states: store.size, explored, transitions, depth });
+  }
+  // All steps of a state that was not explored count as cut off.
+  for (let at = explored; harmed === undefined && at < store.size; at++) {
+    for (const watcher of watchers) watcher.explored?.(layer[at - layerStart] ?? at, true);
   }
   for (const watcher of harmed === undefined ? watchers : []) {
-    const end = watcher.atEnd?.(index);
+    const end = watcher.atEnd?.();
     if (end !== undefined) harmed ??= { harm: 'stuck', text: end.text, parent: end.index, last: undefined };
   }
 
   return {
     states: store.size,
-    explored: index,
+    explored,
     transitions,
     depth,
-    complete: harmed === undefined && (index === store.size || depth === mostSteps),
+    complete: harmed === undefined && (explored === store.size || depth === mostSteps),
     violation: harmed && retrace(cluster, store, harmed),
     storeBytes: store.bytes,
   };
@@ -159,7 +177,7 @@ function retrace(cluster: Explorable, store: StateStore, { harm, text, parent, l
   };
   for (const at of path) {
     store.read(at, target);
-    go((next, broken) => broken === undefined && next.every((word, position) => word === target[position]));
+    go((next, broken) => broken === undefined && areEqual(next, target));
   }
   if (last !== undefined) go((_, broken) => broken !== undefined);
   return { harm, text: brokenText ?? cluster.violationIn(state) ?? text, steps };

@@ -1,5 +1,5 @@
 import { SentRounds } from '../../../src/base/lease.js';
-import { type Fields, type IsShared, visitGraph } from './object-graph.js';
+import { type Fields, hasFields, type IsShared, objectsOf } from './object-graph.js';
 
 /**
  * Where time stands still: a stored state is always one at which now is 0. The core ends the name of every instant
@@ -16,21 +16,29 @@ const DURATION = /(lease|grant)Ms$/i;
  * as any other's, which every question may be.
  */
 export function passTime(root: object, elapsedMs: number, leaseMs: number, isShared: IsShared): void {
-  visitGraph(root, isShared, (object) => {
-    if (object instanceof SentRounds) passRounds(object, elapsedMs, leaseMs);
-    else passFields(object, elapsedMs);
-  });
+  passTimeFor(objectsOf(root, isShared), elapsedMs, leaseMs);
 }
 
-function passFields(object: object, elapsedMs: number): void {
-  if (object instanceof Float64Array || object instanceof Set || object instanceof Map || Array.isArray(object)) return;
-  const fields: Fields = Object.assign(object);
+/** Does what {@link passTime} does, for a caller that has listed the objects of the graph already. */
+export function passTimeFor(objects: readonly object[], elapsedMs: number, leaseMs: number): void {
+  for (const object of objects) {
+    if (object instanceof SentRounds) passRounds(object, elapsedMs, leaseMs);
+    else if (hasFields(object)) passFields(object, elapsedMs);
+  }
+}
+
+function passFields(fields: Fields, elapsedMs: number): void {
   for (const key in fields) {
     const value = fields[key];
-    if (!INSTANT.test(key) || DURATION.test(key)) continue;
-    if (typeof value === 'number') fields[key] = left(value, elapsedMs, 0);
-    else if (isListOfInstants(value)) pass(value, elapsedMs, 0);
+    if (typeof value === 'number') {
+      const after = left(value, elapsedMs, 0);
+      if (after !== value && isInstant(key)) fields[key] = after;
+    } else if (isListOfInstants(value) && isInstant(key)) pass(value, elapsedMs, 0);
   }
+}
+
+function isInstant(key: string): boolean {
+  return INSTANT.test(key) && !DURATION.test(key);
 }
 
 function passRounds(rounds: SentRounds, elapsedMs: number, leaseMs: number): void {

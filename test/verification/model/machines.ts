@@ -36,7 +36,7 @@ export const WRITTEN = 3;
 export const TRANSFER = 8;
 export const MESSAGE = 16;
 
-const UNKNOWN: readonly MachineStep[] = [];
+const NO_STEPS: readonly MachineStep[] = [];
 const NOW = Object.freeze({ nowMs: 0, wallMs: 0 });
 
 /** What a machine becomes by one input, and what it does meanwhile. */
@@ -84,7 +84,7 @@ export class Machines {
   readonly #machines: Machine[] = [];
   readonly #machineIds = new Map<string, number>();
   /** By machine, then by input. */
-  readonly #steps: (readonly MachineStep[])[][] = [];
+  readonly #steps: (readonly MachineStep[] | undefined)[][] = [];
 
   constructor(configuration: Configuration, network: Network, histories: Histories, make: MakeElector) {
     this.#configuration = configuration;
@@ -122,17 +122,15 @@ export class Machines {
 
   /** All that one input can lead to, without what changes nothing. */
   steps(id: number, input: number): readonly MachineStep[] {
+    return this.#steps[id]?.[input] ?? this.#learn(id, input);
+  }
+
+  #learn(id: number, input: number): readonly MachineStep[] {
     const byInput = this.#steps[id];
     if (byInput === undefined) throw new RangeError(`no machine ${id}`);
-    let steps = byInput[input];
-    if (steps === undefined) {
-      steps = this.#work(id, input);
-      while (byInput.length < input) byInput.push(UNKNOWN);
-      byInput[input] = steps;
-    } else if (steps === UNKNOWN) {
-      steps = this.#work(id, input);
-      byInput[input] = steps;
-    }
+    const steps = this.#work(id, input);
+    while (byInput.length < input) byInput.push(undefined);
+    byInput[input] = steps;
     return steps;
   }
 
@@ -181,7 +179,13 @@ export class Machines {
     });
     const isIdle = ({ next, posting, notes, violation }: MachineStep) =>
       next === id && posting === 0 && notes === 0 && violation === undefined;
-    return [...steps.values()].filter((step) => !isIdle(step));
+    const kept: MachineStep[] = [];
+    for (const step of steps.values()) {
+      // Every transition reads these, so they all get one compact shape.
+      const { next, posting, notes, violation, draws, write } = step;
+      if (!isIdle(step)) kept.push({ next, posting, notes, violation, draws, write });
+    }
+    return kept.length === 0 ? NO_STEPS : kept.slice();
   }
 
   /** What else can become of the write that this input begins, or ends, or is cut short by. */

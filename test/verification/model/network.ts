@@ -54,9 +54,12 @@ export class Network extends FlightSets<Flight> {
   post(setId: number, postingId: number): number {
     if (postingId === 0) return setId;
     const known = this.#posted.get(setId, postingId);
-    if (known >= 0) return known;
+    return known >= 0 ? known : this.#post(setId, postingId);
+  }
+
+  #post(setId: number, postingId: number): number {
     const { newRoundOf, held, flights } = this.postingAt(postingId);
-    const all = this.listAt(setId);
+    const all = this.setAt(setId);
     const old = held === undefined ? all : all.map((flight) => this.#afterWrite(flight, held)).filter(isKept);
     const kept = newRoundOf < 0 ? old : old.map((flight) => this.#grownOld(flight, newRoundOf)).filter(isKept);
     const result = this.setOf([...kept, ...flights.filter((flight) => this.#isWithinBounds(this.flightAt(flight)))]);
@@ -73,8 +76,11 @@ export class Network extends FlightSets<Flight> {
   prune(setId: number, terms: readonly number[]): number {
     const key = terms.reduce((sum, term) => sum * 64 + term, 0);
     const known = this.#pruned.get(setId, key);
-    if (known >= 0) return known;
-    const result = this.setOf(this.listAt(setId).filter((flight) => !this.#isDead(this.flightAt(flight), terms)));
+    return known >= 0 ? known : this.#prune(setId, terms, key);
+  }
+
+  #prune(setId: number, terms: readonly number[], key: number): number {
+    const result = this.setOf(this.setAt(setId).filter((flight) => !this.#isDead(this.flightAt(flight), terms)));
     this.#pruned.set(setId, key, result);
     return result;
   }

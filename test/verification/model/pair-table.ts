@@ -26,6 +26,14 @@ export class PairTable {
     if (this.#size * 2 > this.#mask) this.#grow();
   }
 
+  /** Numbers pairs from 0, in a table that is used for nothing else. */
+  idOf(first: number, second: number): number {
+    const known = this.get(first, second);
+    if (known >= 0) return known;
+    this.set(first, second, this.#size);
+    return this.#size - 1;
+  }
+
   #placeOf(first: number, second: number): number {
     const slots = this.#slots;
     let slot = mixed(first, second) & this.#mask;
@@ -50,6 +58,23 @@ export class PairTable {
       this.#slots[place + 1] = second;
       this.#slots[place + 2] = value;
     }
+  }
+}
+
+/** A map from two whole numbers to any value. */
+export class PairMap<Value> {
+  readonly #indexes = new PairTable();
+  readonly #values: Value[] = [];
+
+  get(first: number, second: number): Value | undefined {
+    const index = this.#indexes.get(first, second);
+    return index < 0 ? undefined : this.#values[index];
+  }
+
+  /** @returns the value. */
+  set(first: number, second: number, value: Value): Value {
+    this.#indexes.set(first, second, this.#values.push(value) - 1);
+    return value;
   }
 }
 

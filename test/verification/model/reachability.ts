@@ -36,7 +36,7 @@ export class Reachability implements Watcher {
 
   found(state: Uint32Array, index: number): void {
     this.#states += 1;
-    if (this.#cluster.leadersOf(state).length > 0) this.#leading.push(index);
+    if (this.#cluster.countLeaders(state) > 0) this.#leading.push(index);
   }
 
   stepped(from: number, to: number, step: Step, state: Uint32Array): void {
@@ -49,8 +49,7 @@ export class Reachability implements Watcher {
     if (isCut) this.#cut.push(index);
   }
 
-  atEnd(explored: number): { readonly index: number; readonly text: string } | undefined {
-    for (let index = explored; index < this.#states; index++) this.#cut.push(index);
+  atEnd(): { readonly index: number; readonly text: string } | undefined {
     const before = predecessors(this.#steps, this.#states);
     const seen = new Uint8Array(this.#states);
     const reaching = walkBack(this.#leading, before, seen);

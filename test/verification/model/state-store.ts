@@ -65,7 +65,22 @@ export class StateStore {
 
   /** The state from which `index` was found; of the first, itself. */
   parentOf(index: number): number {
-    return this.#chunkOf(index)[(index & (CHUNK_STATES - 1)) * this.#stride + this.#words] ?? 0;
+    return this.#wordOf(index, this.#words);
+  }
+
+  /** The indexes from `first` on. With `word`, a counting sort brings those together whose states agree in that word. */
+  indexesFrom(first: number, word?: number): Uint32Array {
+    const indexes = new Uint32Array(this.#size - first);
+    const bucketOf = (index: number): number => (word === undefined ? 0 : this.#wordOf(index, word) % indexes.length);
+    const starts = new Uint32Array(indexes.length + 1);
+    for (let index = first; index < this.#size; index++) increment(starts, bucketOf(index) + 1);
+    for (let at = 1; at < starts.length; at++) starts[at] = (starts[at] ?? 0) + (starts[at - 1] ?? 0);
+    for (let index = first; index < this.#size; index++) indexes[increment(starts, bucketOf(index))] = index;
+    return indexes;
+  }
+
+  #wordOf(index: number, word: number): number {
+    return this.#chunkOf(index)[(index & (CHUNK_STATES - 1)) * this.#stride + word] ?? 0;
   }
 
   /** The slot that holds a state, or the empty one where it belongs. */
@@ -103,6 +118,24 @@ export class StateStore {
       this.#slots[slot * 2 + 1] = hash;
     }
   }
+}
+
+export function areEqual(one: Uint32Array, other: Uint32Array): boolean {
+  for (let word = 0; word < one.length; word++) if (one[word] !== other[word]) return false;
+  return true;
+}
+
+/** Fills `to` with the first words of `from`. For a few words this is much faster than `set` or `slice`. */
+export function copyWords(from: Uint32Array, to: Uint32Array): Uint32Array {
+  for (let word = 0; word < to.length; word++) to[word] = from[word] ?? 0;
+  return to;
+}
+
+/** @returns the count before. */
+function increment(counts: Uint32Array, at: number): number {
+  const count = counts[at] ?? 0;
+  counts[at] = count + 1;
+  return count;
 }
 
 function hashOf(words: Uint32Array): number {

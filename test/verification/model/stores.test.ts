@@ -1,8 +1,9 @@
 // The model's own tables against naive ones: an error there would look like a proof.
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../support/seeded-random.js';
+import { Interned } from '../host-model/interned.js';
 import { FlightSets } from './flight-sets.js';
-import { copyGraph } from './object-graph.js';
+import { copyGraph, writeGraph } from './object-graph.js';
 import { PairTable } from './pair-table.js';
 import { StateStore } from './state-store.js';
 import { permutations } from './symmetry.js';
@@ -74,6 +75,40 @@ test('copyGraph keeps classes, the order of fields and cycles, among objects of 
   expect(JSON.stringify(copy.shapes)).toBe(JSON.stringify(shapes));
   expect(copy.shapes.filter((shape) => shapes.includes(shape))).toEqual([]);
   expect(copy.links.get('root')).toBe(copy);
+});
+
+test('writeGraph gives different lines to different values and nestings', () => {
+  const numbers = [-65_536, -17, -16, -1, 0, 0.5, 223, 224, 65_536, 2 ** 32, Infinity, -Infinity];
+  const collections = [[], [[]], [0], [0, 0], {}, new Set(), new Set(['a']), new Map(), new Map([['a', 0]])];
+  const values = [
+    ...numbers,
+    ...collections,
+    Float64Array.of(1, 1),
+    Float64Array.of(1, 2),
+    '',
+    'a',
+    'aa',
+    true,
+    false,
+    null,
+    undefined,
+  ];
+  const lines = values.flatMap((one) => values.map((other) => writeGraph([one, structuredClone(other)], () => false)));
+  expect(new Set(lines).size).toBe(values.length ** 2);
+});
+
+test('Interned tells values apart whose hashes are equal', () => {
+  const values = [{ a: 'xa' }, { a: 'xb' }, { b: 'xb' }, ['xb'], ['xa'], { 0: 'xa' }, { a: false }, { a: null }];
+  const interned = new Interned();
+  const ids = [...values, ...values].map((value) => interned.idOf(structuredClone(value)));
+  expect(ids).toEqual([...values.keys(), ...values.keys()]);
+});
+
+test('StateStore.indexesFrom() lists each state once, grouped by a word', () => {
+  const store = new StateStore(2);
+  for (const [index, word] of [1, 7, 1, 7, 0, 1].entries()) store.add(Uint32Array.of(index, word), 0);
+  expect([...store.indexesFrom(1)]).toEqual([1, 2, 3, 4, 5]);
+  expect([...store.indexesFrom(1, 1)]).toEqual([4, 2, 5, 1, 3]);
 });
 
 test('permutations are all orders, each once, and the first is the one that changes nothing', () => {

@@ -8,6 +8,8 @@ import { copyGraph, type Fields, visitGraph } from './object-graph.js';
 /** Who becomes who: the voter at position `voter` takes position `to[voter]`. */
 interface Exchange {
   readonly to: readonly number[];
+  /** The inverse of `to`. */
+  readonly from: readonly number[];
   /** What numbers become, as far as they were asked for. */
   readonly machines: number[];
   readonly flights: number[];
@@ -38,7 +40,14 @@ export class Symmetry {
     this.#exchanges = permutations(voters)
       .slice(1)
       .filter((to) => to.every((place, voter) => kinds[place] === kinds[voter]))
-      .map((to) => ({ to, machines: [], flights: [], sets: [], histories: [] }));
+      .map((to) => ({
+        to,
+        from: to.map((_, place) => to.indexOf(place)),
+        machines: [],
+        flights: [],
+        sets: [],
+        histories: [],
+      }));
     this.#candidate = new Uint32Array(voters + 2);
     this.#original = new Uint32Array(voters + 2);
   }
@@ -50,10 +59,12 @@ export class Symmetry {
     const voters = state.length - 2;
     for (let word = 0; word < state.length; word++) original[word] = state[word] ?? 0;
     for (const exchange of this.#exchanges) {
-      for (let voter = 0; voter < voters; voter++) {
-        candidate[exchange.to[voter] ?? 0] = this.#machine(original[voter] ?? 0, exchange);
+      let order = 0;
+      for (let place = 0; place < voters && order <= 0; place++) {
+        const machine = this.#machine(original[exchange.from[place] ?? 0] ?? 0, exchange);
+        candidate[place] = machine;
+        if (order === 0) order = machine - (state[place] ?? 0);
       }
-      const order = compare(candidate, state, voters);
       if (order > 0) continue;
       // Messages and history are many, so they are exchanged only where the machines do not decide.
       if (order < 0) this.#put(state, candidate, exchange);
@@ -170,14 +181,6 @@ function fill(numbers: number[], length: number): void {
 
 function isListOfPeers(object: object): object is FollowerProgress[] {
   return Array.isArray(object) && object.every((element) => element instanceof FollowerProgress) && object.length > 0;
-}
-
-function compare(a: Uint32Array, b: Uint32Array, words: number): number {
-  for (let word = 0; word < words; word++) {
-    const difference = (a[word] ?? 0) - (b[word] ?? 0);
-    if (difference !== 0) return difference;
-  }
-  return 0;
 }
 
 /** All orders of the numbers below `count`; the first changes nothing. */

@@ -6,6 +6,7 @@ import type { MemberCommand, VoterCommand } from '../../core/pool/commands.js';
 import type { FlightSets } from '../model/flight-sets.js';
 import { passTime } from '../model/instants.js';
 import { copyGraph, writeGraph } from '../model/object-graph.js';
+import { PairMap } from '../model/pair-table.js';
 import type { PoolConfiguration } from './configuration.js';
 import { answeredTo, heardBy, isAsking, mustSend } from './opened.js';
 import {
@@ -55,7 +56,6 @@ export interface PoolStep {
 }
 
 const NOW = Object.freeze({ nowMs: 0, wallMs: 0 });
-const NOTHING = Object.freeze({ flights: [], invitations: [], won: 0, violation: undefined });
 /** Frozen objects, such as settings, are no part of the state. */
 export const isShared = (object: object) => object === RNG || Object.isFrozen(object);
 
@@ -95,8 +95,7 @@ export class PoolMachines {
   readonly #flights: FlightSets<PoolFlight>;
   readonly #places: Place[] = [];
   readonly #ids = new Map<string, number>();
-  /** The results, by machine and then by input. */
-  readonly #steps: Map<number, readonly PoolStep[]>[] = [];
+  readonly #steps = new PairMap<readonly PoolStep[]>();
 
   constructor(configuration: PoolConfiguration, flights: FlightSets<PoolFlight>, makers: Makers) {
     this.#configuration = configuration;
@@ -125,21 +124,14 @@ export class PoolMachines {
 
   /** Returns all possible results of one input. */
   steps(id: number, input: number): readonly PoolStep[] {
-    const byInput = this.#steps[id];
-    if (byInput === undefined) throw new RangeError(`no machine ${id}`);
-    let steps = byInput.get(input);
-    if (steps === undefined) {
-      steps = this.#work(id, input);
-      byInput.set(input, steps);
-    }
-    return steps;
+    return this.#steps.get(id, input) ?? this.#steps.set(id, input, this.#work(id, input));
   }
 
   #work(id: number, input: number): readonly PoolStep[] {
     const place = copyGraph(this.at(id), isShared);
     if (input === TICK) {
       passTime(place, 1, this.#configuration.promiseTicks, isShared);
-      return [{ ...NOTHING, next: this.idOf(place) }];
+      return [{ next: this.idOf(place), flights: [], invitations: [], won: 0, violation: undefined }];
     }
     return 'voter' in place ? this.#workVoter(place, input) : [this.#workMember(place, input)];
   }
@@ -270,7 +262,6 @@ export class PoolMachines {
     if (known !== undefined) return known;
     const id = this.#places.length;
     this.#places.push(place);
-    this.#steps.push(new Map());
     this.#ids.set(line, id);
     const isVoter = 'voter' in place;
     const [pool] = isVoter ? place.voter.status(0).pools : [];

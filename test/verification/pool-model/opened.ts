@@ -44,5 +44,5 @@ function field(object: unknown, name: string): unknown {
   if (typeof object !== 'object' || object === null || !(name in object)) {
     throw new Error(`the core is sealed, or has no field ${name}`);
   }
-  return Object.entries(object).find(([key]) => key === name)?.[1];
+  return Reflect.get(object, name);
 }

@@ -3,6 +3,7 @@ import type { Step, Visit } from '../model/cluster.js';
 import type { Explorable } from '../model/explorer.js';
 import { FlightSets } from '../model/flight-sets.js';
 import { PairTable } from '../model/pair-table.js';
+import { copyWords } from '../model/state-store.js';
 import type { PoolConfiguration } from './configuration.js';
 import { bound, fallingToken, overlap } from './invariants.js';
 import {
@@ -79,8 +80,8 @@ export class PoolCluster implements Explorable {
     this.beginning = this.#recording(() => {
       this.#first = this.#begin();
     });
-    if (configuration.lastVoter === undefined)
-      this.#symmetry = new VoterSymmetry(this.machines, this.flights, isShared);
+    if (configuration.lastVoter === undefined && configuration.voters > 1)
+      this.#symmetry = new VoterSymmetry(this.machines, this.flights, isShared, this.words);
     this.cutShort = 0;
     const members = [...this.#first.subarray(this.#voters, this.#size)];
     const { frames, terms } = configuration.bounds;
@@ -198,7 +199,7 @@ export class PoolCluster implements Explorable {
         continue;
       }
       isAllowed = true;
-      this.#next.set(state);
+      copyWords(state, this.#next);
       const violation = step.violation ?? this.#apply(this.#next, place, input, step);
       this.#step.voter = place;
       this.#step.input = input;
@@ -325,13 +326,19 @@ export class PoolCluster implements Explorable {
 
   /** Returns the newest terms that the voters of some quorum may know. */
   #termsKnown(state: Uint32Array): readonly number[] {
-    const terms = this.machines.settings.map((_, voter) => this.machines.term[state[voter] ?? 0] ?? 0);
-    terms.sort((a, b) => a - b);
+    const terms: number[] = [];
+    // An insertion sort, since `sort` takes long to start and this runs for every state.
+    for (let voter = 0; voter < this.#voters; voter++) {
+      const term = this.machines.term[state[voter] ?? 0] ?? 0;
+      let at = voter;
+      for (; at > 0 && (terms[at - 1] ?? 0) > term; at--) terms[at] = terms[at - 1] ?? 0;
+      terms[at] = term;
+    }
     return terms.filter((term, at) => at >= quorumSize(this.#voters) - 1 && term !== terms[at + 1]);
   }
 
   #tick(state: Uint32Array, visit: Visit): void {
-    this.#next.set(state);
+    copyWords(state, this.#next);
     this.#passTick(this.#next);
     this.#step.voter = -1;
     this.#step.input = TICK;
@@ -442,6 +449,7 @@ export class PoolCluster implements Explorable {
   }
 
   #deliverAll(state: Uint32Array, flights: readonly number[], listening: number, newest: number): void {
+    if (flights.length === 0) return;
     const queue = [...flights];
     for (const flight of queue) {
       const { to } = this.flights.flightAt(flight);

@@ -1,5 +1,5 @@
 import { DEFAULT_VOTER_OPTIONS, intervalsOf } from '../../../src/core/pool/options.js';
-import { StateStore } from '../model/state-store.js';
+import { copyWords, StateStore } from '../model/state-store.js';
 import type { PoolCluster } from './pool-cluster.js';
 
 /**
@@ -24,21 +24,26 @@ export class Recovery {
   readonly limitTicks: number;
   /** The machines of states that recover. */
   readonly #good: StateStore;
+  readonly #key: Uint32Array;
+  readonly #now: Uint32Array;
 
   constructor(cluster: PoolCluster) {
     this.#cluster = cluster;
     this.#good = new StateStore(cluster.words - 2);
+    this.#key = new Uint32Array(cluster.words - 2);
+    this.#now = new Uint32Array(cluster.words);
     this.limitTicks = PROMISES * cluster.configuration.promiseTicks + FIRST_REPEAT_TICKS;
   }
 
   /** Returns the problem in words, if there is one. */
   violationIn(state: Uint32Array): string | undefined {
+    if (this.#good.has(copyWords(state, this.#key))) return undefined;
     const places = state.length - 2;
     const passed: Uint32Array[] = [];
-    const now = state.slice();
+    const now = copyWords(state, this.#now);
     now[places] = 0;
     for (let tick = 0; tick <= this.limitTicks; tick++) {
-      const key = now.slice(0, places);
+      const key = copyWords(now, new Uint32Array(places));
       passed.push(key);
       if (this.#good.has(key) || this.#isWell(now)) {
         for (const good of passed) this.#good.add(good, 0);
@@ -52,8 +57,14 @@ export class Recovery {
 
   #isWell(state: Uint32Array): boolean {
     const { machines, configuration } = this.#cluster;
-    const leader = state.slice(configuration.voters, -2).find((member) => machines.isLeader[member]);
-    if (leader === undefined) return false;
-    return state.slice(0, configuration.voters).every((voter) => machines.standsBy[voter] === machines.session[leader]);
+    for (let place = configuration.voters; place < state.length - 2; place++) {
+      const member = state[place] ?? 0;
+      if (!machines.isLeader[member]) continue;
+      for (let voter = 0; voter < configuration.voters; voter++) {
+        if (machines.standsBy[state[voter] ?? 0] !== machines.session[member]) return false;
+      }
+      return true;
+    }
+    return false;
   }
 }

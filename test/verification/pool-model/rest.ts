@@ -1,6 +1,6 @@
-import { passTime } from '../model/instants.js';
+import { passTimeFor } from '../model/instants.js';
 import type { Fields, IsShared } from '../model/object-graph.js';
-import { visitGraph } from '../model/object-graph.js';
+import { hasFields, objectsOf } from '../model/object-graph.js';
 
 /**
  * Removes differences that have no effect on the future (docs/internals/verification.md, "Model checking"). Time is 0 from now on.
@@ -10,52 +10,57 @@ import { visitGraph } from '../model/object-graph.js';
  * Private names can be read, since the model runs a copy of the compiled core in which `#name` is spelled `$name`.
  */
 export function putToRest(place: object, leaseMs: number, isShared: IsShared): void {
-  visitGraph(place, isShared, (object) => {
-    const fields: Fields = Object.assign(object);
+  const objects = objectsOf(place, isShared);
+  for (const object of objects) if (hasFields(object)) restFields(object);
+  passTimeFor(objects, 0, leaseMs);
+}
+
+/** Recognizes each kind of object by one of its fields. Listing the fields is much faster than asking for absent ones. */
+function restFields(fields: Fields): void {
+  for (const key in fields) {
     // A session: its promise is about no election.
-    if ('granted' in fields) {
+    if (key === 'granted') {
       fields['aliveUntilMs'] = Number.POSITIVE_INFINITY;
       if (fields['granted'] instanceof Set && fields['granted'].size === 0) fields['promisedUntilMs'] = 0;
     }
     // An election: here any member may be invited at any time, so the order makes no difference.
-    if ('inviteMs' in fields) {
+    if (key === 'inviteMs') {
       fields['inviteMs'] = 0;
       // The leader's token is only displayed.
       fields['token'] = 0;
       if (fields['turn'] === 'waits') fields['turn'] = 'due';
       if (fields['invited'] instanceof Set) fields['invited'].clear();
     }
-    if ('$maxInvited' in fields) restFreeElections(fields);
+    if (key === '$maxInvited') restFreeElections(fields);
     // The elections of a voter: the time until a new member gets shards is a length, and no instant.
-    if ('$settleMs' in fields) fields['$settleMs'] = 0;
+    if (key === '$settleMs') fields['$settleMs'] = 0;
     // A voter: the time since which it is in step is only displayed.
-    if ('outOfStepMs' in fields) fields['outOfStepMs'] = 0;
+    if (key === 'outOfStepMs') fields['outOfStepMs'] = 0;
     // A voter's pool: the count of changes only tells members when to look leaders up again.
-    if ('$changes' in fields) fields['$changes'] = 0;
+    if (key === '$changes') fields['$changes'] = 0;
     // A participation: without a candidacy or a leadership, nothing can end.
-    if ('claimedIn' in fields && fields['kind'] !== 'stands' && fields['kind'] !== 'leads') {
+    if (key === 'claimedIn' && fields['kind'] !== 'stands' && fields['kind'] !== 'leads') {
       fields['endMs'] = 0;
       fields['endWallMs'] = 0;
     }
     // A member: without shard groups, the frame that names them makes no difference. With one election it makes none
     // either whether a claim was said before, or is still listed though every voter knows it.
-    if ('$groupsIn' in fields) {
+    if (key === '$groupsIn') {
       fields['$groupsIn'] = 0;
       fields['$claimsIn'] = 0;
-      restClaims(object, fields['$claims']);
+      restClaims(fields, fields['$claims']);
     }
     // A member's choice of a voter set: the model has one set, so every answer counts whatever was heard before.
-    if ('$bindsAtMs' in fields) {
+    if (key === '$bindsAtMs') {
       Object.assign(fields, { $followed: undefined, $last: undefined, $bindsAtMs: undefined, $isBound: false });
     }
-    if (Array.isArray(fields['$sets'])) fields['$sets'] = [];
+    if (key === '$sets' && Array.isArray(fields['$sets'])) fields['$sets'] = [];
     // The schedule of frames: here, quick repetitions go on until the claim is acknowledged.
-    if ('$urgentFrames' in fields) {
+    if (key === '$urgentFrames') {
       fields['$idleMs'] = Number.POSITIVE_INFINITY;
       if (fields['$urgentFrames'] !== 0) fields['$urgentFrames'] = 1_000;
     }
-  });
-  passTime(place, 0, leaseMs, isShared);
+  }
 }
 
 /** It is the turn of every free election, since any member may be invited at any time. */

@@ -1,5 +1,6 @@
 import type { FlightSets } from '../model/flight-sets.js';
 import { copyGraph, type Fields, type IsShared, visitGraph } from '../model/object-graph.js';
+import { copyWords } from '../model/state-store.js';
 import { permutations } from '../model/symmetry.js';
 import type { PoolFlight, PoolMachines } from './machines.js';
 
@@ -20,8 +21,12 @@ export class VoterSymmetry {
   readonly #isShared: IsShared;
   readonly #voters: number;
   readonly #exchanges: readonly Exchange[];
+  readonly #original: Uint32Array;
+  readonly #permuted: Uint32Array;
 
-  constructor(machines: PoolMachines, flights: FlightSets<PoolFlight>, isShared: IsShared) {
+  constructor(machines: PoolMachines, flights: FlightSets<PoolFlight>, isShared: IsShared, words: number) {
+    this.#original = new Uint32Array(words);
+    this.#permuted = new Uint32Array(words);
     this.#machines = machines;
     this.#flights = flights;
     this.#isShared = isShared;
@@ -33,18 +38,19 @@ export class VoterSymmetry {
 
   /** Replaces a state by the least of all states that differ from it only in the order of the voters. */
   settle(state: Uint32Array): void {
-    const original = state.slice();
-    const permuted = state.slice();
+    const original = copyWords(state, this.#original);
+    const permuted = copyWords(state, this.#permuted);
     const set = state.length - 2;
     for (const exchange of this.#exchanges) {
       for (let place = 0; place < set; place++) {
-        permuted[exchange.to[place] ?? place] = this.#machine(original[place] ?? 0, exchange);
+        const id = original[place] ?? 0;
+        permuted[exchange.to[place] ?? place] = exchange.machines.get(id) ?? this.#machine(id, exchange);
       }
       const order = compare(permuted, state, set);
       if (order > 0) continue;
       // There are many sets of messages, so they are exchanged only if the machines do not decide.
       permuted[set] = this.#set(original[set] ?? 0, exchange);
-      if (order < 0 || (permuted[set] ?? 0) < (state[set] ?? 0)) state.set(permuted);
+      if (order < 0 || (permuted[set] ?? 0) < (state[set] ?? 0)) copyWords(permuted, state);
     }
   }
 

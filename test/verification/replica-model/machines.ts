@@ -1,6 +1,7 @@
 import type { ReplicatorParts } from '../../../src/core/replication/replicator.js';
 import type { FlightSets } from '../model/flight-sets.js';
-import { copyGraph, visitGraph, writeGraph } from '../model/object-graph.js';
+import { copyGraph, hasFields, isObject, objectsOf, writeGraph } from '../model/object-graph.js';
+import { PairMap } from '../model/pair-table.js';
 import {
   EMPTY_DISK,
   endWrites,
@@ -51,7 +52,7 @@ export class ReplicaMachines {
   readonly #flights: FlightSets<ReplicaFlight>;
   readonly #places: ReplicaPlace[] = [];
   readonly #ids = new Map<string, number>();
-  readonly #moves: Map<number, Move>[] = [];
+  readonly #moves = new PairMap<Move>();
 
   constructor(parts: ReplicatorParts, flights: FlightSets<ReplicaFlight>) {
     this.#parts = parts;
@@ -75,15 +76,21 @@ export class ReplicaMachines {
 
   move(machine: number, event: number, detail: number): Move {
     const key = detail * EVENTS + event;
-    const known = this.#moves[machine]?.get(key);
-    if (known !== undefined) return known;
+    return this.#moves.get(machine, key) ?? this.#moves.set(machine, key, this.#compute(machine, event, detail));
+  }
+
+  #compute(machine: number, event: number, detail: number): Move {
     this.handled += 1;
     const outcome: PlaceOutcome = { flights: [], committed: [], hasInstalled: false, violation: undefined };
     const place = this.#after(copyGraph(this.at(machine), isShared), event, detail, outcome);
     const flights = outcome.flights.map((flight) => this.#flights.flightId(flight));
-    const move = { ...outcome, machine: this.#idOf(place), flights };
-    this.#moves[machine]?.set(key, move);
-    return move;
+    return {
+      committed: outcome.committed,
+      violation: outcome.violation,
+      hasInstalled: outcome.hasInstalled,
+      machine: this.#idOf(place),
+      flights,
+    };
   }
 
   #after(place: ReplicaPlace, event: number, detail: number, outcome: PlaceOutcome): ReplicaPlace {
@@ -116,7 +123,6 @@ export class ReplicaMachines {
     const known = this.#ids.get(text);
     if (known !== undefined) return known;
     this.#ids.set(text, this.#places.length);
-    this.#moves.push(new Map());
     return this.#places.push(place) - 1;
   }
 }
@@ -126,11 +132,15 @@ export class ReplicaMachines {
  * follower knew of the leader of an older term.
  */
 export function forgetThePast(core: object, unfinishedWrites: number, term: number): void {
-  visitGraph(core, isShared, (object) => {
-    if ('$newestWrite' in object && unfinishedWrites === 0) {
-      Object.assign(object, { $newestWrite: 0, $written: 0, $hardStateWrite: 0 });
+  for (const object of objectsOf(core, isShared)) {
+    if (!hasFields(object)) continue;
+    for (const key in object) {
+      if (key === '$newestWrite' && unfinishedWrites === 0) {
+        Object.assign(object, { $newestWrite: 0, $written: 0, $hardStateWrite: 0 });
+      }
+      if (key !== '$leader') continue;
+      const leader = object[key];
+      if (isObject(leader) && 'term' in leader && leader['term'] !== term) object[key] = undefined;
     }
-    if (!('$leader' in object) || typeof object.$leader !== 'object' || object.$leader === null) return;
-    if ('term' in object.$leader && object.$leader.term !== term) object.$leader = undefined;
-  });
+  }
 }

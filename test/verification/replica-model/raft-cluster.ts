@@ -2,6 +2,7 @@ import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
 import type { Step, Visit } from '../model/cluster.js';
 import type { Explorable } from '../model/explorer.js';
 import { FlightSets } from '../model/flight-sets.js';
+import { copyWords } from '../model/state-store.js';
 import type { ReplicaConfiguration } from './configurations.js';
 import { idOf, VOTERS } from './places.js';
 import {
@@ -30,12 +31,14 @@ const USED = WINNERS + 1;
  */
 export class RaftCluster implements Explorable {
   readonly words = USED + 1;
+  readonly flightsWord = FLIGHTS;
   readonly mostSteps = undefined;
   cutOff = 0;
   readonly cutShort = 0;
   /** Whether a leader has asked its successor to campaign, in any run. */
   hasTransferred = false;
   readonly #configuration: ReplicaConfiguration;
+  readonly #next = new Uint32Array(this.words);
   readonly #flights = new FlightSets<RaftFlight>();
   readonly #machines: RaftMachines;
   /** The invariant that the last step has broken. */
@@ -73,28 +76,34 @@ export class RaftCluster implements Explorable {
     const isLeft = (event: number, limit = 0): boolean => digitOf(state[USED], event) < limit;
     const go = (voter: number, input: number, outcome = 0): void => {
       const step = { voter, input, outcome };
-      visit(this.stateAfter(state, step), step, this.#violation);
+      visit(this.#apply(copyWords(state, this.#next), step), step, this.#violation);
     };
     for (let voter = 0; voter < VOTERS.length; voter++) {
-      const { unfinished, group } = this.#machineIn(state, voter);
-      const hasTermLeft = group.elector.term < FIRST_TERM + terms;
-      if (unfinished.length > 0) go(voter, RAFT_EVENT.written);
+      const { term, role, isTransferring, unfinishedWrites } = this.#machines.summaryOf(state[voter] ?? 0);
+      const hasTermLeft = term < FIRST_TERM + terms;
+      if (unfinishedWrites > 0) go(voter, RAFT_EVENT.written);
       // Any prefix of the unfinished writes may have reached the disk.
-      const keepable = isLeft(RAFT_EVENT.crash, crashes) ? unfinished.length : -1;
+      const keepable = isLeft(RAFT_EVENT.crash, crashes) ? unfinishedWrites : -1;
       for (let kept = 0; kept <= keepable; kept++) go(voter, RAFT_EVENT.crash, kept);
       if (hasTermLeft && isLeft(RAFT_EVENT.campaign, election?.campaigns)) go(voter, RAFT_EVENT.campaign);
       else this.cutOff += 1;
-      if (group.elector.state !== 'LEADER' || group.isTransferring) continue;
+      if (role !== 'LEADER' || isTransferring) continue;
       if (isLeft(RAFT_EVENT.propose, proposals)) go(voter, RAFT_EVENT.propose);
-      const successors = hasTermLeft && isLeft(RAFT_EVENT.transfer, election?.transfers) ? group.elector.heirs() : [];
+      const successors =
+        hasTermLeft && isLeft(RAFT_EVENT.transfer, election?.transfers)
+          ? this.#machineIn(state, voter).group.elector.heirs()
+          : [];
       for (const successor of successors) go(voter, RAFT_EVENT.transfer, VOTERS.indexOf(successor));
     }
     for (const id of this.#flights.setAt(state[FLIGHTS] ?? 0))
       go(this.#flights.flightAt(id).to, RAFT_EVENT.message, id);
   }
 
-  stateAfter(before: Uint32Array, { voter, input: event, outcome: detail }: Step): Uint32Array {
-    const state = before.slice();
+  stateAfter(before: Uint32Array, step: Step): Uint32Array {
+    return this.#apply(before.slice(), step);
+  }
+
+  #apply(state: Uint32Array, { voter, input: event, outcome: detail }: Step): Uint32Array {
     const move = this.#machines.move(state[voter] ?? 0, event, detail);
     state[voter] = move.machine;
     if (event <= RAFT_EVENT.campaign) addDigit(state, USED, event, 1);
@@ -106,7 +115,9 @@ export class RaftCluster implements Explorable {
     }
     const inFlight: number[] = [];
     for (const id of this.#flights.setAt(state[FLIGHTS] ?? 0)) {
-      if ((event !== RAFT_EVENT.message || id !== detail) && this.#matters(state, id)) inFlight.push(id);
+      if (event === RAFT_EVENT.message && id === detail) continue;
+      // Only this voter has changed, so the messages to the others still matter.
+      if (this.#flights.flightAt(id).to !== voter || this.#matters(state, id)) inFlight.push(id);
     }
     for (const id of move.flights) {
       const flight = this.#flights.flightAt(id);
@@ -164,13 +175,13 @@ export class RaftCluster implements Explorable {
   /** Drops the messages that cannot change a log or a leader, as if they were lost. The election's model has those. */
   #matters(state: Uint32Array, flight: number): boolean {
     const { to, message } = this.#flights.flightAt(flight);
-    const { elector } = this.#machineIn(state, to).group;
-    if (message.term < elector.term) return false;
-    if (message.kind === 'voteResponse') return message.granted && (message.preVote || elector.state === 'CANDIDATE');
+    const { term, role } = this.#machines.summaryOf(state[to] ?? 0);
+    if (message.term < term) return false;
+    if (message.kind === 'voteResponse') return message.granted && (message.preVote || role === 'CANDIDATE');
     if (message.kind === 'heartbeatResponse') {
-      return elector.state !== 'LEADER' || (this.#configuration.election?.transfers ?? 0) > 0;
+      return role !== 'LEADER' || (this.#configuration.election?.transfers ?? 0) > 0;
     }
-    return !isLogMessage(message) || message.kind === 'appendRequest' || elector.state === 'LEADER';
+    return !isLogMessage(message) || message.kind === 'appendRequest' || role === 'LEADER';
   }
 
   #machineIn(state: Uint32Array, voter: number): RaftMachine {

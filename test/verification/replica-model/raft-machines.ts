@@ -7,6 +7,7 @@ import { openLog } from '../../../src/core/replication/log-view.js';
 import type { LogMessage } from '../../../src/core/replication/messages.js';
 import type { FlightSets } from '../model/flight-sets.js';
 import { copyGraph, writeGraph } from '../model/object-graph.js';
+import { PairMap } from '../model/pair-table.js';
 import type { ReplicaConfiguration } from './configurations.js';
 import { forgetThePast, isShared } from './machines.js';
 import { apply, EMPTY_DISK, flush, idOf, type PlaceStorage, SEATS, VOTERS } from './places.js';
@@ -47,6 +48,14 @@ export interface RaftMachine extends PlaceStorage {
   epoch: number;
 }
 
+/** What every step asks of a machine. It is read once, because the getters of a RaftGroup pass through many objects. */
+export interface RaftSummary {
+  readonly term: number;
+  readonly role: RaftGroup['elector']['state'];
+  readonly isTransferring: boolean;
+  readonly unfinishedWrites: number;
+}
+
 /** What leaves a machine during one event. */
 interface RaftMoveOutcome {
   readonly flights: RaftFlight[];
@@ -69,8 +78,9 @@ export class RaftMachines {
   readonly #hasSlowWrites: boolean;
   readonly #flights: FlightSets<RaftFlight>;
   readonly #machines: RaftMachine[] = [];
+  readonly #summaries: RaftSummary[] = [];
   readonly #ids = new Map<string, number>();
-  readonly #moves: Map<number, RaftMove>[] = [];
+  readonly #moves = new PairMap<RaftMove>();
 
   constructor({ election }: ReplicaConfiguration, Group: typeof RaftGroup, flights: FlightSets<RaftFlight>) {
     const options = { cluster: { name: 'model', voters: VOTERS }, preVote: election?.preVote === true, firstTerm: 1 };
@@ -96,10 +106,18 @@ export class RaftMachines {
     return machine;
   }
 
+  summaryOf(id: number): RaftSummary {
+    const summary = this.#summaries[id];
+    if (summary === undefined) throw new RangeError(`no machine ${id}`);
+    return summary;
+  }
+
   move(id: number, event: number, detail: number): RaftMove {
     const key = detail * EVENTS + event;
-    const known = this.#moves[id]?.get(key);
-    if (known !== undefined) return known;
+    return this.#moves.get(id, key) ?? this.#moves.set(id, key, this.#compute(id, event, detail));
+  }
+
+  #compute(id: number, event: number, detail: number): RaftMove {
     this.handled += 1;
     const outcome: RaftMoveOutcome = { flights: [], committed: [], violation: undefined };
     let machine = copyGraph(this.at(id), isShared);
@@ -111,9 +129,7 @@ export class RaftMachines {
       step(machine, { kind: 'written', write: flush(machine) }, outcome);
     }
     const flights = outcome.flights.map((flight) => this.#flights.flightId(flight));
-    const move = { ...outcome, machine: this.#idOf(machine), flights };
-    this.#moves[id]?.set(key, move);
-    return move;
+    return { committed: outcome.committed, violation: outcome.violation, machine: this.#idOf(machine), flights };
   }
 
   #inputFor(machine: RaftMachine, event: number, detail: number): PostedRaftInput {
@@ -149,13 +165,20 @@ export class RaftMachines {
     const known = this.#ids.get(key);
     if (known !== undefined) return known;
     this.#ids.set(key, this.#machines.length);
-    this.#moves.push(new Map());
+    const { elector, isTransferring } = machine.group;
+    this.#summaries.push({
+      term: elector.term,
+      role: elector.state,
+      isTransferring,
+      unfinishedWrites: machine.unfinished.length,
+    });
     return this.#machines.push(machine) - 1;
   }
 }
 
 export function isLogMessage(message: Message | LogMessage): message is LogMessage {
-  return ['appendRequest', 'acknowledgement', 'mismatch', 'seatNotice'].includes(message.kind);
+  const { kind } = message;
+  return kind === 'appendRequest' || kind === 'acknowledgement' || kind === 'mismatch' || kind === 'seatNotice';
 }
 
 function step(machine: RaftMachine, input: PostedRaftInput, outcome: RaftMoveOutcome): void {

@@ -4,6 +4,8 @@ import type { ReplicatorParts } from '../../../src/core/replication/replicator.j
 import type { Step, Visit } from '../model/cluster.js';
 import type { Explorable } from '../model/explorer.js';
 import { FlightSets } from '../model/flight-sets.js';
+import { PairTable } from '../model/pair-table.js';
+import { copyWords } from '../model/state-store.js';
 import type { ReplicaConfiguration } from './configurations.js';
 import { EVENT, ReplicaMachines, voteOf } from './machines.js';
 import { idOf, type ReplicaFlight, type ReplicaPlace, VOTERS } from './places.js';
@@ -33,12 +35,16 @@ export const digitOf = (word: number | undefined, at: number): number => ((word 
  */
 export class ReplicaCluster implements Explorable {
   readonly words = USED + 1;
+  readonly flightsWord = FLIGHTS;
   readonly mostSteps = undefined;
   cutOff = 0;
   readonly cutShort = 0;
   /** True once a follower has installed a snapshot, in any run. */
   hasInstalled = false;
   readonly #configuration: ReplicaConfiguration;
+  /** For the machines of a candidate and a voter: 1 if the vote is granted. */
+  readonly #votes = new PairTable();
+  readonly #next = new Uint32Array(this.words);
   readonly #flights = new FlightSets<ReplicaFlight>();
   readonly #machines: ReplicaMachines;
   /** The messages in flight during the step that is being taken, and the rule that it has broken. */
@@ -81,7 +87,7 @@ export class ReplicaCluster implements Explorable {
     const used = (event: number): number => digitOf(state[USED], event);
     const go = (voter: number, input: number, outcome = 0): void => {
       const step = { voter, input, outcome };
-      visit(this.stateAfter(state, step), step, this.#violation);
+      visit(this.#apply(copyWords(state, this.#next), step), step, this.#violation);
     };
     for (let voter = 0; voter < VOTERS.length; voter++) {
       const { unfinished, election, applied, disk } = this.#placeIn(state, voter);
@@ -104,11 +110,13 @@ export class ReplicaCluster implements Explorable {
     if (size === 'message') for (const id of flights) go(this.#flights.flightAt(id).to, EVENT.message, id);
   }
 
-  stateAfter(before: Uint32Array, { voter, input, outcome: detail }: Step): Uint32Array {
-    const state = before.slice();
+  stateAfter(before: Uint32Array, step: Step): Uint32Array {
+    return this.#apply(before.slice(), step);
+  }
+
+  #apply(state: Uint32Array, { voter, input, outcome: detail }: Step): Uint32Array {
     this.#violation = undefined;
-    this.#inFlight = [];
-    for (const id of this.#flights.setAt(state[FLIGHTS] ?? 0)) this.#inFlight.push(id);
+    this.#inFlight = this.#flights.listAt(state[FLIGHTS] ?? 0);
     if (input === CAMPAIGN) this.#elect(state, voter, detail);
     else if (input === EXCHANGE) this.#exchange(state, voter, detail);
     else if (input === CUT_EXCHANGE) {
@@ -202,8 +210,13 @@ export class ReplicaCluster implements Explorable {
   }
 
   #mayElect(state: Uint32Array, candidate: number, voter: number): boolean {
+    const known = this.#votes.get(state[candidate] ?? 0, state[voter] ?? 0);
+    if (known >= 0) return known === 1;
     const [asking, asked] = [this.#placeIn(state, candidate), this.#placeIn(state, voter)];
-    return asked.election.term <= asking.election.term && mayVoteFor(candidateOf(asking.replicator), asked.replicator);
+    const mayElect =
+      asked.election.term <= asking.election.term && mayVoteFor(candidateOf(asking.replicator), asked.replicator);
+    this.#votes.set(state[candidate] ?? 0, state[voter] ?? 0, Number(mayElect));
+    return mayElect;
   }
 
   /** Has the candidate win the next term with one other vote, and checks that it has all that is committed. */
