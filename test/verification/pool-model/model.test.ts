@@ -72,6 +72,32 @@ describe('what the model takes for one state is one: random runs go the same way
   });
 });
 
+test('exchanging voters does not change what can follow a state', () => {
+  const cluster = new opened.PoolCluster(poolConfigurationNamed('pool-first-leader'), opened.makersWith());
+  const settled = (state: Uint32Array): Uint32Array => {
+    const copy = state.slice();
+    cluster.settle(copy);
+    return copy;
+  };
+  const successorsOf = (state: Uint32Array): string[] => {
+    const successors = new Set<string>();
+    cluster.visitSteps(state, (next) => successors.add(settled(next).join()));
+    return [...successors].sort();
+  };
+  const random = seededRandom(1);
+  let exchanges = 0;
+  for (let run = 0; run < 100; run++) {
+    let state = cluster.first();
+    for (const step of randomRun(cluster, random).steps) {
+      state = cluster.stateAfter(state, step);
+      if (settled(state).join() === state.join()) continue;
+      exchanges += 1;
+      expect(successorsOf(settled(state))).toEqual(successorsOf(state));
+    }
+  }
+  expect(exchanges).toBeGreaterThan(100);
+});
+
 function randomRun(
   cluster: PoolCluster,
   random: () => number,

@@ -66,7 +66,7 @@ export class VoterSymmetry {
       }
       const exchanged = (value: unknown) => {
         // The elections of a member are sorted by the names of the voters that stand by it.
-        if (typeof value !== 'string' || !value.startsWith('leads ')) return news.get(value) ?? value;
+        if (typeof value !== 'string' || !/^(leads|stands) /.test(value)) return news.get(value) ?? value;
         const [kind, ...names] = value.split(' ');
         return [kind, ...names.map((name) => news.get(name) ?? name).sort()].join(' ');
       };
