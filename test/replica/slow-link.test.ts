@@ -56,7 +56,9 @@ class Link {
 async function fallenBehind(by: 'snapshot' | 'entries') {
   const world = new ReplicaProcesses();
   const machines = new Map(['a', 'b', 'c'].map((id) => [id, by === 'snapshot' ? new HeavyTally() : new Tally()]));
-  for (const [id, machine] of machines) await world.add(id, { machine });
+  // A snapshot is written in pieces of a segment's size, and the simulated disk copies the whole file at each write.
+  const segmentBytes = by === 'snapshot' ? 524_288 : undefined;
+  for (const [id, machine] of machines) await world.add(id, { machine, segmentBytes });
   await world.until(() => world.leaders.length === 1);
   const [leader] = world.leaders;
   const follower = world.processes.find((each) => each !== leader);

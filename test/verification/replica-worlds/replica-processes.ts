@@ -44,10 +44,17 @@ export class ReplicaProcesses extends StoryWorld {
   }
 
   /** Starts a process, by default with an empty directory. `prepare` can cut its links first. */
-  async add(id: string, { storage = undefined, prepare = (_process) => undefined, ...more } = {}) {
+  async add(
+    id: string,
+    { storage = undefined, segmentBytes = undefined, prepare = (_process) => undefined, ...more } = {},
+  ) {
     const number = this.processes.length;
     const rng = seededRng(1 + number);
-    storage ??= new SimulatedLogStorage({ owner: { cluster: parseClusterName('tally'), id: parseNodeId(id) }, rng });
+    storage ??= new SimulatedLogStorage({
+      owner: { cluster: parseClusterName('tally'), id: parseNodeId(id) },
+      rng,
+      segmentBytes,
+    });
     const process = { id, number, storage, errors: [], receivers: {}, replica: undefined };
     this.processes.push(process);
     prepare(process);

@@ -23,11 +23,11 @@ const count = ({ commands }) => commands;
 const tallyWith = (methods) => Object.assign(new Tally(), methods);
 
 /** A cluster of one replica, which can be started several times on one disk. */
-function lone() {
+function lone(segmentBytes?: number) {
   const world = new ReplicaProcesses();
   const { clock } = world;
   const owner = { cluster: parseClusterName('lone'), id: parseNodeId('a') };
-  const storage = new SimulatedLogStorage({ owner, rng: seededRng(1) });
+  const storage = new SimulatedLogStorage({ owner, rng: seededRng(1), segmentBytes });
   const errors = [];
   let starts = 0;
   const start = (more = {}) => {
@@ -109,7 +109,8 @@ describe('a restoreStream()', () => {
 
   /** Starts from a snapshot of several pieces. `onPiece` is called before each is read from the disk. */
   async function startWith(restoreStream, onPiece = () => undefined) {
-    const { start, fill, storageWith } = lone();
+    // With short segments, the snapshot would take hundreds of writes, and the simulated disk copies the file at each.
+    const { start, fill, storageWith } = lone(1_048_576);
     await fill({ machine: large() });
     const storage = storageWith(({ snapshotStreams }) => {
       const watched = (reader) => ({
