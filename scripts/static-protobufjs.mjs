@@ -1,29 +1,26 @@
 // Runs protobufjs's own generator on a file in proto/. Our generated code is measured against the result, and must
 // agree with it.
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import pbjs from 'protobufjs-cli/pbjs.js';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const OPTIONS = ['--target', 'static-module', '--wrap', 'esm', '--dependency', 'protobufjs/minimal.js', '--keep-case'];
 
 /**
- * Generates the code, which takes a second, and loads it. `graft` stands for proto/graft.proto, `pool` for
+ * Generates the code and loads it. `graft` stands for proto/graft.proto, `pool` for
  * proto/pool.proto.
  */
 export async function staticProtobufjs(name = 'graft') {
-  const compiler = createRequire(import.meta.url).resolve('protobufjs-cli/bin/pbjs');
   // The folder is below node_modules, so that the code finds protobufjs.
   const cache = join(project, 'node_modules/.cache');
   mkdirSync(cache, { recursive: true });
   const folder = mkdtempSync(join(cache, 'graft-static-protobufjs-'));
   try {
     const file = join(folder, `${name}.mjs`);
-    execFileSync(process.execPath, [compiler, ...OPTIONS, '--root', name, '--out', file, `proto/${name}.proto`], {
-      cwd: project,
-    });
+    await promisify(pbjs.main)([...OPTIONS, '--root', name, '--out', file, join(project, `proto/${name}.proto`)]);
     const { graft } = await import(pathToFileURL(file).href);
     return name === 'graft' ? graft : graft[name];
   } finally {

@@ -1,4 +1,4 @@
-import { chmod, cp } from 'node:fs/promises';
+import { chmod, cp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
@@ -56,7 +56,10 @@ export class LogProcess extends Subprocess {
 
   /** As a user whom file permissions bind, which root is not: `nobody`, if we are root. `library` is a copy it may read. */
   static async startUnprivileged(file: string, library: string): Promise<LogProcess> {
-    await cp(await compiledSourceDir(), join(library, 'src'), { recursive: true });
+    for (const folder of ['base', 'storage/files', 'storage/lock', 'storage/vote-file']) {
+      await cp(join(await compiledSourceDir(), folder), join(library, 'src', folder), { recursive: true });
+    }
+    await writeFile(join(library, 'package.json'), JSON.stringify({ type: 'module' }));
     await cp(program, join(library, 'log-process.mjs'));
     await chmod(library, 0o755);
     const credentials = process.getuid?.() === 0 ? unprivileged : {};

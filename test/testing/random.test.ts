@@ -36,7 +36,7 @@ test('100,000 numbers are in [0, 1) and fill ten bins evenly', () => {
   const bins = new Array<number>(10).fill(0);
   for (let draw = 0; draw < 100_000; draw += 1) {
     const drawn = rng.next();
-    expect(drawn >= 0 && drawn < 1).toBe(true);
+    if (!(drawn >= 0 && drawn < 1)) expect.fail(`${drawn} is out of range`);
     bins[Math.floor(drawn * 10)] = (bins[Math.floor(drawn * 10)] ?? 0) + 1;
   }
   // 10,000 in each bin, plus or minus five standard deviations (95).

@@ -1,6 +1,7 @@
 // The core's duties to its runtime (effects.ts, inputs.ts) and to itself, for any inputs in any order, on every kind of
 // node. fast-check draws the inputs, and shrinks those that fail.
 
+import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Message } from '../../../src/base/messages.js';
@@ -204,6 +205,7 @@ class Books {
     };
   }
 
+  /** The checks that run at every step use `assert`, since `expect` would cost more than the step itself. */
   check(effects: readonly Effect[]): { readonly persists: boolean } {
     const { elector } = this.subject;
     this.#checkOrder(effects);
@@ -222,10 +224,10 @@ class Books {
       if (effect.kind === 'broadcast') this.#asked = effect.message;
       if (effect.kind === 'persist') expect(effect.term).toBe(elector.term);
     }
-    expect(elector.term, 'terms never run backwards').toBeGreaterThanOrEqual(this.#term);
+    assert(elector.term >= this.#term, 'terms never run backwards');
     this.#term = elector.term;
-    expect(elector.state).toBe(this.#state);
-    expect(elector.isLeader(this.subject.instant) && !this.#leads, 'leads without having said so').toBe(false);
+    assert.equal(elector.state, this.#state);
+    assert(!elector.isLeader(this.subject.instant) || this.#leads, 'leads without having said so');
     return { persists: effects.some(({ kind }) => kind === 'persist') };
   }
 
@@ -240,11 +242,15 @@ class Books {
 
   #checkOrder(effects: readonly Effect[]): void {
     const owed = effects.map(placeInOrder);
-    expect(owed, 'the owed order').toEqual([...owed].sort((one, other) => one - other));
+    assert.deepEqual(
+      owed,
+      [...owed].sort((one, other) => one - other),
+      'the owed order',
+    );
     const gains = effects.some((effect) => effect.kind === 'stateChange' && effect.to === 'LEADER');
     const persists = effects.filter(({ kind }) => kind === 'persist').length;
-    expect(persists, 'one write at most, and none with a gain').toBeLessThanOrEqual(gains ? 0 : 1);
-    expect(effects.filter(({ kind }) => kind === 'stateChange').length).toBeLessThanOrEqual(1);
+    assert(persists <= (gains ? 0 : 1), 'one write at most, and none with a gain');
+    assert(effects.filter(({ kind }) => kind === 'stateChange').length <= 1, 'one state change at most');
   }
 }
 

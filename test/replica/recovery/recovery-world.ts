@@ -125,7 +125,7 @@ export class RecoveryWorld {
       await host.start();
       Object.assign(host.storage, { format: 2 });
     }
-    await this.until(() => hosts.some(({ status }) => status.isLeader));
+    await this.until(() => hosts.some(({ replica }) => replica.election.isLeader()));
     return hosts.sort((one, other) => Number(other.status.isLeader) - Number(one.status.isLeader));
   }
 

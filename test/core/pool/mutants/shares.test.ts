@@ -64,7 +64,9 @@ describe('a share that one voter alone has calculated', () => {
   function movesOf(options: StageOptions): number {
     const stage = join(new Stage(options).startVoters(), 'm1', 'm2').run(4_000);
     const before = winsOf(stage);
-    join(stage.cut('m3', 'v1').cut('m3', 'v2'), 'm3').run(6_000);
+    join(stage.cut('m3', 'v1').cut('m3', 'v2'), 'm3');
+    // Once each shard could have moved twice, further moves show nothing new.
+    for (let ms = 0; ms < 6_000 && winsOf(stage) - before <= 2 * SHARDS; ms += 50) stage.run(50);
     return winsOf(stage) - before;
   }
 
