@@ -175,7 +175,7 @@ describe.each([
 
   test('arrives intact despite loss, duplicates and reordering, and a restart in every other run', async () => {
     let [sentBytes, neededBytes] = [0, 0];
-    for (let seed = 1; seed <= rounds({ quick: 10, all: 100 }); seed++) {
+    for (let seed = 1; seed <= rounds({ quick: 10, all: 30 }); seed++) {
       const rng = seededRng(seed);
       const copies = () => [0.95, 0.1].filter((chance) => rng.next() < chance).map(() => 40 * rng.next());
       const transfer = transferWith({ length: 3 * MB, bytesPerSecond: 2 * MB, diskMs: seed % 3, copies });

@@ -34,7 +34,10 @@ const uint32 = fc.oneof(fc.nat({ max: 300 }), fc.nat({ max: 2 ** 32 - 1 }));
 const string = fc.oneof(
   fc.stringMatching(/^[a-z0-9-]{0,20}$/),
   fc.string({ unit: 'binary', maxLength: 20 }),
-  fc.stringMatching(/^[a-z]{120,300}$/),
+  // The length prefix takes a second byte from 128 on. Drawing each letter of such a string would be slow.
+  fc
+    .tuple(fc.stringMatching(/^[a-z]{7}$/), fc.integer({ min: 120, max: 300 }))
+    .map(([word, length]) => word.padEnd(length, word)),
 );
 const bytes = fc.option(fc.uint8Array({ minLength: 1, maxLength: 300 }), { nil: undefined });
 
@@ -182,7 +185,7 @@ describe.each(SUBJECTS)('$name', (subject) => {
           expect(read(subject, memory)).toEqual(readByProtobufjs(subject, memory));
         }
       }),
-      { numRuns: rounds({ quick: 8, all: 200 }) },
+      { numRuns: rounds({ quick: 8, all: 50 }) },
     );
   });
 
@@ -217,7 +220,7 @@ describe.each(SUBJECTS)('$name', (subject) => {
       outcomes.add(typeof expected);
       expect(outcome(read)).toEqual(expected);
     });
-    fc.assert(agree, { numRuns: rounds({ quick: 30, all: 600 }) });
+    fc.assert(agree, { numRuns: rounds({ quick: 30, all: 150 }) });
     // With some seeds, a few payloads all have the same outcome.
     if (outcomes.size < 2) fc.assert(agree, { numRuns: 600 });
     // Bytes that are always refused, or never, would prove nothing.

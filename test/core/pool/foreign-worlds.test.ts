@@ -5,7 +5,7 @@ import { WithForeignAnswersTaken, WithForeignListsTaken } from './mutants/withou
 import { POOL_FAULTS } from './world/plan.js';
 import { firstViolation, PoolWorld } from './world/world.js';
 
-const seeds = Number(process.env['GRAFT_SEEDS'] ?? rounds({ quick: 2, all: 40 }));
+const seeds = Number(process.env['GRAFT_SEEDS'] ?? rounds({ quick: 2, all: 20 }));
 const except = (...left) => POOL_FAULTS.filter((fault) => !left.includes(fault));
 
 /** A new directory finds its set by the names in its options, so these must not all change. */

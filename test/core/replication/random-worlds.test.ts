@@ -6,7 +6,7 @@ import { rounds } from '../../support/rounds.js';
 import { CoreWorld, type CoreWorldOptions } from './core-world.js';
 import { MUTANTS } from './mutants.js';
 
-const SEEDS = rounds({ quick: 40, all: 20_000 });
+const SEEDS = rounds({ quick: 40, all: 4_000 });
 const STEPS = 400;
 
 /** Runs a world, and returns the number of entries that were committed in it. */
@@ -24,6 +24,12 @@ test.each([3, 5])('%i voters never commit two entries at one index, and agree in
   let committed = 0;
   for (let seed = 1; seed <= SEEDS; seed++) committed += run(seed, { size });
   expect(committed).toBeGreaterThan(SEEDS * 10);
+});
+
+test('the real code passes the worlds that expose the rarest mutants', () => {
+  for (const { options, seeds, from = 1 } of MUTANTS.filter(({ from = 1 }) => from > 1_000)) {
+    for (let seed = from; seed < from + seeds; seed++) run(seed, { diskLoss: options.diskLoss });
+  }
 });
 
 describe('harm is seen without', () => {

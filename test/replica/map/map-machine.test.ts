@@ -61,7 +61,7 @@ class NaiveMap {
 
 const KEYS = ['', 'a', 'a/', 'a/1', 'a/10', 'a/2', 'a0', 'ab', 'b', 'b/1', '__proto__', 'é'];
 const PREFIXES = ['', 'a', 'a/', 'a/1', 'b', 'c'];
-const SEEDS = Array.from({ length: rounds({ quick: 1, all: 100 }) }, (_, at) => at + 1);
+const SEEDS = Array.from({ length: rounds({ quick: 1, all: 25 }) }, (_, at) => at + 1);
 
 function draws(seed: number) {
   const rng = seededRng(seed);

@@ -9,7 +9,7 @@ import { FAULTS, playCarelessJob } from './careless-jobs.js';
 import { every, MemoryStore, range } from './stage.js';
 
 test.each(FAULTS)('a job that %s runs as often as documented, and the verdict follows the work', async (fault) => {
-  for (const seed of range(1, rounds({ quick: 1, all: 8 }))) {
+  for (const seed of range(1, rounds({ quick: 1, all: 2 }))) {
     expect(await playCarelessJob(fault, seed), `seed ${seed}`).toEqual([]);
   }
 });

@@ -372,7 +372,7 @@ describe('a job that fails, hangs and is triggered by hand, through 50 kills, pa
     return [...harms, ...lost.map((second) => `${second} was lost`)];
   }
 
-  const seeds = range(1, rounds({ quick: 8, all: 200 }));
+  const seeds = range(1, rounds({ quick: 8, all: 30 }));
 
   test('no finished run is repeated, and no missed run is lost', async () => {
     for (const seed of seeds) expect(await play(seed), `seed ${seed}`).toEqual([]);

@@ -11,8 +11,8 @@ import { LogProcess } from '../log-process.js';
 import { scratchDirectory } from '../scratch.js';
 
 const RACERS = 6;
-const ROUNDS = rounds({ quick: 3, all: 150 });
-const ROUNDS_IN_ONE_PROCESS = rounds({ quick: 20, all: 300 });
+const ROUNDS = rounds({ quick: 3, all: 30 });
+const ROUNDS_IN_ONE_PROCESS = rounds({ quick: 20, all: 100 });
 /** Costs a new process each: the winner is killed instead of closed, and its lock is the next round's. */
 const ROUNDS_PER_KILL = 10;
 

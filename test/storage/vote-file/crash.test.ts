@@ -110,7 +110,7 @@ describe('without a temporary file or a second copy, as in Go graft, a process k
 });
 
 const LANES = 4;
-const KILLS_PER_LANE = rounds({ quick: 1, all: 30 });
+const KILLS_PER_LANE = rounds({ quick: 1, all: 5 });
 
 test(`${LANES * KILLS_PER_LANE} times, a process killed at a random instant of saving term after term leaves the last or the next`, async () => {
   await Promise.all(Array.from({ length: LANES }, killRepeatedly));

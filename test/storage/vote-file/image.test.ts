@@ -152,7 +152,8 @@ describe('a write that a crash tore', () => {
 
 test('with any one bit flipped, the file says the same: there are two of each', () => {
   const image = imageAfter(4);
-  for (let bit = 0; bit < image.length * 8; bit += 7) {
+  const stride = rounds({ quick: 61, all: 7 });
+  for (let bit = 0; bit < image.length * 8; bit += stride) {
     const flipped = new Uint8Array(image);
     flipped[bit >> 3] = (flipped[bit >> 3] ?? 0) ^ (1 << (bit & 7));
     expect(read(flipped)).toBe(4);

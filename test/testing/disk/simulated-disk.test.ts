@@ -8,6 +8,7 @@ import { type Passage, SimulatedDisk, type WriteStep } from '../../../src/testin
 import { WRITE_STEPS } from '../../../src/testing/engine/plan.js';
 import { LOG_PATH, SimulatedLog } from '../../../src/testing/nodes/machine.js';
 import { seededRng } from '../../../src/testing/random.js';
+import { rounds } from '../../support/rounds.js';
 
 const OLD = { term: 3, votedFor: 'n1', nodeId: undefined, isNew: false };
 const NEW = { term: 4, votedFor: 'n2', nodeId: undefined, isNew: false };
@@ -126,7 +127,7 @@ describe('a save that a power cut ends', () => {
   });
 
   test('nor does a power cut at any step of that start leave less than was shown before it', async () => {
-    for (let seed = 0; seed < 200; seed++) {
+    for (let seed = 0; seed < rounds({ quick: 30, all: 200 }); seed++) {
       for (let steps = 0; steps <= STEPS_OF_A_START; steps++) {
         expect([OLD.term, NEW.term]).toContain(await readAfterFailedSyncAndStart(seed, steps));
       }

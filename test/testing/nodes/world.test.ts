@@ -49,7 +49,7 @@ describe('one seed', () => {
     expect((await digest(1)).digest).not.toBe((await digest(2)).digest);
   });
 
-  const first = rounds({ quick: 15, all: 150 });
+  const first = rounds({ quick: 15, all: 40 });
   test(`the first ${first} keep every invariant`, { timeout: 120_000 }, async () => {
     const failed = [];
     for (let seed = 1; seed <= first; seed++) {

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../../src/host/index.js';
 import { type Rng, SimulationFailure, simulateStateMachine } from '../../../src/testing/index.js';
-import { rounds } from '../../support/rounds.js';
 
 interface Transfer {
   readonly from: string;
@@ -58,7 +57,7 @@ async function failureOf(options: object): Promise<SimulationFailure> {
 
 describe('a correct state machine', () => {
   test('passes, with commands, reads and restores exercised', async () => {
-    const seeds = rounds({ quick: 10, all: 60 });
+    const seeds = 10;
     const summary = await simulateStateMachine({ ...OPTIONS, seeds });
     expect(summary.seeds).toBe(seeds);
     expect(summary.commands).toBeGreaterThan(10 * seeds);

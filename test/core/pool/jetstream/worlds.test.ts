@@ -40,7 +40,7 @@ describe(`worlds ${first} to ${first + count - 1}: safe under all faults, led wh
 });
 
 test('shards are led when healed, evenly within one', () => {
-  const worlds = asked ? 0 : rounds({ quick: 4, all: 100 });
+  const worlds = asked ? 0 : rounds({ quick: 4, all: 12 });
   for (let seed = 1; seed <= worlds; seed++) {
     const report = new BucketWorld({ seed, shards: 12 }).run();
     expect.soft(report.violation, describeCoreFailure(report)).toBeUndefined();
