@@ -19,10 +19,19 @@ export interface SweepOptions {
 }
 
 /**
- * Settings of V8 that make a worker faster: more room for objects that die young, and fast access to the properties of
- * events and messages, which come in two dozen shapes. V8 gives that up at five shapes otherwise.
+ * Settings of V8 that save a worker processor time: fewer garbage collections, without helper threads, and fast access to
+ * the properties of events and messages, which come in two dozen shapes. V8 gives that up at five shapes otherwise.
  */
-const V8_SETTINGS = ['--max-semi-space-size=32', '--max-valid-polymorphic-map-count=24'];
+const V8_SETTINGS = [
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=32',
+  '--initial-old-space-size=256',
+  '--single-threaded-gc',
+  '--no-flush-bytecode',
+  '--max-valid-polymorphic-map-count=24',
+  // New kinds of worlds keep invalidating optimized code, so the most expensive compiler waits ten times as long as usual.
+  ...(Number.parseInt(process.versions.node, 10) >= 24 ? ['--invocation-count-for-turbofan=30000'] : []),
+];
 
 /** Runs many seeds in several processes. @returns what came of them; rejects when a worker dies. */
 export async function sweep(options: SweepOptions): Promise<Tally> {
