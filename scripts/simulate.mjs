@@ -4,7 +4,7 @@ import { ensureDependencies } from './ensure-dependencies.mjs';
 
 try {
   ensureDependencies();
-  const { compiledSimulation } = await import('./simulate/compile.mjs');
+  const { compiledSimulation, withBug } = await import('./simulate/compile.mjs');
   const home = compiledSimulation();
   if (process.argv.includes('--replicas')) {
     // Some of these worlds begin on the previous release. The workers inherit the variable.
@@ -15,7 +15,7 @@ try {
   process.exitCode = await main(process.argv.slice(2), {
     print: (text) => console.log(text),
     home,
-    bugHomes: (bug) => compiledSimulation({ bug }),
+    bugHomes: (bug) => withBug(home, bug),
   });
 } catch (error) {
   console.error(error);

@@ -35,14 +35,20 @@ const NEEDING_REAL_CLASSES = ['test/verification/simulation/bugs', ...MUTANTS];
 
 /**
  * Compiles the simulation.
- * @param {{ readonly bug?: import('../../test/verification/simulation/bugs/bugs.js').SoughtBug }} [options] the bug that the nodes should
- *   have.
  * @returns {string} the path of a folder with `src/` and `test/verification/simulation/` in it.
  */
-export function compiledSimulation({ bug } = {}) {
+export function compiledSimulation() {
   const version = readFileSync(fileURLToPath(import.meta.url), 'utf8');
-  const real = compiledOnce('graft-election-simulation', PARTS, { version });
-  if (bug === undefined) return real;
+  return compiledOnce('graft-election-simulation', PARTS, { version });
+}
+
+/**
+ * Copies the compiled simulation, and inserts a mutant.
+ * @param {string} real the result of {@link compiledSimulation}, which reads and hashes all sources at each call.
+ * @param {import('../../test/verification/simulation/bugs/bugs.js').SoughtBug} bug
+ * @returns {string} the path of the copy.
+ */
+export function withBug(real, bug) {
   // Nodes and pools have mutants of the same name.
   const place = bug.replaces.module.replaceAll('/', '-');
   return madeOnce(`${real}-${place}-${bug.by.className}`, (draft) => insertBug(draft, real, bug));

@@ -1,6 +1,10 @@
-import type { SoughtBug } from '../bugs/bugs.js';
+import { BUGS, type SoughtBug } from '../bugs/bugs.js';
+import { POOL_BUGS } from '../bugs/pool-bugs.js';
+import { HOST_BUGS } from '../host-bugs/host-bugs.js';
+import { MAP_BUGS } from '../replica-bugs/map-bugs.js';
+import { REPLICA_BUGS } from '../replica-bugs/replica-bugs.js';
 import { type Command, EXIT, UsageError } from './arguments.js';
-import { SCENARIOS } from './scenarios.js';
+import type { ScenarioName } from './scenarios.js';
 import { type SweepOptions, sweep } from './sweep.js';
 import type { Failure } from './tally.js';
 
@@ -9,6 +13,14 @@ export type BugHomes = (bug: SoughtBug) => string;
 
 /** So many seeds are tried where the bug does not say within how many it is caught. */
 const MAX_SEEDS = 20_000;
+
+/** The scenarios of pure cores have no mutants here: the tests in test/core pass theirs to the worlds directly. */
+const MUTANTS: Partial<Record<ScenarioName, readonly SoughtBug[]>> = {
+  nodes: BUGS,
+  pools: POOL_BUGS,
+  replicas: [...REPLICA_BUGS, ...MAP_BUGS],
+  hosts: HOST_BUGS,
+};
 
 interface Row {
   readonly bug: SoughtBug;
@@ -21,8 +33,8 @@ export async function bugTable(
   { worlds, only, workers }: Extract<Command, { kind: 'bugs' }>,
   { print, bugHomes }: { readonly print: (text: string) => void; readonly bugHomes: BugHomes },
 ): Promise<number> {
-  const all = SCENARIOS[worlds].mutants;
-  if (all.length === 0) throw new UsageError(`--${worlds} has its mutants in test/core: run them with npm test`);
+  const all = MUTANTS[worlds];
+  if (all === undefined) throw new UsageError(`--${worlds} has its mutants in test/core: run them with npm test`);
   const bugs = all.filter(({ name, by }) => only === undefined || name === only || by.className === only);
   if (bugs.length === 0) {
     throw new UsageError(`--bug is ${only}: one of ${all.map(({ by }) => by.className).join(', ')}`);
@@ -43,9 +55,14 @@ async function tried(bug: SoughtBug, how: Pick<SweepOptions, 'kind' | 'workers' 
   const count = bug.withinSeeds > 0 ? bug.withinSeeds : MAX_SEEDS;
   const counts = ({ invariant }: Failure): boolean => bug.breaks.length === 0 || bug.breaks.includes(invariant);
   const onProgress = ({ failures }: { readonly failures: readonly Failure[] }): boolean => failures.some(counts);
-  const { failures, worlds } = await sweep({ ...how, ranges: rangesOf(bug, count), onProgress });
-  const [caught] = failures.filter(counts).sort((one, other) => one.seed - other.seed);
-  return { bug, caught, tried: worlds };
+  const search = async (seeds: number): Promise<Row> => {
+    const { failures, worlds } = await sweep({ ...how, ranges: rangesOf(bug, seeds), onProgress });
+    const [caught] = failures.filter(counts).sort((one, other) => one.seed - other.seed);
+    return { bug, caught, tried: worlds };
+  };
+  // The first selected seed usually catches it, and selecting the others draws thousands of plans.
+  const first = bug.isSoughtIn === undefined ? undefined : await search(1);
+  return first?.caught === undefined ? await search(count) : first;
 }
 
 function rangesOf({ isSoughtIn, likelySeed }: SoughtBug, count: number): SweepOptions['ranges'] {

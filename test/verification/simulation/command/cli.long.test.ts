@@ -1,6 +1,6 @@
 /** The command line of the simulator: what it prints, how it ends, and how a failure is shrunk to what matters. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { compiledSimulation } from '../../../../scripts/simulate/compile.mjs';
+import { compiledSimulation, withBug } from '../../../../scripts/simulate/compile.mjs';
 import { BUGS } from '../bugs/bugs.js';
 import { EXIT } from './arguments.js';
 import type { main } from './cli.js';
@@ -17,7 +17,7 @@ async function simulate(args: string, home = sound): Promise<Ended> {
   const code = await command.main(args.split(' ').filter(Boolean), {
     print: (text) => void lines.push(text),
     home,
-    bugHomes: (bug) => compiledSimulation({ bug }),
+    bugHomes: (bug) => withBug(sound, bug),
   });
   return { code, output: lines.join('\n') };
 }
@@ -30,7 +30,7 @@ let failing: number;
 beforeAll(async () => {
   process.env['GRAFT_COMMIT'] = 'c0ffee12';
   if (bug === undefined) throw new Error('there is no bug to try');
-  buggy = compiledSimulation({ bug });
+  buggy = withBug(sound, bug);
   const { output } = await simulate(`--bug ${bug.by.className} --workers 2`);
   failing = Number(/\| (\d+) +\|[^|]*\|$/m.exec(output)?.[1]);
 }, 300_000);

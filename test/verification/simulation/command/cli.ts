@@ -81,7 +81,8 @@ async function runOne(
   const part = { keep, untilStep: until };
   if (isToShrink) return await printShrunk(worlds, seed, part, print);
   print(`seed    ${seed}    build ${build()}`);
-  const { run, format, command } = SCENARIOS[worlds];
+  const { run, loadFormat, command } = SCENARIOS[worlds];
+  const format = await loadFormat();
   const report = await run(seed, { ...part, trace: trace ? print : undefined });
   const { plan, verdict, steps, simulatedMs } = report;
   if (verdict === 'passed') {
@@ -149,7 +150,8 @@ async function printShrunk(
   part: { readonly keep?: readonly number[] | undefined; readonly untilStep?: number | undefined },
   print: (text: string) => void,
 ): Promise<number> {
-  const { run, format, command } = SCENARIOS[worlds];
+  const { run, loadFormat, command } = SCENARIOS[worlds];
+  const format = await loadFormat();
   const { keep, report, runs } = await shrinkRun((keep) => run(seed, { ...part, keep }), part.keep);
   if (report.verdict === 'passed') print(`seed ${seed} passes: there is nothing to shrink`);
   else {

@@ -67,7 +67,14 @@ const BUGS: readonly MapBug[] = [
     breaks: ['linearizable'],
     fits: hasClockAhead,
   },
-  { name: 'expiry ignores a renewal', rule: '49', replaces: MACHINE, by: 'IgnoresRenewals', breaks: ['linearizable'] },
+  {
+    name: 'expiry ignores a renewal',
+    rule: '49',
+    replaces: MACHINE,
+    by: 'IgnoresRenewals',
+    breaks: ['linearizable'],
+    likelySeed: 13,
+  },
   {
     name: 'deadlines missing from snapshots',
     rule: '49',
