@@ -1,11 +1,11 @@
 import { describeItems, describeRun } from '../../../../src/testing/engine/report.js';
-import { digestOf, shrinkRun } from '../../../../src/testing/engine/runner.js';
+import { shrinkRun } from '../../../../src/testing/engine/runner.js';
 import { commitId } from '../../../support/commit.js';
 import { type Command, EXIT, parseCommand, UsageError } from './arguments.js';
 import { type BugHomes, bugTable } from './bug-table.js';
 import { COMMAND, SCENARIOS, type ScenarioName } from './scenarios.js';
 import { ciSeeds } from './seeds.js';
-import { sweep } from './sweep.js';
+import { type SweepOptions, sweep } from './sweep.js';
 import { neverHappened, progressLine, summary, type Tally } from './tally.js';
 
 const HELP = `${COMMAND} --seeds 10000        runs the seeds 1 to 10000; --from N starts at another one
@@ -62,10 +62,10 @@ async function dispatch(command: Command, deps: CommandDeps): Promise<number> {
     case 'one':
       return await runOne(command, deps);
     case 'sweep':
-      return await runMany([{ from: command.from, count: command.seeds }], command, deps);
+      return await runMany({ ranges: [{ from: command.from, count: command.seeds }] }, command, deps);
     case 'ci': {
-      const code = await runMany(SCENARIOS[command.worlds].ciSeeds ?? ciSeeds(commitId()), command, deps);
-      return code === EXIT.passed ? await compareRuns(command.worlds, deps) : code;
+      const { ciSeeds: ranges = ciSeeds(commitId()), comparedSeeds = COMPARED_SEEDS } = SCENARIOS[command.worlds];
+      return await runMany({ ranges, comparedSeeds }, command, deps);
     }
     case 'bugs':
       return await bugTable(command, deps);
@@ -95,7 +95,7 @@ async function runOne(
 }
 
 async function runMany(
-  ranges: readonly { readonly from: number; readonly count: number }[],
+  { ranges, comparedSeeds = 0 }: Pick<SweepOptions, 'ranges' | 'comparedSeeds'>,
   { worlds, workers }: Pick<Extract<Command, { kind: 'sweep' }>, 'worlds' | 'workers'>,
   { print, home }: CommandDeps,
 ): Promise<number> {
@@ -116,7 +116,7 @@ async function runMany(
     }
     return false;
   };
-  const tally = await sweep({ kind: worlds, ranges, workers, home, onProgress });
+  const tally = await sweep({ kind: worlds, ranges, comparedSeeds, workers, home, onProgress });
   print(summary(tally, performance.now() - startMs));
   return await conclude(tally, print, worlds);
 }
@@ -138,7 +138,7 @@ export async function conclude(
     return EXIT[worst];
   }
   const never = neverHappened(tally);
-  if (never.length === 0) return EXIT.passed;
+  if (never.length === 0) return compareRuns(tally, print);
   print(`IDLE    in ${worlds} worlds these never happened: ${never.join('; ')}`);
   return EXIT.idle;
 }
@@ -162,16 +162,14 @@ async function printShrunk(
 }
 
 /** Checks determinism: two runs of a seed must have the same trace, byte for byte. */
-async function compareRuns(worlds: ScenarioName, { print }: CommandDeps): Promise<number> {
-  const { run, comparedSeeds = COMPARED_SEEDS } = SCENARIOS[worlds];
-  const digest = async (seed: number) => (await digestOf((trace) => run(seed, { trace }))).digest;
-  for (let seed = 1; seed <= comparedSeeds; seed++) {
-    const [one, other] = [await digest(seed), await digest(seed)];
+function compareRuns({ repeats }: Tally, print: (text: string) => void): number {
+  for (const { seed, digests } of repeats) {
+    const [one, other] = digests;
     if (one === other) continue;
     print(`seed ${seed} ran in two ways: ${one} and ${other}`);
     return EXIT.crash;
   }
-  print(`${comparedSeeds} seeds ran twice, byte for byte the same`);
+  if (repeats.length > 0) print(`${repeats.length} seeds ran twice, byte for byte the same`);
   return EXIT.passed;
 }
 

@@ -46,3 +46,10 @@ describe('what has to happen sometimes', () => {
     expect((await ended(1_000_000)).code).toBe(EXIT.passed);
   });
 });
+
+test.each([
+  ['aa', EXIT.passed],
+  ['bb', EXIT.crash],
+])('a seed whose traces have the digests aa and %s ends the run with %i', async (second, code) => {
+  expect(await conclude({ ...EMPTY_TALLY, repeats: [{ seed: 1, digests: ['aa', second] }] }, () => {})).toBe(code);
+});

@@ -10,6 +10,8 @@ export interface SweepOptions {
   readonly kind?: ScenarioName;
   /** Ranges of seeds. */
   readonly ranges: readonly { readonly from: number; readonly count: number }[];
+  /** The seeds from 1 to this one are also traced twice. Default: none. */
+  readonly comparedSeeds?: number;
   /** The number of worker processes. */
   readonly workers: number;
   /** The folder with the compiled simulator: with a mutant in it, perhaps. */
@@ -37,8 +39,8 @@ const V8_SETTINGS_FOR_ONE_SEED = ['--max-opt=1', '--single-threaded-gc', '--min-
 
 /** Runs many seeds in several processes. @returns what came of them; rejects when a worker dies. */
 export async function sweep(options: SweepOptions): Promise<Tally> {
-  const { kind = 'nodes', ranges, workers, home, onProgress = () => false } = options;
-  const jobs = chunksOf(kind, ranges);
+  const { kind = 'nodes', ranges, comparedSeeds = 0, workers, home, onProgress = () => false } = options;
+  const jobs = chunksOf(kind, ranges, comparedSeeds);
   const settings = jobs.length === 1 && jobs[0]?.count === 1 ? V8_SETTINGS_FOR_ONE_SEED : V8_SETTINGS;
   let tally = EMPTY_TALLY;
   let isOver = false;
@@ -58,13 +60,14 @@ export async function sweep(options: SweepOptions): Promise<Tally> {
   return tally;
 }
 
-function chunksOf(kind: ScenarioName, ranges: SweepOptions['ranges']): Job[] {
+function chunksOf(kind: ScenarioName, ranges: SweepOptions['ranges'], comparedSeeds: number): Job[] {
   const { chunk } = SCENARIOS[kind];
   return ranges.flatMap(({ from, count }) =>
     Array.from({ length: Math.ceil(count / chunk) }, (_, index) => ({
       kind,
       from: from + index * chunk,
       count: Math.min(chunk, count - index * chunk),
+      comparedSeeds,
     })),
   );
 }

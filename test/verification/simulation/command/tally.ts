@@ -1,4 +1,4 @@
-import type { Verdict } from '../../../../src/testing/engine/runner.js';
+import { digestOf, type Verdict } from '../../../../src/testing/engine/runner.js';
 import { EXCUSES } from '../replicas/operator/invariants.js';
 import { SCENARIOS, type ScenarioName } from './scenarios.js';
 
@@ -14,6 +14,8 @@ export interface Tally {
   /** Worlds of each kind, and how many of them broke an invariant that they need not keep. */
   readonly kinds: Readonly<Record<string, { readonly worlds: number; readonly harmed: number }>>;
   readonly failures: readonly Failure[];
+  /** The seeds that were traced twice, with the digests of both traces. */
+  readonly repeats: readonly { readonly seed: number; readonly digests: readonly [string, string] }[];
 }
 
 export interface Failure {
@@ -30,6 +32,7 @@ export const EMPTY_TALLY: Tally = Object.freeze({
   faults: {},
   kinds: {},
   failures: [],
+  repeats: [],
 });
 
 /** Runs the world of one seed, and returns its tally. */
@@ -47,7 +50,14 @@ export async function tallyOf(name: ScenarioName, seed: number): Promise<Tally> 
     faults: counts,
     kinds: { [harm]: { worlds: 1, harmed: harms.length > 0 ? 1 : 0 } },
     failures: verdict === 'passed' ? [] : [{ seed, verdict, invariant }],
+    repeats: [],
   };
+}
+
+/** Traces a seed twice, for the check of determinism. These runs do not count as worlds. */
+export async function tallyOfRepeat(name: ScenarioName, seed: number): Promise<Tally> {
+  const digest = async (): Promise<string> => (await digestOf((trace) => SCENARIOS[name].run(seed, { trace }))).digest;
+  return { ...EMPTY_TALLY, repeats: [{ seed, digests: [await digest(), await digest()] }] };
 }
 
 export function addTallies(one: Tally, other: Tally): Tally {
@@ -64,6 +74,7 @@ export function addTallies(one: Tally, other: Tally): Tally {
     faults: sums(one.faults, other.faults),
     kinds,
     failures: [...one.failures, ...other.failures],
+    repeats: [...one.repeats, ...other.repeats],
   };
 }
 
