@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import { CoverageCounter } from '../../../../src/testing/engine/coverage.js';
 import { digestOf } from '../../../../src/testing/engine/runner.js';
-import { rounds } from '../../../support/rounds.js';
 import { POOL_COVERAGE } from './coverage.js';
 import { drawPoolPlan } from './draw-plan.js';
 import { runPoolWorld } from './scenario.js';
@@ -41,22 +40,19 @@ describe('one seed', () => {
   });
 });
 
+/** Earlier seeds have no shards and no changes of voters. `npm run simulate -- --pools --ci` runs all of these. */
+const LATER_SEEDS = Array.from({ length: 200 }, (_, index) => 1_001 + index);
+
 test('worlds with shards keep every invariant too', { timeout: 120_000 }, async () => {
-  const seeds = Array.from({ length: 200 }, (_, index) => 1_001 + index);
-  const count = rounds({ quick: 2, all: 40 });
-  const withShards = seeds.filter((seed) => drawPoolPlan(seed).shards !== undefined).slice(0, count);
-  expect(withShards.length).toBeGreaterThanOrEqual(Math.min(count, 8));
+  const withShards = LATER_SEEDS.filter((seed) => drawPoolPlan(seed).shards !== undefined).slice(0, 2);
+  expect(withShards).toHaveLength(2);
   for (const seed of withShards) expect(await runPoolWorld(seed)).toMatchObject({ verdict: 'passed' });
 });
 
 test.each(['loseMachine', 'addVoter', 'removeVoter'])('so do worlds with %s', { timeout: 120_000 }, async (kind) => {
-  let left = rounds({ quick: 1, all: 20 });
-  for (let seed = 1_001; left > 0 && seed < 2_000; seed++) {
-    if (!drawPoolPlan(seed).schedule.some((item) => item.kind === kind)) continue;
-    expect(await runPoolWorld(seed)).toMatchObject({ verdict: 'passed' });
-    left -= 1;
-  }
-  expect(left).toBe(0);
+  const seed = LATER_SEEDS.find((each) => drawPoolPlan(each).schedule.some((item) => item.kind === kind));
+  expect(seed).toBeDefined();
+  expect(await runPoolWorld(seed)).toMatchObject({ verdict: 'passed' });
 });
 
 test('members that come and go are back when the faults end: seed 972, where one came back as the world ended', async () => {
