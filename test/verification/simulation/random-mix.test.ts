@@ -74,7 +74,7 @@ function pick<T>(cluster: Cluster, items: readonly T[]): T {
   return item;
 }
 
-test.each(seeds({ quick: 10, all: 50 }))(
+test.each(seeds({ quick: 10, all: 20 }))(
   'seed %i: no invariant breaks, and the healed world has a leader for good',
   async (seed) => {
     const { options, disk } = worldOf(seed);

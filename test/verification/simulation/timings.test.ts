@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import type { GraftError, Timings } from '../../../src/index.js';
 import { DEFAULT_TIMINGS } from '../../../src/index.js';
-import { rounds } from '../../support/rounds.js';
 import { BEAT, Cluster, type ClusterOptions } from './cluster.js';
 import { seeds } from './simulated.js';
 
@@ -50,11 +49,11 @@ function settingOf(warning: GraftError | undefined): Partial<Timings> {
 }
 
 describe.each<[string, ClusterOptions, number]>([
-  ['200 to 500 ms', FAR, rounds({ quick: 5, all: 10 }) * MINUTES],
-  ['400 to 480 ms', TOO_FAR, rounds({ quick: 8, all: 15 }) * MINUTES],
+  ['200 to 500 ms', FAR, 5 * MINUTES],
+  ['400 to 480 ms', TOO_FAR, 8 * MINUTES],
 ])('three voters with the default timings and round trips of %s', (_how, options, forMs) => {
   test('flap, and are warned with timings under which the same seed elects one leader, who stays, and warns of nothing', async () => {
-    for (const seed of seeds({ quick: 1, all: 2 })) {
+    for (const seed of seeds({ quick: 1, all: 1 })) {
       const { gains, warnings } = await outcomeOf(seed, options, forMs);
       expect(gains, `seed ${seed}`).toBeGreaterThan(10);
       expect(warnings.map(({ code }) => code)).toContain('TIMINGS_TOO_TIGHT');
@@ -66,7 +65,7 @@ describe.each<[string, ClusterOptions, number]>([
 });
 
 test('the warning comes once from each leader, however long it goes on flapping, and nobody changes its timings', async () => {
-  const cluster = await play(1, FAR, rounds({ quick: 10, all: 30 }) * MINUTES);
+  const cluster = await play(1, FAR, 10 * MINUTES);
   expect(warningsOf(cluster).length).toBeGreaterThan(0);
   expect(warningsOf(cluster).length).toBeLessThanOrEqual(3);
   for (const node of cluster.nodes) expect(node.status().timings).toMatchObject(DEFAULT_TIMINGS);

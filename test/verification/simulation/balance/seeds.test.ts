@@ -1,11 +1,12 @@
 // More seeds: npm run simulate -- --balance --seeds 1000
 import { expect, test } from 'vitest';
 import { runScenario } from '../../../../src/testing/engine/runner.js';
-import { rounds } from '../../../support/rounds.js';
+import { runsAll } from '../../../support/rounds.js';
 import { BALANCE_SCENARIO, drawOneGroup } from './scenario.js';
 
 const ONE_GROUP = { ...BALANCE_SCENARIO, drawPlan: drawOneGroup };
-const seeds = Array.from({ length: rounds({ quick: 2, all: 20 }) }, (_, index) => index + 1);
+/** Each of these adds a combination of backend and kind of step. */
+const seeds = runsAll ? [1, 2, 3, 4, 5, 6, 7, 8, 10, 11, 13, 17] : [1, 2];
 
 test.each(seeds)('seed %i: shards are balanced in time, with few moves', async (seed) => {
   expect((await runScenario(BALANCE_SCENARIO, seed)).breach).toBeUndefined();

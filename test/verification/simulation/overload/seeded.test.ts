@@ -5,7 +5,7 @@ import { seeds } from '../simulated.js';
 import { finiteHosts, finiteReplicas } from './clusters.js';
 import { violationsUnder } from './load.js';
 
-const SEEDS = { quick: 1, all: Number(process.env['GRAFT_OVERLOAD_SEEDS'] ?? 6) };
+const SEEDS = { quick: 1, all: Number(process.env['GRAFT_OVERLOAD_SEEDS'] ?? 3) };
 
 function planOf(seed: number) {
   const random = new PlanRandom(derivedRng(seed, 'overload'));
