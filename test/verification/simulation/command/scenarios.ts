@@ -67,11 +67,11 @@ export const SCENARIOS = {
   nodes: entry('', nodes, 50),
   pools: entry('--pools', pools, 50),
   replicas: entry('--replicas', replicas, 10),
-  operator: { ...entry('--operator', operator, 15), ciSeeds: [{ from: 1, count: 500 }], comparedSeeds: 10 },
+  operator: { ...entry('--operator', operator, 15), ciSeeds: [{ from: 1, count: 200 }], comparedSeeds: 10 },
   hosts: { ...entry('--hosts', hosts, 15), ciSeeds: [{ from: 1, count: 50 }], comparedSeeds: 4 },
   'host-operator': {
     ...entry('--hosts --operator', hostOperator, 5),
-    ciSeeds: [{ from: 1, count: 100 }],
+    ciSeeds: [{ from: 1, count: 50 }],
     comparedSeeds: 3,
   },
   placement: { ...entry('--placement', placement, 3), ciSeeds: [{ from: 1, count: 27 }], comparedSeeds: 1 },

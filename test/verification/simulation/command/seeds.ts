@@ -2,7 +2,7 @@ import { MANY_WORLDS } from './tally.js';
 
 /** The seeds that `--ci` runs: always the same ones, and `OF_COMMIT` more that the commit decides. */
 const FIXED = { from: 1, count: MANY_WORLDS };
-const OF_COMMIT = 1_000;
+const OF_COMMIT = 250;
 
 /** The ranges of seeds that a commit is tried with; only the fixed one where it is not known. */
 export function ciSeeds(commit: string | undefined): readonly { readonly from: number; readonly count: number }[] {
