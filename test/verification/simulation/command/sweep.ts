@@ -34,18 +34,14 @@ const V8_SETTINGS = [
   // New kinds of worlds keep invalidating optimized code, so the most expensive compiler waits ten times as long as usual.
   ...(Number.parseInt(process.versions.node, 10) >= 24 ? ['--invocation-count-for-turbofan=30000'] : []),
 ];
-/** A single world is over before optimized code could pay off. */
-const V8_SETTINGS_FOR_ONE_SEED = ['--max-opt=1', '--single-threaded-gc', '--min-semi-space-size=16'];
-
 /** Runs many seeds in several processes. @returns what came of them; rejects when a worker dies. */
 export async function sweep(options: SweepOptions): Promise<Tally> {
   const { kind = 'nodes', ranges, comparedSeeds = 0, workers, home, onProgress = () => false } = options;
   const jobs = chunksOf(kind, ranges, comparedSeeds);
-  const settings = jobs.length === 1 && jobs[0]?.count === 1 ? V8_SETTINGS_FOR_ONE_SEED : V8_SETTINGS;
   let tally = EMPTY_TALLY;
   let isOver = false;
   const work = async (): Promise<void> => {
-    const worker = Subprocess.fork([...settings, join(home, 'test/verification/simulation/command/worker.js')]);
+    const worker = Subprocess.fork([...V8_SETTINGS, join(home, 'test/verification/simulation/command/worker.js')]);
     try {
       for (let job = jobs.shift(); job !== undefined && !isOver; job = jobs.shift()) {
         const part: Tally = await worker.ask(job);
