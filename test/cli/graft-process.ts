@@ -7,6 +7,12 @@ import { compiledSourceDir } from '../support/compiled.js';
 /** The environment of a command under test. It has no address of a server, and no settings for colours. */
 export const BARE_ENV = { PATH: process.env['PATH'], HOME: '/nonexistent' };
 
+/**
+ * Options of Node.js for a process that lives for seconds. Optimizing undici's HTTP parser, which is WebAssembly, would take
+ * a fifth of its processor time.
+ */
+export const SHORT_LIVED = ['--liftoff-only'];
+
 export interface GraftOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;
@@ -20,7 +26,10 @@ export class GraftProcess extends Subprocess {
 
   /** Starts another program of Node.js, which is treated alike. */
   static startProgram(program: string, args: readonly string[], { env = {}, cwd }: GraftOptions = {}): GraftProcess {
-    return new GraftProcess(process.execPath, [program, ...args], { cwd, env: { ...BARE_ENV, ...env } });
+    return new GraftProcess(process.execPath, [...SHORT_LIVED, program, ...args], {
+      cwd,
+      env: { ...BARE_ENV, ...env },
+    });
   }
 
   /** Returns the process id of the guard of `graft run`, which is its only child. */

@@ -1,12 +1,8 @@
 // Imported by a copy of bank.mjs. The test arms a fault by creating the file "ID at POINT".
 import { existsSync, rmSync } from 'node:fs';
-import { setFlagsFromString } from 'node:v8';
 import Database from 'better-sqlite3';
 import { faults } from './fault-points.mjs';
 import { SqliteStateMachine } from './sqlite.mjs';
-
-// These processes are too short-lived to gain from optimizing the HTTP parser.
-setFlagsFromString('--liftoff-only');
 
 function isArmed(point) {
   const marker = `${process.argv[2]} at ${point}`;
