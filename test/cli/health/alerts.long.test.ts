@@ -1,11 +1,19 @@
 // expected.md, row by row: the alerts that fire on the library's own metrics, and no others.
 import { expect, test } from 'vitest';
 import { ALERT_FILES, readAlerts } from '../../deploy/prometheus/files.js';
-import { isInstalled, testRules } from '../../deploy/prometheus/prometheus-server.js';
+import { isInstalled } from '../../deploy/prometheus/prometheus-server.js';
+import { testRules } from '../../deploy/prometheus/rule-tests.js';
 import { ROWS, STATES } from './table.js';
 
 const hasPromtool = await isInstalled('promtool');
-const known = (await readAlerts()).map(({ alert }) => alert);
+const isForPools = (file: string): boolean => file.endsWith('pool-alerts.yml');
+const poolRules = await readAlerts(ALERT_FILES.filter(isForPools));
+const clusterRules = await readAlerts(ALERT_FILES.filter((file) => !isForPools(file)));
+const known = [...poolRules, ...clusterRules].map(({ alert }) => alert);
+
+function losesPoolMember([before, after]: readonly string[]): boolean {
+  return (before.match(/^graft_pool_voters\{\S+/gm) ?? []).some((series) => !after.includes(series));
+}
 
 /** Makes series that are healthy for `minutes`, and then in the state for 17. */
 function seriesOf(scrapes: readonly string[], minutes: number) {
@@ -22,8 +30,9 @@ test.for(ROWS)('$product, $state', async ({ product, state, alerts }, { annotate
   expect(known).toEqual(expect.arrayContaining(alerts));
   if (!hasPromtool)
     return void (await annotate('promtool is not installed: only the names of the alerts were checked'));
-  // GraftPoolElectionGone ignores an election that is younger than an hour.
-  const minutes = product.startsWith('pool') ? 71 : 11;
+  const scrapes = await STATES[product][state].scrapes();
+  // GraftPoolElectionGone needs a member that is gone, and ignores an election that is younger than an hour.
+  const minutes = losesPoolMember(scrapes) ? 71 : 11;
   const fired = {
     expr: 'group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1h]))',
     eval_time: `${minutes + 18}m`,
@@ -31,9 +40,8 @@ test.for(ROWS)('$product, $state', async ({ product, state, alerts }, { annotate
   };
   const story = {
     interval: '1m',
-    input_series: seriesOf(await STATES[product][state].scrapes(), minutes),
+    input_series: seriesOf(scrapes, minutes),
     promql_expr_test: [fired],
   };
-  const files = ALERT_FILES.filter((file) => file.endsWith('pool-alerts.yml') === product.startsWith('pool'));
-  expect(await testRules({ rule_files: files, evaluation_interval: '1m', tests: [story] })).toBe('');
+  expect(await testRules(product.startsWith('pool') ? poolRules : clusterRules, [story])).toBe('');
 });

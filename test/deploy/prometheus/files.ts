@@ -17,9 +17,9 @@ export interface Alert {
   readonly annotations: { readonly summary: string; readonly description?: string };
 }
 
-export async function readAlerts(): Promise<readonly Alert[]> {
+export async function readAlerts(paths: readonly string[] = ALERT_FILES): Promise<readonly Alert[]> {
   const files: readonly { readonly groups: readonly { readonly rules: readonly Alert[] }[] }[] = await Promise.all(
-    ALERT_FILES.map(async (file) => parse(await readFile(file, 'utf8'))),
+    paths.map(async (file) => parse(await readFile(file, 'utf8'))),
   );
   return files.flatMap(({ groups }) => groups.flatMap(({ rules }) => rules));
 }

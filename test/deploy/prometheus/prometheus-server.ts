@@ -15,17 +15,6 @@ export async function promtool(args: readonly string[], input = ''): Promise<str
   return (await child.ended) === 0 ? '' : child.output;
 }
 
-/** Runs `promtool test rules` on a test file with this content, and returns its complaints. */
-export async function testRules(content: object): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'graft-rules-'));
-  try {
-    await writeFile(join(folder, 'story.yml'), JSON.stringify(content));
-    return await promtool(['test', 'rules', join(folder, 'story.yml')]);
-  } finally {
-    await rm(folder, { recursive: true });
-  }
-}
-
 export interface Series {
   readonly metric: Readonly<Record<string, string>>;
   readonly value: readonly [at: number, value: string];

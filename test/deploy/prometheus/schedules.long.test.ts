@@ -5,10 +5,12 @@ import { NodeMetrics, PoolMetrics } from '../../../src/metrics/index.js';
 import { PoolSim } from '../../pool/pool-sim.js';
 import { SimulatedMaps } from '../../replica/map/simulated-maps.js';
 import { EPOCH_MS, every, MemoryStore } from '../../runtime/schedule/stage.js';
-import { ALERT_FILES } from './files.js';
-import { isInstalled, testRules } from './prometheus-server.js';
+import { readAlerts } from './files.js';
+import { isInstalled } from './prometheus-server.js';
+import { testRules } from './rule-tests.js';
 
 const hasPromtool = await isInstalled('promtool');
+const rules = await readAlerts();
 
 async function startPool(registry: prom.Registry) {
   const sim = new PoolSim();
@@ -88,6 +90,6 @@ describe.each([
     }
     if (!hasPromtool) return void (await annotate('promtool is not installed: only the scrapes were checked'));
     const tests = scrapes.map((scrape) => replay(scrape, alert === undefined ? [] : [prefix + alert]));
-    expect(await testRules({ rule_files: ALERT_FILES, tests })).toBe('');
+    expect(await testRules(rules, tests)).toBe('');
   });
 });

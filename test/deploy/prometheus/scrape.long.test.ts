@@ -5,8 +5,9 @@ import { describe, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { type Sample, Samples } from '../../metrics/exposition.js';
 import { ALERT_FILES, ALERT_STORIES, readAlerts, readDashboard } from './files.js';
-import { isInstalled, PrometheusServer, promtool, testRules } from './prometheus-server.js';
+import { isInstalled, PrometheusServer, promtool } from './prometheus-server.js';
 import { missingFrom, relianceOf } from './promql.js';
+import { testRules } from './rule-tests.js';
 import { ScrapedCluster } from './scraped-cluster.js';
 
 const alerts = await readAlerts();
@@ -81,7 +82,7 @@ describe('the alerts', () => {
   // One run of promtool for all stories would take longer than a test may on a busy machine.
   test.for(stories.tests)('hold the story $name', async (story, { annotate }) => {
     expect(story.input_series).not.toHaveLength(0);
-    if (hasPromtool) expect(await testRules({ ...stories, rule_files: ALERT_FILES, tests: [story] })).toBe('');
+    if (hasPromtool) expect(await testRules(alerts, [story], stories.evaluation_interval)).toBe('');
     else await annotate('promtool is not installed: the story was not evaluated');
   });
 
