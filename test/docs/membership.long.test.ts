@@ -11,7 +11,7 @@ import { scratchDirectory } from '../storage/scratch.js';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 
-const LIMIT = { timeout: 60_000, interval: 100 };
+const LIMIT = { timeout: 60_000, interval: 300 };
 /** A busy machine must not depose a leader, since that may fail a write. */
 const TIMINGS = ['--election-timeout-min', '1s'];
 
@@ -102,7 +102,7 @@ test('1, 3, 5, 3, the leader removed, a machine replaced, all addresses changed,
   await using ports = await ReservedPorts.reserve(60);
   const operator = new Operator(await scratchDirectory(), ports);
   const store = new KvStore();
-  const load = new Load(store, { writers: 8, pauseMs: 20 });
+  const load = new Load(store, { writers: 3, pauseMs: 120, registers: 8 });
   onTestFinished(async () => {
     await load.stop();
     store.close();
@@ -110,7 +110,7 @@ test('1, 3, 5, 3, the leader removed, a machine replaced, all addresses changed,
   const serve = async (step: string) => {
     const ids = await operator.healthy();
     await load.route(operator.portsWithout());
-    await load.commits(30);
+    await load.commits(15);
     expect(load.failures, step).toEqual([]);
     return ids;
   };

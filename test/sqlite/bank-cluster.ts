@@ -10,7 +10,7 @@ import { copyExample, Database } from './example-copy.js';
 export const IDS = ['a', 'b', 'c'];
 const ACCOUNTS = ['bank', 'ada', 'bob', 'eve'];
 const CLIENTS = 8;
-const WAIT = { timeout: 60_000, interval: 25 };
+const WAIT = { timeout: 60_000, interval: 100 };
 
 /** Three processes of examples/sqlite/bank.mjs that compact their logs all the time, and clients that transfer money. */
 export class BankCluster implements AsyncDisposable {
@@ -179,8 +179,8 @@ export class BankCluster implements AsyncDisposable {
       const path = `/transfer?id=${id}&from=${pick(ACCOUNTS)}&to=${pick(ACCOUNTS)}&amount=${amount}`;
       const answer = await this.request(pick(IDS), path, AbortSignal.any([signal])).catch(() => 'no answer');
       if (answer.startsWith('200')) this.acknowledged.push(id);
-      // Leaves processor time for the replica that is starting.
-      await sleep(40);
+      // Backing off leaves processor time for a replica that is starting.
+      await sleep(answer === 'no answer' ? 800 : 80, undefined, { signal }).catch(() => undefined);
     }
   }
 }

@@ -4,6 +4,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { builtRelease } from '../../../scripts/built-release.mjs';
@@ -11,8 +12,9 @@ import { compiledLibrary } from '../../../scripts/compiled-library.mjs';
 import { freePort } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { KvClient } from '../../../src/client/index.js';
+import { SHORT_LIVED } from '../graft-process.js';
 
-const LIMIT = { timeout: 60_000, interval: 20 };
+const LIMIT = { timeout: 60_000, interval: 100 };
 const MAIN = join(compiledLibrary().folder, 'cli/main.js');
 
 async function startCluster(ids: string[], { descriptors = 1_024, flags = [] as string[] }) {
@@ -29,7 +31,7 @@ async function startCluster(ids: string[], { descriptors = 1_024, flags = [] as 
   const endpoints = ports.map((port) => `http://127.0.0.1:${port}`);
   const start = async (at: number) => {
     const args = `kv -c flags --voters ${ids} --peers ${peers} --id ${ids[at]} --serve ${ports[at]}`.split(' ');
-    const command = [process.execPath, MAIN, ...args, ...flags, '--dir', join(folder, ids[at])];
+    const command = [process.execPath, ...SHORT_LIVED, MAIN, ...args, ...flags, '--dir', join(folder, ids[at])];
     nodes[at] = new Subprocess('sh', ['-c', `ulimit -n ${descriptors} && exec "$@"`, 'sh', ...command]);
     await vi.waitFor(async () => expect((await fetch(`${endpoints[at]}/kv/none`)).status).toBe(404), LIMIT);
   };
@@ -44,14 +46,18 @@ test('a rolling restart under load gives no error to clients of this release or 
     const ordered = [...endpoints.slice(at), ...endpoints.slice(0, at)];
     const clients = [KvClient, old.KvClient].map((Client) => new Client({ endpoints: ordered, timeoutMs: 60_000 }));
     const errors: string[] = [];
+    const stopping = nodes[at];
     let [writes, isWriting] = [0, true];
     const writers = Array.from({ length: 32 }, async (_, key) => {
-      for (; isWriting; writes++)
+      for (; isWriting; writes++) {
         await clients[key % 2].set(`${key}`, 'v').catch(({ message }) => errors.push(message));
+        // The shutdown needs requests in flight. The next process needs processor time to start.
+        if (stopping.hasEnded) await sleep(500);
+      }
     });
     try {
       await vi.waitUntil(() => writes > 200, LIMIT);
-      await nodes[at].end('SIGTERM');
+      await stopping.end('SIGTERM');
       await start(at);
     } finally {
       isWriting = false;

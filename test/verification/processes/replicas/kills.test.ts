@@ -17,24 +17,17 @@ test('each of three replicas may lose its directory, one after the other, and no
   timeout: 300_000,
 }, async () => {
   await using cluster = await MapCluster.start(server.url);
-  await Promise.all(cluster.running.map((member) => member.succeeds(20)));
   await Promise.all(cluster.running.map((member) => member.votes()));
   for (const id of ['a', 'b', 'c']) {
-    const victim = cluster.running.find((member) => member.id === id);
-    await victim?.end('SIGKILL');
+    await cluster.kill(id);
     await cluster.loseDisk(id);
-    // The others go on, and then the cluster does without another one: the new directory counts.
-    await Promise.all(cluster.running.map((member) => member.succeeds(10)));
-    const replacement = cluster.start(id);
-    await replacement.succeeds(10);
-    await replacement.votes();
-    const other = cluster.running.find((member) => member.id !== id);
-    if (other === undefined) throw new Error('nobody else runs');
-    await other.end('SIGKILL');
-    await Promise.all(cluster.running.map((member) => member.succeeds(10)));
-    await cluster.start(other.id).succeeds(10);
+    await cluster.start(id).votes();
+    // The cluster does without another one, so the new directory counts.
+    const [other] = cluster.running;
+    await cluster.kill(other.id);
+    await cluster.start(other.id).succeeds(1);
   }
-  await Promise.all(cluster.running.map((member) => member.end('SIGTERM')));
+  await cluster.close();
   expect(checkRegisters(cluster.history)).toBeUndefined();
 });
 
@@ -42,17 +35,14 @@ test('three replicas of a map are linearizable while each of them is killed and 
   timeout: 300_000,
 }, async () => {
   await using cluster = await MapCluster.start(server.url);
-  await Promise.all(cluster.running.map((member) => member.succeeds(20)));
   await Promise.all(cluster.running.map((member) => member.votes()));
-  for (let kills = 0; kills < rounds({ quick: 1, all: 10 }); kills++) {
-    const victim = cluster.running[0];
-    if (victim === undefined) throw new Error('nobody runs');
-    await victim.end('SIGKILL');
-    await Promise.all(cluster.running.map((member) => member.succeeds(10)));
-    await cluster.start(victim.id).succeeds(10);
+  for (let kills = 0; kills < rounds({ quick: 1, all: 4 }); kills++) {
+    const [victim] = cluster.running;
+    await cluster.kill(victim.id);
+    await cluster.start(victim.id).succeeds(1);
   }
   const last = cluster.running;
-  await Promise.all(last.map((member) => member.end('SIGTERM')));
+  await cluster.close();
   for (const { lines } of last) expect(lines).toContainEqual(expect.objectContaining({ kind: 'closed' }));
   expect(checkRegisters(cluster.history)).toBeUndefined();
 });

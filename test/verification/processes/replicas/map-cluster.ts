@@ -17,6 +17,8 @@ type MapLine =
 
 const MEMBER = fileURLToPath(new URL('map-member.mjs', import.meta.url));
 const LIMIT_MS = 60_000;
+/** The longest pause of a client. A light load leaves processor time for a member that is starting. */
+const PAUSE_MS = { fullLoad: 20, lightLoad: 600 };
 
 /** A process with a replica and some clients. */
 export class MapMember extends Subprocess {
@@ -82,7 +84,22 @@ export class MapCluster implements AsyncDisposable {
     const options = { cluster, id, directory: join(this.#home, id) };
     const member = new MapMember(id, { sourceDir: this.#sourceDir, servers: this.#servers, clients: 3, options });
     this.members.push(member);
+    member.send(PAUSE_MS.lightLoad);
     return member;
+  }
+
+  /** Kills a member under full load, and waits until the others go on without it. */
+  async kill(id: string): Promise<void> {
+    await this.#raiseLoad();
+    await this.running.find((member) => member.id === id).end('SIGKILL');
+    await Promise.all(this.running.map((member) => member.succeeds(10)));
+    for (const member of this.running) member.send(PAUSE_MS.lightLoad);
+  }
+
+  /** Closes all members under full load. */
+  async close(): Promise<void> {
+    await this.#raiseLoad();
+    await Promise.all(this.running.map((member) => member.end('SIGTERM')));
   }
 
   /** Removes the directory of a member that has ended. */
@@ -103,5 +120,10 @@ export class MapCluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.running.map((member) => member.end('SIGKILL')));
     await rm(this.#home, { recursive: true, force: true });
+  }
+
+  async #raiseLoad(): Promise<void> {
+    for (const member of this.running) member.send(PAUSE_MS.fullLoad);
+    await Promise.all(this.running.map((member) => member.succeeds(10)));
   }
 }

@@ -1,6 +1,8 @@
 // One replica of a map, in a process of its own, with clients that use the map: node map-member.mjs <JSON>
 // Says on stdout, a line of JSON each, what MapLine of map-cluster.ts describes. SIGTERM closes the map.
+// Each line on stdin sets the longest pause of a client between two calls, in milliseconds.
 import { writeSync } from 'node:fs';
+import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 
 const { sourceDir, servers, clients, options } = JSON.parse(process.argv[2]);
@@ -19,6 +21,12 @@ const map = await ReplicatedMap.start({
   handler: { asyncError: ({ code, message }) => say({ kind: 'error', code, message }) },
 });
 say({ kind: 'started' });
+
+let maxPauseMs = 20;
+createInterface({ input: process.stdin }).on('line', (line) => {
+  maxPauseMs = Number(line);
+});
+process.stdin.unref();
 
 let operations = 0;
 const kinds = {
@@ -47,12 +55,12 @@ async function client() {
     } catch ({ code, message }) {
       say({ kind: 'failure', number, code, message });
     }
-    await setTimeout(Math.random() * 20);
+    await setTimeout(Math.random() * maxPauseMs);
   }
 }
 
 async function sayWhenVoter() {
-  while (!isEnding && !map.replica.election.status().replica.counts) await setTimeout(10);
+  while (!isEnding && !map.replica.election.status().replica.counts) await setTimeout(50);
   if (!isEnding) say({ kind: 'voter' });
 }
 
