@@ -12,7 +12,7 @@ import { scratchDirectory } from '../storage/scratch.js';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 
-const EVENTUALLY = { timeout: 60_000, interval: 200 };
+const EVENTUALLY = { timeout: 60_000, interval: 300 };
 const LIMIT = { timeout: 240_000 };
 const VOTERS = ['a', 'b', 'c'];
 const LEARNER = 'd';
@@ -94,6 +94,15 @@ class Site {
       output = stdout;
     }
     return output;
+  }
+
+  /** Follows the runbook for a lost majority, with the directory of `survivor`. */
+  async forceNewCluster(survivor: string): Promise<void> {
+    await this.stop(VOTERS);
+    const output = await this.run('force', survivor);
+    await this.startAsUsual([survivor]);
+    await this.moveAway(VOTERS.filter((id) => id !== survivor));
+    await this.startAsPrinted(output);
   }
 
   async expectHealthy(): Promise<void> {
@@ -185,32 +194,6 @@ class Site {
   }
 }
 
-test.each(['NATS', '--peers', '--join'] as const)(
-  'founded with %s: a lost majority, and then a restore',
-  LIMIT,
-  async (founding) => {
-    const site = await Site.found(founding, VOTERS);
-    await site.run('save');
-    await site.put('b', 'green');
-
-    await site.stop(VOTERS);
-    const forced = await site.run('force', 'b');
-    await site.startAsUsual(['b']);
-    await site.moveAway(['a', 'c']);
-    await site.startAsPrinted(forced);
-    await site.expectColour(VOTERS, 'green');
-    await site.expectHealthy();
-
-    await site.stop(VOTERS);
-    await site.moveAway(VOTERS);
-    const restored = await site.run('restore', 'c');
-    await site.startAsUsual(['c']);
-    await site.startAsPrinted(restored);
-    await site.expectColour(VOTERS, 'blue');
-    await site.expectHealthy();
-  },
-);
-
 test.each([
   ['--peers', 'as printed', 'http'],
   ['--peers', 'with --voters', 'http'],
@@ -268,7 +251,7 @@ test.each(['http', 'grpc'])(
 );
 
 test.each(['NATS', '--peers', '--join'] as const)(
-  'founded with %s: full disks, vanished directories, and a held node whose state is kept',
+  'founded with %s: full disks, a lost majority, vanished directories, and a held node whose state is kept',
   LIMIT,
   async (founding) => {
     const site = await Site.found(founding, VOTERS);
@@ -279,8 +262,12 @@ test.each(['NATS', '--peers', '--join'] as const)(
     await site.run('rescue');
     site.curl('shrink');
     await rm(site.fullMarker);
-    await site.put('a', 'green');
+    await site.put('b', 'green');
     await site.expectColour(VOTERS, 'green');
+
+    await site.forceNewCluster('b');
+    await site.expectColour(VOTERS, 'green');
+    await site.expectHealthy();
 
     await site.moveAway(VOTERS);
     // A replica notices at its next write, but not within 20 ms of the previous one.
@@ -288,12 +275,13 @@ test.each(['NATS', '--peers', '--join'] as const)(
     await site.untilAnyLogs(/a-directory-vanishes/).finally(() => clearInterval(writing));
     await site.run('rescue');
     await site.stop(VOTERS);
-    const restored = await site.run('restore', 'a');
-    await site.startAsUsual(['a']);
+    const restored = await site.run('restore', 'c');
+    await site.startAsUsual(['c']);
     await site.startAsPrinted(restored);
     await site.expectColour(VOTERS, 'green');
     await site.expectHealthy();
 
+    await site.run('save');
     await site.put('a', 'red');
     await site.stop(['c']);
     await site.moveAway(['c']);
@@ -301,11 +289,7 @@ test.each(['NATS', '--peers', '--join'] as const)(
     await site.startAsUsual(['c']);
     await site.expectHeld('c');
     await site.expectColour(['a', 'b'], 'red');
-    await site.stop(VOTERS);
-    const forced = await site.run('force', 'c');
-    await site.startAsUsual(['c']);
-    await site.moveAway(['a', 'b']);
-    await site.startAsPrinted(forced);
+    await site.forceNewCluster('c');
     await site.expectColour(VOTERS, 'green');
   },
 );

@@ -11,7 +11,7 @@ import { GraftProcess } from '../cli/graft-process.js';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 
-const LIMIT = { timeout: 40_000, interval: 200 };
+const LIMIT = { timeout: 40_000, interval: 300 };
 const EXIT_LOG = 7;
 /** A busy machine must not depose every leader. */
 const TIMINGS = ['--election-timeout-min=1s', '--election-timeout-max=1500ms'];
@@ -232,6 +232,8 @@ test.concurrent.for<Founding>([
     }
     await vi.waitFor(() => expect(a.process.stderr + b.process.stderr).toMatch(/replaced directory of c/), LIMIT);
     await cluster.check('the replaced machine has booted');
+    // membership.long.test.ts takes such a cluster through the remaining runbooks, under load.
+    if (founding.flag === '--join') return;
 
     await cluster.stop(b, 'SIGKILL');
     await cluster.run('members', 'remove', 'b');

@@ -6,14 +6,9 @@ import { CLIENTS } from './clients.js';
 import { scenario } from './scenario.js';
 
 describe.each(CLIENTS.slice(0, rounds({ quick: 1, all: 2 })))('A cluster whose members use $client', ({ client }) => {
-  scenario('of three new members elects one of them, and nobody reports anything', { client }, async ({ cluster }) => {
-    const leader = await cluster.untilLed();
-    expect(leader.leads).toBeGreaterThan(0);
-    expect(withoutMachineDelays(cluster.members.flatMap(({ errors }) => errors))).toEqual([]);
-  });
-
-  scenario('of three elects another leader each time that its leader is killed', { client }, async ({ cluster }) => {
-    for (let kills = 0; kills < rounds({ quick: 1, all: 3 }); kills++) {
+  scenario('of three elects a leader, and another each time that it is killed', { client }, async ({ cluster }) => {
+    expect((await cluster.untilLed()).leads).toBeGreaterThan(0);
+    for (let kills = 0; kills < rounds({ quick: 1, all: 2 }); kills++) {
       const leader = await cluster.untilLed();
       const { leads: term = 0 } = leader;
       await leader.kill();

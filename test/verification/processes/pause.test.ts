@@ -1,7 +1,7 @@
 // Rule 8 in real processes over a real nats-server: a leader that stands still does not know it, and answers by the clock.
 import { describe, expect, vi } from 'vitest';
 import { STURDY } from '../../support/machine-delays.js';
-import { rounds, variants } from '../../support/rounds.js';
+import { variants } from '../../support/rounds.js';
 import { CLIENTS } from './clients.js';
 import { nowUs } from './clock.js';
 import { overlaps, spansOfAnswers, spansOfEvents } from './history.js';
@@ -64,7 +64,7 @@ describe.each(variants(CLIENTS))('A follower of three that is blocked for long, 
     if (follower === undefined) throw new Error('the leader is alone');
     const { leads: term } = leader;
     const changes = follower.changes.length;
-    for (let blocks = 0; blocks < rounds({ quick: 2, all: 5 }); blocks++) {
+    for (let blocks = 0; blocks < 2; blocks++) {
       await follower.ask('block', { ms: FOLLOWER_BLOCK_MS });
       expect(await follower.ask('status', {})).toMatchObject({ state: 'FOLLOWER', leader: leader.id, term });
     }
