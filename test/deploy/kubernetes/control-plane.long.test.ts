@@ -8,7 +8,8 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { ControlPlane, hasControlPlane } from './control-plane.js';
 
-vi.setConfig({ testTimeout: 300_000 });
+// The tests mostly wait for rollout.sh, each in its own namespace.
+vi.setConfig({ testTimeout: 300_000, maxConcurrency: 3 });
 
 const path = (name: string) => fileURLToPath(new URL(`../../../deploy/kubernetes/${name}`, import.meta.url));
 const LIMIT = { timeout: 120_000, interval: 200 };
@@ -127,7 +128,7 @@ const isFirst = ({ metadata }) => metadata.name.endsWith('-0');
 
 /** Runs `story` on the control plane. Without one, only the syntax of the script can be checked. */
 function onControlPlane(title: string, story: () => Promise<void>): void {
-  test(title, async ({ annotate }) => {
+  test.concurrent(title, async ({ annotate }) => {
     if (isInstalled) return await story();
     await annotate(
       'etcd, kubectl or the Kubernetes servers are not installed: see quorum.test.ts for what was checked',
