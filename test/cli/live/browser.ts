@@ -54,8 +54,13 @@ export class TestBrowser implements AsyncDisposable {
     return new TestBrowser(await chromium.launch({ executablePath: path, args }));
   }
 
+  /** Motion is off by default, since drawing every frame without a GPU keeps a processor busy. */
   async visit(url: string, options: BrowserContextOptions = {}): Promise<Visit> {
-    const context = await this.#browser.newContext({ viewport: { width: 1_280, height: 900 }, ...options });
+    const context = await this.#browser.newContext({
+      viewport: { width: 1_280, height: 900 },
+      reducedMotion: 'reduce',
+      ...options,
+    });
     const visit = new Visit(await context.newPage(), new URL(url).origin);
     await visit.page.goto(url);
     return visit;

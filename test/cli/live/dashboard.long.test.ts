@@ -10,7 +10,8 @@ import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { MemoryLog, Node } from '../../../src/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { GraftProcess, graft } from '../graft-process.js';
+import { graftHere } from '../graft-here.js';
+import { GraftProcess } from '../graft-process.js';
 import { REBOUND, TestBrowser, type Visit } from './browser.js';
 
 const VOTERS = ['a', 'b', 'c'];
@@ -23,8 +24,9 @@ const STEADY = [
   '--heartbeat-interval',
   '150ms',
 ];
-const LIMIT = { timeout: 30_000, interval: 30 };
+const LIMIT = { timeout: 30_000, interval: 100 };
 const DESKTOP = { viewport: { width: 1_280, height: 900 } };
+const ANIMATED = { reducedMotion: 'no-preference' } as const;
 const PHONE = { viewport: { width: 320, height: 640 }, isMobile: true, hasTouch: true, deviceScaleFactor: 2 };
 
 let server: NatsServer;
@@ -69,7 +71,7 @@ async function startDashboardOf(...args: readonly string[]): Promise<GraftProces
 
 /** Returns the term of the present leader, from the nodes themselves. */
 async function ledTerm(): Promise<number> {
-  const { stdout } = await graft(['status', ...asked(), '--json']);
+  const { stdout } = await graftHere(['status', ...asked(), '--json']);
   return JSON.parse(stdout).term;
 }
 
@@ -107,7 +109,7 @@ async function expectSound(visit: Visit): Promise<void> {
 
 describe('a page of graft dashboard', () => {
   test('shows the leader, the rest of its lease, every node, and links with heartbeats', async () => {
-    await using visit = await browser.visit(urlOf(dashboard));
+    await using visit = await browser.visit(urlOf(dashboard), ANIMATED);
     const { page } = visit;
     const leader = await leaderShown(page);
     await shows(page, '#counts', /^3 of 3 voters answer · term \d+$/);
@@ -124,7 +126,7 @@ describe('a page of graft dashboard', () => {
   });
 
   test('shows without a reload, after kill -9 of the leader, the new leader, the silent node, and the history', async () => {
-    await using visit = await browser.visit(urlOf(dashboard));
+    await using visit = await browser.visit(urlOf(dashboard), ANIMATED);
     const { page } = visit;
     const former = await leaderShown(page);
     // The element contains only the newest announcement. Screen readers hear all of them.
@@ -219,7 +221,7 @@ describe('a page of graft dashboard', () => {
     const former = await leaderShown(page);
     await page.getByRole('button', { name: `Step down: ${former}` }).click();
     await page.getByText('Hand over?').waitFor();
-    expect((await graft(['step-down', ...asked()])).code).toBe(0);
+    expect((await graftHere(['step-down', ...asked()])).code).toBe(0);
     await shows(page, '#outcome', new RegExp(`^No request was sent: the leader has changed from ${former} to \\w$`));
     await page.getByText('Hand over?').waitFor({ state: 'hidden' });
     await expectSound(visit);
@@ -295,7 +297,7 @@ describe('a page of another site', () => {
 });
 
 test('the lease shrinks from frame to frame; for readers who want no motion, from one snapshot to the next', async () => {
-  await using visit = await browser.visit(urlOf(dashboard));
+  await using visit = await browser.visit(urlOf(dashboard), ANIMATED);
   await using still = await browser.visit(urlOf(dashboard), { reducedMotion: 'reduce' });
   const pages = [visit.page, still.page];
   await Promise.all(pages.map((page) => shows(page, '#sight', /^live$/)));
