@@ -8,7 +8,7 @@ import { PATIENT_TIMINGS } from './patient-timings.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
 
-const WAIT = { timeout: 30_000, interval: 50 };
+const WAIT = { timeout: 30_000, interval: 200 };
 
 /** Copies an example into a project that has the library installed, and returns its path there. */
 async function install(example: string, project: UserProject): Promise<string> {

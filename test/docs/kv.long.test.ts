@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
+import { graftHere } from '../cli/graft-here.js';
 import { codeBlocks } from './code-blocks.js';
 import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';
@@ -56,7 +57,7 @@ test('three terminals and curl, as shown; kill -9 of the leader, its lost disk a
   /** Resolves with the place of the leader, when all three count. */
   const whole = () =>
     vi.waitFor(async () => {
-      const status = await outputOf('graft status');
+      const { stdout: status } = await graftHere(['status'], { env: Object.fromEntries(exported) });
       expect(status.match(/ yes /g), status).toHaveLength(3);
       expect(status).toMatch(/^flags: [abc] leads/);
       return IDS.findIndex((id) => status.startsWith(`flags: ${id} leads`));

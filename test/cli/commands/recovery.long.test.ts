@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { readPage } from '../../docs/pages.js';
+import { graftHere } from '../graft-here.js';
 import { GraftProcess, graft } from '../graft-process.js';
 
 const IDS = ['a', 'b', 'c'];
-const EVENTUALLY = { timeout: 40_000, interval: 100 };
+const EVENTUALLY = { timeout: 40_000, interval: 300 };
 
 test('a backup is saved, two of three disks are lost and recovered, and the backup is restored', async () => {
   const cwd = await mkdtemp(join(tmpdir(), 'graft-recovery-'));
@@ -34,7 +35,7 @@ test('a backup is saved, two of three disks are lost and recovered, and the back
   };
   const healthy = () =>
     vi.waitFor(async () => {
-      const { code, stdout } = await graft(['status', '--json'], options);
+      const { code, stdout } = await graftHere(['status', '--json'], options);
       const status = JSON.parse(stdout);
       expect([code, status.nodes.filter(({ replica }) => replica.counts).length], stdout).toEqual([0, 3]);
       return status.term;
@@ -60,7 +61,9 @@ test('a backup is saved, two of three disks are lost and recovered, and the back
   await start(...IDS);
   await running.get('a')?.logs(/MAJORITY_LOST.*graft force-new-cluster/);
   await vi.waitFor(async () => {
-    expect((await graft(['status'], options)).stdout).toMatch(/a majority is lost.*force-new-cluster --dir DIR on a /);
+    expect((await graftHere(['status'], options)).stdout).toMatch(
+      /a majority is lost.*force-new-cluster --dir DIR on a /,
+    );
   }, EVENTUALLY);
   expect((await ask(0, '/kv?stale')).status).toBe(503);
   const saved = await readFile(join(cwd, 'flags.snapshot'));

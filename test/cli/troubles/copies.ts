@@ -52,7 +52,7 @@ export class Copies implements AsyncDisposable {
         if (life !== undefined && life.toMs > sinceMs && isMeant(life)) return life;
         throw new Error(`no such copy works:\n${VOTERS.map((id) => this.of(id).stderr).join('\n')}`);
       },
-      { timeout: LIMIT_MS, interval: 20 },
+      { timeout: LIMIT_MS, interval: 100 },
     );
   }
 

@@ -12,7 +12,8 @@ import { ClusterClient } from '../../../src/client/index.js';
 import { NatsInquirer } from '../../../src/transport/nats/index.js';
 import { entryPointsDir } from '../../support/compiled.js';
 import { WallClock } from '../../support/wall-clock.js';
-import { GraftProcess, graft } from '../graft-process.js';
+import { graftHere } from '../graft-here.js';
+import { GraftProcess } from '../graft-process.js';
 import { overlaps } from '../live/lives.js';
 import { Copies, longestPauseMs, VOTERS } from './copies.js';
 import { LIMIT_MS, TROUBLE_MS } from './duration.js';
@@ -160,7 +161,7 @@ test('three graft run and three services outlive every trouble around them, and 
       end: async () => {
         expect(await programs.stamps.lives()).toHaveLength(worked);
         // The job is due again.
-        expect(await graft(['step-down', '--cluster', 'programs', '--server', url])).toMatchObject({ code: 0 });
+        expect(await graftHere(['step-down', '--cluster', 'programs', '--server', url])).toMatchObject({ code: 0 });
       },
     },
     {

@@ -8,7 +8,8 @@ import { Service } from 'kubernetes-models/v1';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { GraftProcess, graft } from '../../cli/graft-process.js';
+import { graftHere } from '../../cli/graft-here.js';
+import { GraftProcess } from '../../cli/graft-process.js';
 import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
 import { documentedDiskBytes } from '../../support/disk-formula.js';
 
@@ -16,7 +17,7 @@ const read = (path: string) => readFile(new URL(`../../../deploy/${path}`, impor
 const [clients, peers, set, budget] = parseAllDocuments(await read('kubernetes/kv.yaml')).map((each) => each.toJS());
 const container = set.spec.template.spec.containers[0];
 const args: readonly string[] = container.args;
-const LIMIT = { timeout: 60_000, interval: 100 };
+const LIMIT = { timeout: 60_000, interval: 250 };
 
 test('the manifests are valid, speak of the same pods and ports, and run graft kv', async () => {
   for (const model of [
@@ -114,7 +115,7 @@ test('a pod with a new volume shows in readiness, metrics and status until it co
   await shows(2, ready, /^503 has no leader/);
   const asking = argsOf(0).filter((arg) => /^--(?:cluster|peers|secret-file)=/.test(arg));
   await vi.waitFor(async () => {
-    const { stdout } = await graft(['status', ...asking]);
+    const { stdout } = await graftHere(['status', ...asking]);
     expect(stdout).toMatch(/graft-kv-0 .* no .* joining/);
     expect(stdout).toContain('! no majority has its log: start graft-kv-1');
   }, LIMIT);
@@ -132,7 +133,7 @@ test('3 to 5 by scaling alone; back with one command; and to 5 again, on a kept 
   const env = Object.fromEntries(
     container.env.map(({ name, value = '' }) => [name, value.replace('127.0.0.1:7400', address(0, '7400'))]),
   );
-  const exec = (...words: readonly string[]) => graft([...words, '--secret-file', join(folder, 'peers')], { env });
+  const exec = (...words: readonly string[]) => graftHere([...words, '--secret-file', join(folder, 'peers')], { env });
   const untilVoters = (count: number) =>
     vi.waitFor(
       async () => expect(JSON.parse((await exec('status', '--json')).stdout).voters).toHaveLength(count),
