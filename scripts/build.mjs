@@ -78,7 +78,8 @@ async function writePage() {
  */
 async function writeDeclarations() {
   const scratch = join(dist, 'declarations');
-  compile('tsconfig.build.json', '--outDir', scratch);
+  // Checking the types would take most of the build's time. `npm run typecheck` does that.
+  compile('tsconfig.build.json', '--noCheck', '--outDir', scratch);
   const everything = join(scratch, 'everything.d.ts');
   writeFileSync(everything, ENTRIES.map((entry) => `export * from './${entry}.js';\n`).join(''));
   const rolledUp = join(scratch, 'rolled-up.d.ts');
