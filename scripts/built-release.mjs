@@ -1,10 +1,11 @@
 // Builds an earlier release from this repository's git history, for the tests that run it beside the current code.
 // As a command, `node scripts/built-release.mjs 03c27d7` prints the folder of the build.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { linkSync, mkdirSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { madeOnce } from './compiled-once.mjs';
+import { whyInstall } from './ensure-dependencies.mjs';
 import { withExtraCertificates } from './extra-certificates.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -23,9 +24,36 @@ export function builtRelease(commit) {
     const env = withExtraCertificates(process.env);
     const options = { cwd: draft, env, stdio: ['pipe', process.stderr, process.stderr] };
     execFileSync('tar', ['-x'], { ...options, input: archive });
-    execFileSync('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline', '--loglevel=error'], options);
+    const install = ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline', '--loglevel=error'];
+    if (!shareDependencies(draft)) execFileSync('npm', install, options);
     execFileSync(process.execPath, ['scripts/build.mjs'], options);
   });
+}
+
+/**
+ * Gives a release the checkout's packages, if these have the versions of its lock file. With hard links, it keeps those
+ * versions when the checkout installs others.
+ * @returns {boolean} whether that was possible.
+ */
+function shareDependencies(release) {
+  if (whyInstall(release, project) !== undefined) return false;
+  try {
+    linkFiles(join(project, 'node_modules'), join(release, 'node_modules'));
+    return true;
+  } catch (error) {
+    if (['EXDEV', 'EPERM', 'ENOTSUP'].includes(error.code)) return false;
+    throw error;
+  }
+}
+
+/** Skips hidden folders, which hold caches that running tests change. */
+function linkFiles(from, to) {
+  mkdirSync(to);
+  for (const entry of readdirSync(from, { withFileTypes: true })) {
+    const paths = [join(from, entry.name), join(to, entry.name)];
+    if (entry.isFile()) linkSync(...paths);
+    else if (!entry.name.startsWith('.')) linkFiles(...paths);
+  }
 }
 
 function archiveOf(commit) {

@@ -19,12 +19,15 @@ export function ensureDependencies(folder = project) {
   throw new Error('The dependencies could not be installed: see npm above. Is the registry reachable? Try `npm ci`.');
 }
 
-/** The reason why the dependencies in `folder` must be installed; `undefined` if they need not be. */
-export function whyInstall(folder) {
+/**
+ * The reason why the dependencies of `folder` must be installed; `undefined` if they need not be.
+ * @param installedIn the folder whose node_modules/ is compared with the lock file.
+ */
+export function whyInstall(folder, installedIn = folder) {
   const locked = readPackages(join(folder, 'package-lock.json'));
   if (locked === undefined) return 'there is no package-lock.json';
   // npm writes this file last, so it is missing after an interrupted installation.
-  const installed = readPackages(join(folder, 'node_modules/.package-lock.json'));
+  const installed = readPackages(join(installedIn, 'node_modules/.package-lock.json'));
   if (installed === undefined) return 'there is no complete node_modules';
   for (const [path, { version, optional }] of Object.entries(locked)) {
     const isRoot = path === '';
