@@ -4,9 +4,12 @@
 // git repository are made from the working tree, including uncommitted changes.
 // `npm run check:package -- types recipes` runs these parts alone.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { builtPackage } from './built-package.mjs';
+import { ensureNatsServer } from './ensure-nats-server.mjs';
+import { withoutExtraCertificates } from './extra-certificates.mjs';
 import { NatsServer } from './harness/nats-server.mjs';
 import { checkAlone, prepareAlone } from './package/alone.mjs';
 import { countFailures } from './package/check.mjs';
@@ -21,19 +24,25 @@ import { checkSuccessors, prepareSuccessors } from './package/successors.mjs';
 import { checkTypes, prepareTypes } from './package/types.mjs';
 import { project } from './package/user-project.mjs';
 
+/**
+ * Each part has two steps. The first installs, and runs slow compilers and bundlers. The second runs programs on real
+ * clocks, so it begins when no first step keeps the processors busy any more. The longest parts come first.
+ */
 const PARTS = {
-  alone: [prepareAlone, checkAlone],
-  types: [prepareTypes, checkTypes],
+  recipes: [prepareRecipes, checkRecipes],
   clients: [prepareClients, checkClients],
-  'newest-clients': [prepareNewestClients, checkNewestClients],
+  'rolling-timings': [prepareRollingTimings, checkRollingTimings],
   successors: [prepareSuccessors, checkSuccessors],
   grpc: [prepareGrpc, checkGrpc],
   newcomer: [prepareNewcomer, checkAsNewcomer],
-  recipes: [prepareRecipes, checkRecipes],
-  'rolling-timings': [prepareRollingTimings, checkRollingTimings],
-  // Last, since it installs in the background until it is checked.
+  types: [prepareTypes, checkTypes],
   install: [prepareInstalls, checkInstalls],
+  alone: [prepareAlone, checkAlone],
+  'newest-clients': [prepareNewestClients, checkNewestClients],
 };
+/** The second steps mostly wait for election timeouts. */
+const PARTS_AT_ONCE = 3;
+
 const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(PARTS);
 const unknown = chosen.filter((name) => !(name in PARTS));
 if (unknown.length > 0) {
@@ -42,24 +51,35 @@ if (unknown.length > 0) {
 }
 
 const scratch = mkdtempSync(join(tmpdir(), 'graft-package-'));
-let server;
+const servers = [];
 try {
-  execFileSync(process.execPath, [join(project, 'scripts/build.mjs')], { stdio: 'inherit' });
+  rmSync(join(project, 'dist'), { recursive: true, force: true });
+  cpSync(join(await builtPackage(), 'dist'), join(project, 'dist'), { recursive: true });
+  const { path } = await ensureNatsServer();
+  process.env = withoutExtraCertificates({ ...process.env, GRAFT_NATS_SERVER: path });
   const pack = ['pack', '--ignore-scripts', '--json', '--pack-destination', scratch];
   const shell = process.platform === 'win32';
   const [tarball] = JSON.parse(execFileSync('npm', pack, { cwd: project, encoding: 'utf8', shell }));
   await checkContents(tarball);
-  server = await NatsServer.start({ args: ['--jetstream', '--store_dir', join(scratch, 'jetstream')] });
-  // All parts install at once, which is mostly waiting. They are then checked one by one.
-  const users = await Promise.all(
-    chosen.map((name) => PARTS[name][0](join(scratch, name), join(scratch, tarball.filename))),
-  );
-  for (const [index, name] of chosen.entries()) await PARTS[name][1](users[index], server);
+  const waiting = await Promise.all(chosen.map((name) => prepare(name, join(scratch, tarball.filename))));
+  const checkWaiting = async () => {
+    while (waiting.length > 0) await waiting.shift()();
+  };
+  await Promise.all(Array.from({ length: PARTS_AT_ONCE }, checkWaiting));
 } finally {
-  await server?.stop();
+  await Promise.all(servers.map((server) => server.stop()));
   rmSync(scratch, { recursive: true, force: true });
 }
 if (countFailures() > 0) {
   console.error(`${countFailures()} of the checks of the package failed.`);
   process.exit(1);
+}
+
+/** Runs the first step of a part, and returns the second. Parts use the same cluster names, so each has its own server. */
+async function prepare(name, tarball) {
+  const [first, second] = PARTS[name];
+  const server = await NatsServer.start({ args: ['--jetstream', '--store_dir', join(scratch, `jetstream-${name}`)] });
+  servers.push(server);
+  const user = await first(join(scratch, name), tarball, server);
+  return () => second(user, server);
 }

@@ -15,6 +15,7 @@ export async function prepareClients(folder, tarball) {
   const clients = [...CLIENTS, 'pino', '@types/node'].map(pinned);
   const user = await UserProject.create(folder, [tarball, ...clients, ...TYPESCRIPTS]);
   user.take('with-clients');
+  await checkClientTypes(user);
   return user;
 }
 
@@ -26,7 +27,7 @@ export async function prepareNewestClients(folder, tarball) {
   return user;
 }
 
-export async function checkClients(user, server) {
+async function checkClientTypes(user) {
   // The clients' own declarations would not pass so strict a check.
   const options = { module: 'nodenext', skipLibCheck: true, include: ['*.ts'] };
   for (const [number, compiler] of COMPILERS.entries()) {
@@ -35,6 +36,9 @@ export async function checkClients(user, server) {
       compile(user, compiler, { ...options, outDir: `out-${number}` }),
     );
   }
+}
+
+export async function checkClients(user, server) {
   await checkElections(user, 'out-0', server, process.execPath);
   await check('three copies of a service elect in a pool over NATS', async () => {
     const output = await user.node('out-0/elect-in-a-pool.js', server.url, logsOf(user));

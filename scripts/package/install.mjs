@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, lstatSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { withExtraCertificates } from '../extra-certificates.mjs';
 import { check, expectEqual } from './check.mjs';
 import { demoElects, firstProgram, oneLeads, only, README } from './documented-programs.mjs';
 import { project, UserProject } from './user-project.mjs';
@@ -8,11 +9,7 @@ import { project, UserProject } from './user-project.mjs';
 /** The README's placeholder for the folder of a clone. */
 const CLONE = '/path/to/clone';
 
-/**
- * Starts to install the package with each of the README's commands, in an empty folder each. Installing from git builds
- * the package, so this goes on at a low priority while the other parts are checked.
- * @returns a promise for each installation.
- */
+/** Installs the package with each of the README's commands, in an empty folder each. Installing from git builds it. */
 export function prepareInstalls(folder, tarball) {
   const clone = commitWorkingTree(join(folder, 'clone'));
   const [fromGit, fromGitGlobally] = installCommands('from git').map((line) => line.replace(CLONE, clone));
@@ -23,11 +20,10 @@ export function prepareInstalls(folder, tarball) {
     { name: 'the tarball', command: fromTarball },
     { name: 'the tarball with -g', command: `${fromTarball} -g` },
   ];
-  return ways.map((way, index) => install(way, join(folder, String(index)), tarball));
+  return Promise.all(ways.map((way, index) => install(way, join(folder, String(index)), tarball)));
 }
 
-export async function checkInstalls(installing, server) {
-  const installs = await Promise.all(installing);
+export async function checkInstalls(installs, server) {
   const { file, program } = firstProgram(server);
   // These mostly wait for election timeouts, so they run side by side, each in a cluster of its own.
   const checks = installs.map(({ name, user, graft, failure }, index) =>
@@ -56,13 +52,14 @@ async function install({ name, command }, folder, tarball) {
   user.write('package.json', '{}');
   cpSync(tarball, user.path(basename(tarball)));
   const env = {
+    ...withExtraCertificates(process.env),
     // As on a server, where npm leaves out development dependencies by default. The build needs them all the same.
     NODE_ENV: 'production',
     npm_config_prefix: prefix,
     npm_config_prefer_offline: 'true',
     npm_config_audit: 'false',
   };
-  const failure = await user.run('nice', ['sh', '-c', command], { env, limitMs: 900_000 }).then(
+  const failure = await user.run('sh', ['-c', command], { env, limitMs: 900_000 }).then(
     () => undefined,
     (error) => error,
   );

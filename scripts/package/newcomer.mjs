@@ -12,12 +12,12 @@ const POOLS = readFileSync(join(project, 'docs/guide/pools.md'), 'utf8');
 /** The file in `dist/` that each command of docs/reference/compatibility.md writes. ncc writes others beside it. */
 const BUNDLES = { esbuild: 'esbuild.mjs', rolldown: 'rolldown.mjs', ncc: 'ncc/index.mjs', webpack: 'webpack.cjs' };
 
-/** Makes a folder with `npm init`, as a reader of the README does, and installs common tools. */
-export async function prepareNewcomer(folder, tarball) {
+/** Makes a folder with `npm init`, as a reader of the README does, installs common tools, and runs the bundlers. */
+export async function prepareNewcomer(folder, tarball, server) {
   const user = new UserProject(folder);
   await user.run('npm', ['init', '-y']);
-  await user.install([tarball, 'nats']);
-  await user.install(['esbuild', 'rolldown', '@vercel/ncc', 'webpack', 'webpack-cli', 'jest']);
+  await user.install([tarball, 'nats', 'esbuild', 'rolldown', '@vercel/ncc', 'webpack', 'webpack-cli', 'jest']);
+  await makeBundles(user, server);
   return user;
 }
 
@@ -30,19 +30,25 @@ export async function checkAsNewcomer(user, server) {
   await check('so does the pool of docs/guide/pools.md: three voters, and a service in any number of copies', () =>
     copyLeads(user, server),
   );
-  const { file, program } = firstProgram(server);
-  // The bundles run one by one, so each is the only voter.
-  user.write(file, program.replace("['a', 'b', 'c']", "['a']"));
   await checkBundlers(user);
   await checkJest(user, server);
 }
 
-async function checkBundlers(user) {
+async function makeBundles(user, server) {
+  const { file, program } = firstProgram(server);
+  // The bundles run one by one, so each is the only voter.
+  user.write(file, program.replace("['a', 'b', 'c']", "['a']"));
   cpSync(user.path('node_modules/graft-election/examples/webpack.config.cjs'), user.path('webpack.config.cjs'));
+  for (const bundler of Object.keys(BUNDLES)) {
+    await check(`${bundler} bundles the first program`, () =>
+      user.run('sh', ['-c', only(new RegExp(`^(npx ${bundler} .*)$`, 'm'), PROJECTS)], { limitMs: 900_000 }),
+    );
+  }
+}
+
+async function checkBundlers(user) {
   for (const [bundler, bundle] of Object.entries(BUNDLES)) {
     await check(`${bundler} makes a program that runs where nothing is installed`, async () => {
-      const command = only(new RegExp(`^(npx ${bundler} .*)$`, 'm'), PROJECTS);
-      await user.run('sh', ['-c', command], { limitMs: 120_000 });
       const elsewhere = mkdtempSync(join(tmpdir(), 'graft-bundle-'));
       const [file] = bundle.split('/');
       cpSync(user.path('dist', file), join(elsewhere, file), { recursive: true });

@@ -1,7 +1,6 @@
 // Uses the library and the commands with @nats-io/transport-node and @prometheus-io/client, without nats and prom-client.
 import { copyFileSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NatsServer } from '../harness/nats-server.mjs';
 import { freePort } from '../harness/ports.mjs';
 import { NO_OUTPUT, Subprocess } from '../harness/subprocess.mjs';
 import { check, expectEqual } from './check.mjs';
@@ -20,9 +19,7 @@ export async function prepareSuccessors(folder, tarball) {
   return user;
 }
 
-export async function checkSuccessors(user) {
-  // The voters of other parts must not meet the voter of this one.
-  const server = await NatsServer.start({ args: ['--jetstream', '--store_dir', user.path('jetstream')] });
+export async function checkSuccessors(user, server) {
   const commands = new Commands(user, server);
   try {
     await checkLibrary(user, server);
@@ -30,7 +27,6 @@ export async function checkSuccessors(user) {
     await checkWithoutMetrics(user, commands);
   } finally {
     await commands.stop();
-    await server.stop();
   }
 }
 

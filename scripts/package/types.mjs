@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { check, expectEqual } from './check.mjs';
 import { COMPILERS, compile, TYPESCRIPTS, versionOf } from './typescript.mjs';
 import { pinned, UserProject } from './user-project.mjs';
@@ -15,30 +16,38 @@ const MODES = {
   'CommonJS, nodenext': { module: 'nodenext', skipLibCheck: true, include: ['commonjs/*.ts'] },
 };
 
-/** Installs no client of any transport. */
+/** Installs no client of any transport, and checks all of our declarations. */
 export async function prepareTypes(folder, tarball) {
   const user = await UserProject.create(folder, [tarball, ...TYPESCRIPTS, pinned('@types/node')]);
   user.take('without-clients');
+  await Promise.all(
+    COMPILERS.map((compiler) =>
+      check(`its types hold under TypeScript ${versionOf(user, compiler)}: ${Object.keys(MODES).join('; ')}`, () =>
+        compile(user, compiler, ...projectsOf(compiler)),
+      ),
+    ),
+  );
   return user;
 }
 
-/** Checks all of our declarations. */
+/** Runs the compiled programs. */
 export async function checkTypes(user) {
-  await Promise.all(COMPILERS.map((compiler, number) => checkWith(user, compiler, `out-${number}`)));
+  const projects = COMPILERS.flatMap(projectsOf);
   await check('three nodes elect over a network in memory', async () => {
-    expectEqual(await user.node('out-0-0/elect-in-memory.js'), 'elected true in a term from 1: true\n');
+    expectEqual(await user.node(`${projects[0].outDir}/elect-in-memory.js`), 'elected true in a term from 1: true\n');
   });
-}
-
-async function checkWith(user, compiler, out) {
-  for (const [number, [mode, options]] of Object.entries(MODES).entries()) {
-    await check(`its types hold under TypeScript ${versionOf(user, compiler)}: ${mode}`, async () => {
-      const outDir = `${out}-${number}`;
-      await compile(user, compiler, { ...options, outDir });
-      if (!options.include.includes('commonjs/*.ts')) return;
+  for (const { outDir } of projects.filter(({ include }) => include.includes('commonjs/*.ts'))) {
+    await check(`the CommonJS service in ${outDir} runs`, async () => {
       user.write(`${outDir}/package.json`, '{ "type": "commonjs" }');
       const output = await user.node(`${outDir}/commonjs/service.js`);
       expectEqual(output, 'a led; ClusterClient GrpcRpcDriver HttpRpcDriver NodeMetrics ThreadedNode\n');
     });
   }
+}
+
+function projectsOf(compiler) {
+  return Object.entries(MODES).map(([mode, options]) => ({
+    ...options,
+    outDir: `${basename(compiler)}-${mode.replace(/\W+/g, '-')}`,
+  }));
 }

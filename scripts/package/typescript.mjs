@@ -22,15 +22,24 @@ const STRICT = {
   exactOptionalPropertyTypes: true,
   noUncheckedIndexedAccess: true,
   skipLibCheck: false,
+  // This skips only the compiler's own lib.*.d.ts.
+  skipDefaultLibCheck: true,
 };
 
 export function versionOf(user, compiler) {
   return JSON.parse(readFileSync(resolve(user.folder, compiler, 'package.json'), 'utf8')).version;
 }
 
-/** Compiles `include` in the folder of `user` into the folder `outDir`. */
-export async function compile(user, compiler, { include, outDir, ...options }) {
-  const config = `tsconfig.${outDir}.json`;
-  user.write(config, JSON.stringify({ compilerOptions: { ...STRICT, rootDir: '.', outDir, ...options }, include }));
-  await user.run(process.execPath, [join(compiler, 'bin/tsc'), '-p', config], { limitMs: 300_000 });
+/**
+ * For each of `projects`, compiles `include` in the folder of `user` into the folder `outDir`. They share one process,
+ * which parses each declaration file once. Its output names each project before that project's errors.
+ */
+export async function compile(user, compiler, ...projects) {
+  const configs = projects.map(({ include, outDir, ...options }) => {
+    const config = `tsconfig.${outDir}.json`;
+    user.write(config, JSON.stringify({ compilerOptions: { ...STRICT, rootDir: '.', outDir, ...options }, include }));
+    return config;
+  });
+  const args = [join(compiler, 'bin/tsc'), '--build', '--verbose', ...configs];
+  await user.run(process.execPath, args, { limitMs: 900_000 });
 }

@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'nod
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { withExtraCertificates } from '../extra-certificates.mjs';
 
 const execute = promisify(execFile);
 const shell = process.platform === 'win32';
@@ -54,7 +55,8 @@ export class UserProject {
   async install(packages) {
     // Packages in npm's cache are not downloaded again.
     const options = ['--no-audit', '--no-fund', '--loglevel=error', '--prefer-offline'];
-    await execute('npm', ['install', ...options, ...packages], { cwd: this.folder, shell });
+    const env = withExtraCertificates(process.env);
+    await execute('npm', ['install', ...options, ...packages], { cwd: this.folder, env, shell });
   }
 
   /**
