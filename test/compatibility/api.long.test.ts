@@ -1,10 +1,11 @@
 // Compares the public API with that of every release, and with the checked-in report; see api/README.md.
 import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { builtPackage } from '../../scripts/built-package.mjs';
 import { builtRelease, RELEASES } from '../../scripts/built-release.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { typeReport, writeEntryPoints, writeReportedTypes } from './api/declarations.mjs';
+import { declarationLoader, typeReport, writeEntryPoints, writeReportedTypes } from './api/declarations.mjs';
 import { missingFromTypes } from './api/missing-types.mjs';
 import { readSurface } from './api/read-surface.js';
 import { formatSurface, missingFromSurface, parseSurface } from './api/surface.js';
@@ -12,6 +13,8 @@ import { ConsumerProject } from './consumer-project.js';
 
 const REMOVED = 'removed from the public API: see test/compatibility/api/README.md';
 const STALE = 'the report is stale: run `npm run api-report`';
+/** These have no report. 413ddf5 has all of their surface, which its own version of this test proves. */
+const WITHOUT_REPORT = ['d0ad369', '03c27d7'];
 
 const file = (name: string) => new URL(`api/${name}`, import.meta.url);
 const read = (name: string) => readFile(file(name), 'utf8');
@@ -21,22 +24,22 @@ test('nothing has disappeared since a release or since the report, and the repor
   const reported = { surface: await read('surface.txt'), types: await read('types.api.md') };
   const accepted = (await read('accepted-removals.txt')).split('\n').filter((line) => /^[^#]/.test(line));
   await using nats = await NatsServer.start();
-  const search = { natsUrl: nats.url, known: reported.surface };
   await using current = await ConsumerProject.create(await builtPackage());
-  const surface = await readSurface(current, search);
-  const types = writeEntryPoints(current);
+  const surface = await readSurface(current, { natsUrl: nats.url, known: reported.surface });
+  const load = declarationLoader();
+  const types = load(writeEntryPoints(current));
 
   const sinceReleases: string[] = [];
   for (const commit of RELEASES) {
     await using release = await ConsumerProject.create(builtRelease(commit));
-    sinceReleases.push(
-      ...missingFromSurface(await readSurface(release, search), surface),
-      ...missingFromTypes(writeEntryPoints(release), types),
-    );
+    sinceReleases.push(...missingFromTypes(load(writeEntryPoints(release)), types));
+    if (WITHOUT_REPORT.includes(commit)) continue;
+    const released = await readFile(join(release.packageDirectory, 'test/compatibility/api/surface.txt'), 'utf8');
+    sinceReleases.push(...missingFromSurface(parseSurface(released), surface));
   }
   const sinceReport = [
     ...missingFromSurface(parseSurface(reported.surface), surface),
-    ...missingFromTypes(writeReportedTypes(current, reported.types), types),
+    ...missingFromTypes(load(writeReportedTypes(current, reported.types)), types),
   ];
 
   const missing = new Set([...sinceReleases, ...sinceReport]);
@@ -52,5 +55,5 @@ test('nothing has disappeared since a release or since the report, and the repor
     expect(text, STALE).toBe(await read(name));
   }
   // A report that cannot be read back completely would let later removals pass.
-  expect(missingFromTypes(types, writeReportedTypes(current, generated['types.api.md']))).toEqual([]);
+  expect(missingFromTypes(types, load(writeReportedTypes(current, generated['types.api.md'])))).toEqual([]);
 }, 900_000);

@@ -16,13 +16,24 @@ const COMPILER_OPTIONS = {
   skipLibCheck: true,
 };
 
-/** Creates a program from one declaration file, and returns its checker and its exports by name. */
-export function loadDeclarations(path, overrides = {}) {
-  const { options } = ts.convertCompilerOptionsFromJson({ ...COMPILER_OPTIONS, ...overrides }, dirname(path));
-  const host = { ...ts.createCompilerHost(options), getCurrentDirectory: () => dirname(path) };
-  const program = ts.createProgram([path], options, host);
-  const checker = program.getTypeChecker();
-  return { program, checker, exports: exportsOf(checker, checker.getSymbolAtLocation(program.getSourceFile(path))) };
+/**
+ * Returns a function that creates a program from one declaration file, and returns its checker and its exports by name.
+ * The programs share the parsed files of installed packages, such as the standard library and @types/node.
+ */
+export function declarationLoader(overrides = {}) {
+  const { options } = ts.convertCompilerOptionsFromJson({ ...COMPILER_OPTIONS, ...overrides }, import.meta.dirname);
+  const plain = ts.createCompilerHost(options);
+  const parsed = new Map();
+  const getSourceFile = (name, ...rest) => {
+    if (!parsed.has(name) || !name.includes('/node_modules/')) parsed.set(name, plain.getSourceFile(name, ...rest));
+    return parsed.get(name);
+  };
+  const host = { ...plain, getSourceFile, jsDocParsingMode: ts.JSDocParsingMode.ParseNone };
+  return (path) => {
+    const program = ts.createProgram([path], options, { ...host, getCurrentDirectory: () => dirname(path) });
+    const checker = program.getTypeChecker();
+    return { program, checker, exports: exportsOf(checker, checker.getSymbolAtLocation(program.getSourceFile(path))) };
+  };
 }
 
 export function exportsOf(checker, module) {
@@ -33,7 +44,7 @@ export function exportsOf(checker, module) {
 /** Returns the members of `GraftErrorCode`. Leaves the standard library out, which is most of the cost. */
 export function readErrorCodes(project) {
   const path = declarationFile(project, 'graft-election');
-  const { checker, exports } = loadDeclarations(path, { noLib: true, lib: undefined, types: [] });
+  const { checker, exports } = declarationLoader({ noLib: true, lib: undefined, types: [] })(path);
   return checker.getDeclaredTypeOfSymbol(exports.get('GraftErrorCode')).types.map(({ value }) => value);
 }
 

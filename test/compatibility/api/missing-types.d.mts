@@ -1,1 +1,3 @@
-export function missingFromTypes(beforePath: string, afterPath: string): string[];
+import type { Declarations } from './declarations.mjs';
+
+export function missingFromTypes(before: Declarations, after: Declarations): string[];

@@ -1,17 +1,17 @@
 // Finds what has disappeared between two versions of the declarations. It walks both in parallel from the exports and
 // compares structure, so moving a member to a base type or renaming a type that is not exported is not a removal.
 // It checks presence, not assignability: the TypeScript programs of each release check that.
-import { exportsOf, loadDeclarations, ts } from './declarations.mjs';
+import { exportsOf, ts } from './declarations.mjs';
 
 /** A generic method can return a new instantiation at every level. No declared type is nested this deep. */
 const MAX_DEPTH = 16;
 
 /**
- * Both paths name a module that exports each entry point as a namespace.
+ * Both are the declarations of a module that exports each entry point as a namespace.
  * @returns lines such as `type Node.lead` or `type Harm: "crowd"`, named as the earlier version names them.
  */
-export function missingFromTypes(beforePath, afterPath) {
-  return new Comparison(loadDeclarations(beforePath), loadDeclarations(afterPath)).run();
+export function missingFromTypes(before, after) {
+  return new Comparison(before, after).run();
 }
 
 class Comparison {

@@ -92,7 +92,7 @@ const SERVICES: readonly Service[] = [
 export interface RouteSearch {
   readonly project: ConsumerProject;
   readonly natsUrl: string;
-  /** The commands and flags of this build. An earlier release does not have every listener. */
+  /** The commands and flags of this build. A listener whose flag is missing is left out. */
   readonly commands: Surface;
   readonly hints: string;
 }

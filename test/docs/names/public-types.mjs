@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { exportsOf, loadDeclarations, ts, writeReportedTypes } from '../../compatibility/api/declarations.mjs';
+import { declarationLoader, exportsOf, ts, writeReportedTypes } from '../../compatibility/api/declarations.mjs';
 
 const REPORT = new URL('../../compatibility/api/types.api.md', import.meta.url);
 
@@ -19,7 +19,7 @@ export class PublicTypes {
     try {
       const path = writeReportedTypes({ directory }, readFileSync(REPORT, 'utf8'));
       // ES5 has Pick and Omit. The later libraries and those of Node.js would take seconds to load.
-      const { program, checker, exports } = loadDeclarations(path, { lib: ['es5'], types: [] });
+      const { program, checker, exports } = declarationLoader({ lib: ['es5'], types: [] })(path);
       this.#checker = checker;
       for (const [name, namespace] of exports) this.#entryPoints.set(name, exportsOf(checker, namespace));
       this.exports = new Map([...this.#entryPoints.values()].flatMap((symbols) => [...symbols]));
