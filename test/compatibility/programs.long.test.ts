@@ -1,12 +1,13 @@
 // Proves that each program belongs to its release, and compiles the TypeScript programs; see programs/README.md.
-import { writeFile } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { builtPackage } from '../../scripts/built-package.mjs';
 import { builtRelease, RELEASES } from '../../scripts/built-release.mjs';
 import { ConsumerProject } from './consumer-project.js';
-import { copyPrograms, expectToSucceed, programsOf, TEST_LIMIT_MS } from './programs/runner.js';
+import { copyPrograms, expectToSucceed, PROGRAMS, programsOf, TEST_LIMIT_MS } from './programs/runner.js';
 
 const TSC = fileURLToPath(new URL('../../node_modules/typescript/bin/tsc', import.meta.url));
 const COMPILER_OPTIONS = {
@@ -81,6 +82,14 @@ test('a wrapper of Replica.start takes any machine, which excludes looking up ho
   expect(await rejectedLines(source, await builtPackage())).toEqual([3]);
 }, 900_000);
 
+/** The programs that the newest release has run against their own releases. Neither side can have changed since. */
+const PROVEN = execFileSync('git', ['show', `${RELEASES.at(-1)}:./SHA256SUMS`], { cwd: PROGRAMS, encoding: 'utf8' });
+
+test('the programs that the newest release has proven still have the same checksums', async () => {
+  const checksums = await readFile(join(PROGRAMS, 'SHA256SUMS'), 'utf8');
+  expect(PROVEN.split('\n').filter((line) => !checksums.includes(line))).toEqual([]);
+});
+
 describe.each(RELEASES)('a program for release %s', { timeout: TEST_LIMIT_MS }, (release) => {
   let own: ConsumerProject;
   let current: ConsumerProject;
@@ -90,11 +99,14 @@ describe.each(RELEASES)('a program for release %s', { timeout: TEST_LIMIT_MS }, 
   }, 900_000);
   afterAll(() => Promise.all([own?.[Symbol.asyncDispose](), current?.[Symbol.asyncDispose]()]));
 
-  test.concurrent.each(programsOf(release, 'JavaScript'))('%s works with that release', async (program) => {
+  const unproven = (language: 'JavaScript' | 'TypeScript'): string[] =>
+    programsOf(release, language).filter((program) => !PROVEN.includes(` ${release}/${program}\n`));
+
+  test.concurrent.each(unproven('JavaScript'))('%s works with that release', async (program) => {
     await expectToSucceed(own, await copyPrograms(own, release), program);
   });
 
-  test.each(programsOf(release, 'TypeScript'))('%s compiles and works with that release', async (program) => {
+  test.each(unproven('TypeScript'))('%s compiles and works with that release', async (program) => {
     await expectToCompileAndSucceed(own, release, program);
   });
 
