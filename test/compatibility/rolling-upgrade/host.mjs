@@ -15,7 +15,7 @@ const host = await ReplicaHost.start({
   // The test chooses the leader.
   balance: false,
   // Small, so that an upgraded host starts from snapshots that the earlier release wrote.
-  snapshotAfterBytes: 8_192,
+  snapshotAfterBytes: 2_048,
   handler: { asyncError: reportError },
   async start(options, name) {
     const map = await ReplicatedMap.start(options);
@@ -32,7 +32,7 @@ void followOrders(async (to) => {
 const written = ['main', 'busy', `own-${process.pid}`];
 for (let count = 1; host.election.state !== 'CLOSED'; count++) {
   await (orders().isLoadOver ? reportValues() : write(written[count % written.length], count)).catch(reportError);
-  await setTimeout(10);
+  await setTimeout(30);
 }
 
 async function write(name, value) {

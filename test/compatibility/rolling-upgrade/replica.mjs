@@ -10,7 +10,7 @@ const map = await ReplicatedMap.start({
   directory: path,
   rpc: await createDriver(),
   // Small, so that an upgraded replica starts from a snapshot that the earlier release wrote.
-  snapshotAfterBytes: 16_384,
+  snapshotAfterBytes: 4_096,
   handler: { asyncError: reportError },
 });
 const { election } = map.replica;
@@ -21,7 +21,7 @@ await Promise.all([map.replica.lead((leadership) => work('main', leadership)), u
 async function useMap() {
   for (let count = 1; election.state !== 'CLOSED'; count++) {
     await (orders().isLoadOver ? reportValues() : write(`${id}/${process.pid}/${count}`, count)).catch(reportError);
-    await setTimeout(10);
+    await setTimeout(30);
   }
 }
 

@@ -92,16 +92,14 @@ export class Upgrade {
   /** Waits for new work in every election, and for newly acknowledged writes through every replica. */
   async #untilWorking(): Promise<void> {
     const { running } = this.#deployment;
+    const sinceUs = nowUs();
     for (const election of this.#elections) {
-      await this.#deployment.until(`a leader of ${election} works`, (sinceUs) =>
+      await this.#deployment.until(`a leader of ${election} works`, () =>
         running.some((service) => service.electionsLedSince(sinceUs).has(election)),
       );
     }
     for (const replica of running.filter(({ program }) => program === 'replica' || program === 'host')) {
-      await this.#deployment.until(
-        `${replica.name} writes`,
-        (sinceUs) => replica.reports('written', sinceUs).length > 2,
-      );
+      await this.#deployment.until(`${replica.name} writes`, () => replica.reports('written', sinceUs).length > 2);
     }
   }
 }
