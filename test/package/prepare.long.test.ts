@@ -1,10 +1,11 @@
 // When npm builds dist/, and how often. A miniature package has this project's lifecycle scripts and a build that
 // counts its runs and needs a development dependency. `npm run check:package -- install` installs the real package.
 import { execFile } from 'node:child_process';
-import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, test, vi } from 'vitest';
+import { beforeAll, expect, test, vi } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
 import { scratchDirectory } from '../storage/scratch.js';
 
@@ -26,9 +27,16 @@ interface Stage {
   readonly builds: () => Promise<number>;
 }
 
-async function stage(): Promise<Stage> {
-  const folder = await scratchDirectory();
-  const [clone, log] = [join(folder, 'clone'), join(folder, 'builds')];
+/** Each test works in a copy of this folder. */
+let template: string;
+beforeAll(async () => {
+  template = await mkdtemp(join(tmpdir(), 'graft-prepare-'));
+  await writeTemplate(template);
+  return () => rm(template, { recursive: true });
+}, 300_000);
+
+async function writeTemplate(folder: string): Promise<void> {
+  const { clone, sh } = stageIn(folder);
   for (const name of ['clone/compiler', 'runtime', 'user']) await mkdir(join(folder, name), { recursive: true });
   for (const name of ['prepare.mjs', 'ensure-dependencies.mjs']) {
     await cp(new URL(`../../scripts/${name}`, import.meta.url), join(clone, 'scripts', name));
@@ -48,6 +56,18 @@ async function stage(): Promise<Stage> {
     'clone/compiler/index.js': `module.exports = ${JSON.stringify('#!/usr/bin/env node\nconsole.log(require("runtime"))')};`,
   };
   for (const [name, text] of Object.entries(texts)) await writeFile(join(folder, name), text);
+  await sh(`npm pack ./runtime; cd clone; npm install --package-lock-only --ignore-scripts
+    git init; git add .; ${COMMIT}`);
+}
+
+async function stage(): Promise<Stage> {
+  const folder = await scratchDirectory();
+  await cp(template, folder, { recursive: true });
+  return stageIn(folder);
+}
+
+function stageIn(folder: string): Stage {
+  const [clone, log] = [join(folder, 'clone'), join(folder, 'builds')];
   const env = {
     PATH: process.env['PATH'],
     HOME: folder,
@@ -59,8 +79,6 @@ async function stage(): Promise<Stage> {
   };
   const sh = async (script: string): Promise<string> =>
     (await promisify(execFile)('sh', ['-ec', script], { cwd: folder, env })).stdout;
-  await sh(`npm pack ./runtime; cd clone; npm install --package-lock-only --ignore-scripts
-    git init; git add .; ${COMMIT}`);
   return { clone, sh, builds: async () => (await readFile(log, 'utf8')).length };
 }
 
@@ -81,7 +99,6 @@ test('npm pack builds once, in an empty clone too, and the unpacked tarball can 
 
 test.each([
   ['cd user; npm install --omit=dev "git+file://CLONE"', 'user/node_modules/.bin/mini'],
-  ['NODE_ENV=production npm install -g "git+file://CLONE"', 'global/bin/mini'],
   ['npm install --location=global --prefix other "git+file://CLONE"', 'other/bin/mini'],
   ['cd clone; npm install -g .', 'global/bin/mini'],
 ])('%s builds once, and the command runs', async (install, command) => {
@@ -90,10 +107,11 @@ test.each([
   expect([await sh(command), await builds()]).toEqual(['runs\n', 1]);
 });
 
-test('a global installation from git can be upgraded to a new commit', async () => {
-  const { clone, sh } = await stage();
+test('a global installation from git builds once, and can be upgraded to a new commit', async () => {
+  const { clone, sh, builds } = await stage();
   const install = `npm install -g "git+file://${clone}"`;
-  await sh(`${install}; cd clone; ${COMMIT}`);
+  await sh(`NODE_ENV=production ${install}; cd clone; ${COMMIT}`);
+  expect([await sh('global/bin/mini'), await builds()]).toEqual(['runs\n', 1]);
   // npm 10 fails before it runs any script of the package. docs/reference/compatibility.md gives this way around it.
   await sh(install).catch((error: unknown) => {
     expect(String(error)).toContain('ENOTEMPTY');
