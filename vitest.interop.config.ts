@@ -5,7 +5,9 @@ export default defineConfig({
   test: {
     include: ['test/verification/interop/**/*.test.ts'],
     // Each file has several processes at a time, which keep heartbeats of 100 ms and mostly wait.
-    maxWorkers: 2,
+    maxWorkers: 3,
+    // Loading the library for each file anew costs more than most files do.
+    isolate: false,
     testTimeout: 180_000,
     hookTimeout: 60_000,
   },

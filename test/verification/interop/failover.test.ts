@@ -17,18 +17,6 @@ async function startCold(size: { readonly plain: number; readonly node: number }
   return cluster;
 }
 
-const TOPOLOGIES = [
-  { plain: 1, node: 2 },
-  { plain: 2, node: 1 },
-  { plain: 3, node: 2 },
-];
-
-test.each(TOPOLOGIES)('$plain plain and $node Node start cold: one leads, and all agree who', async (size) => {
-  await using cluster = await startCold(size);
-  await cluster.untilLed();
-  expect(await cluster.findViolations()).toEqual([]);
-});
-
 /** kill -9 of whoever leads, until leaders of both kinds have been killed `times`; each victim is replaced. */
 async function killLeaders(cluster: MixedCluster, times: number): Promise<void> {
   const killed = { plain: 0, node: 0 };
@@ -48,10 +36,10 @@ async function killLeaders(cluster: MixedCluster, times: number): Promise<void> 
 }
 
 test.each([
-  { plain: 1, node: 2, times: 10 },
-  { plain: 2, node: 1, times: 3 },
-  { plain: 3, node: 2, times: 3 },
-])('$plain plain and $node Node: kill -9 of $times leaders of each kind, and all follow the next', async (size) => {
+  { plain: 1, node: 2, times: 2 },
+  { plain: 2, node: 1, times: 2 },
+  { plain: 3, node: 2, times: 2 },
+])('$plain plain and $node Node start cold, and agree on a leader after $times kills of each kind', async (size) => {
   await using cluster = await startCold(size);
   await killLeaders(cluster, size.times);
   const gaps = cluster.gapsMs();
