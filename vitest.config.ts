@@ -43,7 +43,10 @@ const overRealServers = [
   'test/node/go-graft/nats.test.ts',
   'test/pool/nats/**/*.test.ts',
   'test/replica/nats/**/*.test.ts',
-  'test/verification/simulation/bugs/caught.test.ts',
+  'test/cli/run/process-tree.test.ts',
+  'test/client/kv/client.test.ts',
+  'test/host/recovery-files.test.ts',
+  'test/replica/integrity/files.test.ts',
 ];
 /** Real clocks decide these: somebody was blocked or stopped for so long. Few files at a time, so that none starves another. */
 const onRealTime = ['test/verification/processes/**/*.test.ts', 'test/thread/**/*.test.ts'];
@@ -98,8 +101,13 @@ const expensive = [
   'test/storage/{vote-file/disk-faults,lock/lock-race}.test.ts',
   'test/support/wall-clock.test.ts',
   'test/thread/{end,grpc,hooks,node,renewed-credentials}.test.ts',
+  'test/host/{bounds,call-bursts,call-routing}.test.ts',
+  'test/replica/{map/clock-steps,persistent/managed,recovery/succession}.test.ts',
+  'test/testing/nodes/world.test.ts',
+  'test/transport/replica-suite.test.ts',
+  'test/verification/replica-worlds/shared-requests.test.ts',
 ];
-/** These run only with `--all` too. The processes of one file can keep a core busy, so two files run at a time. */
+/** These run only with `--all` too. The processes of one file use more than half a core, so few files run at a time. */
 const long = 'test/**/*.long.test.ts';
 /** Long tests with leases so short that another test's load would end them. They run one at a time. */
 const longAlone = [
@@ -129,6 +137,8 @@ const slow = [
   'test/core/replication/random-worlds.test.ts',
   'test/compatibility/rolling-upgrade.long.test.ts',
   'test/pool/jetstream/cluster.long.test.ts',
+  'test/compatibility/api.long.test.ts',
+  'test/cli/health/alerts.long.test.ts',
 ];
 
 /** Starts the slow files first in their projects. In a fresh checkout, vitest has only the files' sizes to go by. */
@@ -162,11 +172,19 @@ function useCompiledLibrary(prefix: string): Plugin {
 const compiledPrefix = process.argv.includes('--coverage') ? join('cli', 'dashboard', 'assets.js') : '';
 const plugins = mode === undefined ? [] : [useCompiledLibrary(compiledPrefix)];
 
-/**
- * Long simulations gain from fast property access for events, which have two dozen shapes. With few seeds, compiling
- * inlined code costs more processor time than it saves.
- */
-const jitFlag = mode === 'all' ? '--max-valid-polymorphic-map-count=24' : '--no-turbo-inlining';
+/** Settings of V8 that save processor time in the tests that only compute. */
+const v8Flags = [
+  // Simulations allocate many short-lived objects, and a larger heap is collected less often.
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--initial-old-space-size=512',
+  '--single-threaded-gc',
+  // Long simulations gain from fast property access for events, which have two dozen shapes. With few seeds, compiling
+  // inlined code costs more processor time than it saves.
+  mode === 'all' ? '--max-valid-polymorphic-map-count=24' : '--no-turbo-inlining',
+  // Each file invalidates optimized code, so the most expensive compiler waits longer. Node.js 20 lacks this flag.
+  ...(Number.parseInt(process.versions.node, 10) >= 24 ? ['--invocation-count-for-turbofan=30000'] : []),
+];
 
 const common = {
   testTimeout: 60_000,
@@ -197,8 +215,7 @@ export default defineConfig({
           sequence: { groupOrder: 0 },
           // They compute all the time. The default would leave one processor idle.
           maxWorkers: '100%',
-          // Simulations allocate many short-lived objects, and a larger young generation is collected less often.
-          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', jitFlag],
+          execArgv: v8Flags,
           // With all their seeds, some take minutes on a busy machine.
           testTimeout: 300_000,
           isolate: false,
@@ -235,7 +252,7 @@ export default defineConfig({
           include: [long],
           exclude: [withGo, ...longAlone],
           sequence: { groupOrder: 3 },
-          maxWorkers: 2,
+          maxWorkers: 3,
         },
       },
       {

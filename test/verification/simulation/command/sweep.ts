@@ -34,6 +34,7 @@ const V8_SETTINGS = [
   // New kinds of worlds keep invalidating optimized code, so the most expensive compiler waits ten times as long as usual.
   ...(Number.parseInt(process.versions.node, 10) >= 24 ? ['--invocation-count-for-turbofan=30000'] : []),
 ];
+
 /** Runs many seeds in several processes. @returns what came of them; rejects when a worker dies. */
 export async function sweep(options: SweepOptions): Promise<Tally> {
   const { kind = 'nodes', ranges, comparedSeeds = 0, workers, home, onProgress = () => false } = options;
