@@ -8,14 +8,14 @@ export const blocks = {
   name: 'blocks',
   about: 'event loops blocked for 100, 300 and 600 ms, in a follower and in the leader: elections that this causes',
   async run({ library, tiny, progress }) {
-    const count = tiny ? 1 : 100;
+    const [count, durationsMs] = tiny ? [1, DURATIONS_MS.slice(-1)] : [100, DURATIONS_MS];
     const done = new Map();
     const onDone = (name, blocks) => {
       done.set(name, blocks);
       progress([...done].map(([each, n]) => `${each}: ${n} of ${2 * count}`).join(', '));
     };
     // A blocked loop only waits here and takes no CPU. So all durations run at once, each in a cluster of its own.
-    const rows = await Promise.all(DURATIONS_MS.map((ms) => blocksOf(ms, { library, count, onDone })));
+    const rows = await Promise.all(durationsMs.map((ms) => blocksOf(ms, { library, count, onDone })));
     return {
       rows: rows.flat(),
       notes: ['A leader that is blocked for longer than its lease has lost it: that election is right.'],

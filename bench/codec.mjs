@@ -83,7 +83,7 @@ export const codec = {
   name: 'codec',
   about: 'encode and decode of each message, every check included; beside it protobufjs (static, reflection) and JSON',
   async run({ library, tiny, progress }) {
-    const codecFile = pathToFileURL(join(library.folder, 'wire/election/codec.js')).href;
+    const codecFile = pathToFileURL(join(library.modules, 'wire/election/codec.js')).href;
     const { encodeMessage, decodeMessage } = await import(codecFile);
     const graft = await staticProtobufjs();
     const source = readFileSync(join(project, 'proto/graft.proto'), 'utf8');

@@ -26,7 +26,7 @@ export const core = {
       // The two take turns, so that other programs on the machine disturb both alike.
       for (let run = 0; run < (tiny ? 1 : RUNS); run++) {
         progress(`run ${run + 1} of ${RUNS}`);
-        ours.push(measureOurs({ folder: library.folder, seed: seed + run, beats, transfers, idle }));
+        ours.push(measureOurs({ folder: library.modules, seed: seed + run, beats, transfers, idle }));
         if (etcd !== undefined) theirs.push(measureEtcd(etcd.binary, { beats, transfers, idle }));
       }
     } finally {

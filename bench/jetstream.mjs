@@ -7,12 +7,15 @@ import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { Contenders } from './jetstream/contenders.mjs';
 import { percentile } from './statistics.mjs';
 
+const TWO = ['a', 'b'];
 const THREE = ['a', 'b', 'c'];
 const TEN = Array.from({ length: 10 }, (_, index) => `m${index}`);
 /** The usual limit, the shortest that a quiet server bears, and the shortest that a bucket takes. */
 const [LIMIT_MS, SHORT_MS, SHORTEST_KEY_MS] = [3_000, 500, 1_000];
 /** The part of its limit after which each program renews. */
 const RENEWS_AFTER = { member: 0.6, recipe: 1 / 3 };
+const FULL = { few: THREE, many: TEN, crashes: 40, handovers: 50, size: 1_000, settleMs: 3 * LIMIT_MS, restMs: 15_000 };
+const TINY = { few: TWO, many: TWO, crashes: 1, handovers: 1, size: 20, settleMs: 0, restMs: 100 };
 
 /** Measures pools on JetStream beside the lock that many services write by hand. */
 export const jetstream = {
@@ -22,11 +25,12 @@ export const jetstream = {
     const directory = mkdtempSync(join(tmpdir(), 'graft-bench-'));
     const server = await NatsServer.start({ args: ['--jetstream', '--store_dir', directory] });
     const shared = { library: library.folder, natsUrl: server.url, elections: ['nightly'] };
+    const plan = { ...(tiny ? TINY : FULL), progress };
     try {
       const rows = [
-        ...(await measureCrashes(shared, { count: tiny ? 1 : 40, progress })),
-        await measureHandovers(shared, { count: tiny ? 1 : 50, progress }),
-        await measureWrites(shared, { size: tiny ? 20 : 1_000, restMs: tiny ? 1_500 : 15_000, progress }),
+        ...(await measureCrashes(shared, plan)),
+        await measureHandovers(shared, plan),
+        await measureWrites(shared, plan),
       ];
       return { rows };
     } finally {
@@ -36,7 +40,7 @@ export const jetstream = {
   },
 };
 
-async function measureCrashes(shared, { count, progress }) {
+async function measureCrashes(shared, { few, crashes: count, progress }) {
   const all = {
     pool: ['member', LIMIT_MS],
     recipe: ['recipe', LIMIT_MS],
@@ -45,7 +49,7 @@ async function measureCrashes(shared, { count, progress }) {
   };
   // The four run at the same time, since they mostly wait.
   const measured = Object.entries(all).map(async ([name, [program, limitMs]]) => {
-    const contenders = await Contenders.start(program, THREE, { ...shared, name, limitMs });
+    const contenders = await Contenders.start(program, few, { ...shared, name, limitMs });
     const times = [];
     for (let done = 0; done < count; done++) {
       progress(`${done + 1} of ${count}, kill -9, ${name}`);
@@ -67,8 +71,8 @@ async function measureCrashes(shared, { count, progress }) {
   ];
 }
 
-async function measureHandovers(shared, { count, progress }) {
-  const contenders = await Contenders.start('member', THREE, { ...shared, name: 'handover', limitMs: SHORT_MS });
+async function measureHandovers(shared, { few, handovers: count, progress }) {
+  const contenders = await Contenders.start('member', few, { ...shared, name: 'handover', limitMs: SHORT_MS });
   const times = [];
   for (let done = 0; done < count; done++) {
     progress(`${done + 1} of ${count}, stepDown()`);
@@ -81,7 +85,7 @@ async function measureHandovers(shared, { count, progress }) {
   return { figure, value: percentile(times, 0.5), unit: 'ms', samples: count, aim: { atMost: 10 } };
 }
 
-async function measureWrites(shared, { size, restMs, progress }) {
+async function measureWrites(shared, { many, size, settleMs, restMs, progress }) {
   const elections = Array.from({ length: size }, (_, index) => `shard-${index}`);
   const observer = await connect({ servers: shared.natsUrl });
   const perSecond = {};
@@ -89,8 +93,8 @@ async function measureWrites(shared, { size, restMs, progress }) {
     progress(`${size} elections, ${program}`);
     let writes = 0;
     const name = `writes-${program}`;
-    const contenders = await Contenders.start(program, TEN, { ...shared, elections, name, limitMs: LIMIT_MS });
-    await sleep(3 * LIMIT_MS);
+    const contenders = await Contenders.start(program, many, { ...shared, elections, name, limitMs: LIMIT_MS });
+    await sleep(settleMs);
     // Those that try in vain to create a key write nothing. So only the last revision tells.
     const stream = `KV_${program === 'member' ? 'graft-pools' : name}`;
     const lastOf = async () => (await (await observer.jetstreamManager()).streams.info(stream)).state.last_seq;
@@ -102,7 +106,7 @@ async function measureWrites(shared, { size, restMs, progress }) {
   }
   await observer.close();
   return {
-    figure: `jetstream: writes of ${size.toLocaleString('en-US')} elections, 10 members`,
+    figure: `jetstream: writes of ${size.toLocaleString('en-US')} elections, ${many.length} members`,
     ...{ value: perSecond.member, unit: 'a second', beside: { name: 'recipe', value: perSecond.recipe } },
     aim: { atMost: perSecond.recipe / 50 },
   };

@@ -3,8 +3,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { compiledLibrary } from '../scripts/compiled-library.mjs';
 import { ensureDependencies } from '../scripts/ensure-dependencies.mjs';
+import { measuredLibrary } from './library.mjs';
 import { machine } from './machine.mjs';
 import { meetsAim, table } from './report.mjs';
 
@@ -94,7 +94,7 @@ async function caseOptions({ case: cases, groups, 'without-peers': withoutPeers,
 
 async function runAll(benchmarks, { file, kept, ...options }) {
   const { seed, tiny } = options;
-  const library = compiledLibrary();
+  const library = await measuredLibrary({ tiny });
   const facts = machine();
   console.log(
     Object.entries(facts)

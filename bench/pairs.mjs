@@ -1,10 +1,10 @@
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { Cluster } from './cluster/cluster.mjs';
 import { crash } from './failover.mjs';
 import { measureIdle, withIdleHosts } from './idle.mjs';
+import { libraryIn } from './library.mjs';
 import { handOver } from './planned.mjs';
 import { Trio } from './replica/trio.mjs';
 import { inTurns, median } from './statistics.mjs';
@@ -30,10 +30,6 @@ export const pairs = {
     return { rows };
   },
 };
-
-function libraryIn(folder) {
-  return { folder, main: join(folder, 'index.js'), nats: join(folder, 'transport/nats/index.js') };
-}
 
 async function elections(libraries, tiny) {
   const clusters = [];

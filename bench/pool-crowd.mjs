@@ -5,14 +5,12 @@ import { countMessages } from './pool/count-messages.mjs';
 import { PoolCluster } from './pool/pool-cluster.mjs';
 import { median } from './statistics.mjs';
 
-const HOSTS = 5;
-
 /** Measures the messages of hundreds of members of one election, at rest and when their leader dies. */
 export const poolCrowd = {
   name: 'pool-crowd',
   about: '500 members of one election and 3 voters: messages a second at rest, and when the leader dies',
   async run({ library, tiny, progress }) {
-    const [size, restMs, deaths] = tiny ? [10, 300, 1] : [500, 20_000, 5];
+    const [size, hosts, restMs, deaths] = tiny ? [10, 2, 300, 1] : [500, 5, 20_000, 5];
     const server = await NatsServer.start();
     const observer = await connect({ servers: server.url });
     const counts = countMessages(observer);
@@ -21,9 +19,9 @@ export const poolCrowd = {
     const times = [];
     let atRest;
     try {
-      for (let host = 0; host < HOSTS; host++) {
-        progress(`${host * (size / HOSTS)} of ${size} members`);
-        await cluster.joinCrowd(`host-${host}`, size / HOSTS);
+      for (let host = 0; host < hosts; host++) {
+        progress(`${host * (size / hosts)} of ${size} members`);
+        await cluster.joinCrowd(`host-${host}`, size / hosts);
       }
       progress('at rest');
       // After a while the voters know all members, and tell them how rarely they need to send.

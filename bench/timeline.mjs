@@ -24,7 +24,7 @@ export const timeline = {
 export const handoverTimeline = {
   name: 'handover-timeline',
   about: 'one planned handover among 3 processes, told event by event from the loss to the lease',
-  async run({ library }) {
+  async run({ library, tiny }) {
     return await withCluster(library, async (cluster) => {
       const stepDown = (old) => {
         const atMs = now();
@@ -32,7 +32,7 @@ export const handoverTimeline = {
         return { atMs, ended: undefined };
       };
       // By then each member has led once.
-      for (let done = 0; done < 5; done++) await changeOfLeader(cluster, stepDown);
+      for (let done = 0; done < (tiny ? 1 : 5); done++) await changeOfLeader(cluster, stepDown);
       return tellHandover(await changeOfLeader(cluster, stepDown));
     });
   },

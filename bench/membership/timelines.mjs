@@ -40,11 +40,11 @@ export const restoreTimeline = {
 };
 
 /** Calls `use(cluster, trace)`. Each `trace(figure, action)` adds a row, and the stages that ended during the action. */
-async function withTracedCluster({ folder }, use) {
+async function withTracedCluster({ modules }, use) {
   const directory = mkdtempSync(join(tmpdir(), 'graft-stages-'));
   const file = join(directory, 'stages.jsonl');
   const tracer = new URL(`trace-stages.mjs?${new URLSearchParams({ file })}`, import.meta.url);
-  const main = join(folder, 'cli/unbundled-main.js');
+  const main = join(modules, 'cli/unbundled-main.js');
   const cluster = new GraftCluster({ main, nodeFlags: ['--import', tracer.href] });
   const [rows, notes] = [[], []];
   try {

@@ -3,8 +3,11 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { builtPackage } from '../../scripts/built-package.mjs';
 import { bench } from './bench-process.js';
 
+// A tiny run needs the package, and building it must not count toward a test's timeout.
+await builtPackage();
 const folder = await mkdtemp(join(tmpdir(), 'graft-bench-test-'));
 afterAll(() => rm(folder, { recursive: true }));
 
