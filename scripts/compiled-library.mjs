@@ -12,13 +12,7 @@ const BUNDLER = fileURLToPath(new URL('bundle-command.mjs', import.meta.url));
  * @returns the folder with the same files as src/, and the entry points in it.
  */
 export function compiledLibrary() {
-  const finish = (draft) => {
-    copyFileSync(join(draft, 'src/cli/main.js'), join(draft, 'src/cli/unbundled-main.js'));
-    // In a process of its own, because the bundler has no synchronous API.
-    execFileSync(process.execPath, [BUNDLER, join(draft, 'src')], { stdio: 'inherit' });
-  };
-  const version = readFileSync(BUNDLER, 'utf8');
-  const folder = join(compiledOnce('graft-election', ['src'], { finish, version }), 'src');
+  const folder = join(compiledOnce('graft-election', ['src'], bundling()), 'src');
   return {
     folder,
     main: join(folder, 'index.js'),
@@ -26,4 +20,18 @@ export function compiledLibrary() {
     pool: join(folder, 'pool/index.js'),
     testing: join(folder, 'testing/index.js'),
   };
+}
+
+/**
+ * Returns the options with which `compiledOnce` bundles the `graft` command.
+ * @param programs further programs to bundle, as paths of compiled files relative to the project.
+ */
+export function bundling(programs = []) {
+  const finish = (draft) => {
+    copyFileSync(join(draft, 'src/cli/main.js'), join(draft, 'src/cli/unbundled-main.js'));
+    const others = programs.map((path) => join('..', path));
+    // In a process of its own, because the bundler has no synchronous API.
+    execFileSync(process.execPath, [BUNDLER, join(draft, 'src'), ...others], { stdio: 'inherit' });
+  };
+  return { finish, version: [readFileSync(BUNDLER, 'utf8'), ...programs].join() };
 }
