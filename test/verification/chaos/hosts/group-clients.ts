@@ -8,7 +8,9 @@ import { CREATED, churnedOf, nameOf } from './requests.js';
 
 export type MapHost = ReplicaHost<ReplicatedMap<string>>;
 
-const CLIENTS = 3;
+const MAX_CLIENTS = 3;
+/** In a small run, the clients would otherwise take the processor time that recovery needs. */
+const GROUPS_PER_CLIENT = 10;
 /** The longest pause between two turns of a client. */
 const PAUSE_MS = 40;
 /** All hosts use the same few groups at a time, so that their calls overlap. One of them is replaced in each step. */
@@ -31,7 +33,8 @@ export class GroupClients {
     this.#host = host;
     this.#history = history;
     this.#groups = groups;
-    this.#working = Array.from({ length: CLIENTS }, () => this.#work());
+    const length = Math.min(MAX_CLIENTS, Math.ceil(groups / GROUPS_PER_CLIENT));
+    this.#working = Array.from({ length }, () => this.#work());
   }
 
   /** The present sample. It has groups that are being removed and created, however many others there are. */

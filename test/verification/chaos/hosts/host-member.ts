@@ -36,10 +36,11 @@ await runProcess(async (settings: HostMemberSettings, { rpc, history }) => {
     });
     if (led.length > 0) history.say({ kind: 'shards', atUs, untilUs: nowUs(), led });
   };
-  const timers = [
-    setInterval(() => sampleLeases(clients.inUse), SAMPLE_LEASES_EVERY_MS),
-    setInterval(() => sampleLeases(all), Math.max(SAMPLE_LEASES_EVERY_MS, groups / LEASES_PER_MS)),
-  ];
+  const allEveryMs = Math.max(SAMPLE_LEASES_EVERY_MS, groups / LEASES_PER_MS);
+  const timers = [setInterval(() => sampleLeases(all), allEveryMs)];
+  if (allEveryMs > SAMPLE_LEASES_EVERY_MS) {
+    timers.push(setInterval(() => sampleLeases(clients.inUse), SAMPLE_LEASES_EVERY_MS));
+  }
   process.on('message', async (request: HostRequest) => {
     const answer: MemberAnswer = await carryOut(host, clients, request).then(
       (problem) => (problem === undefined ? {} : { result: problem }),
