@@ -41,8 +41,7 @@ const hastyClock = {
 const clocks = { patient: systemClock, hasty: hastyClock, tickless: { ...systemClock, watchDelay: undefined } };
 
 function block(ms) {
-  const endMs = performance.now() + ms;
-  while (performance.now() < endMs);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
 const reports = () => node.status().errors.EVENT_LOOP_BLOCKED ?? 0;
