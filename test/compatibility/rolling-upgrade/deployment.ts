@@ -25,6 +25,7 @@ export type Report = { readonly atUs: number } & (
   /** The start of a scheduled run. */
   | { readonly kind: 'run'; readonly scheduledMs: number; readonly attempt: number }
   | { readonly kind: 'inStep' }
+  | { readonly kind: 'snapshot' }
   | { readonly kind: 'error'; readonly code: string; readonly message: string }
 );
 

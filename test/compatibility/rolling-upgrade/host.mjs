@@ -2,7 +2,17 @@
 // group of its own, so that every mix of builds changes the catalogue.
 import { setTimeout } from 'node:timers/promises';
 import { ReplicaHost, ReplicatedMap } from 'graft-election/replica';
-import { createDriver, followOrders, orders, report, reportError, serve, settings, work } from './service.mjs';
+import {
+  createDriver,
+  followOrders,
+  orders,
+  report,
+  reportError,
+  serve,
+  settings,
+  snapshotPeriodically,
+  work,
+} from './service.mjs';
 
 const SHARED = ['main', 'busy', 'idle'];
 
@@ -14,8 +24,6 @@ const host = await ReplicaHost.start({
   rpc: await createDriver(),
   // The test chooses the leader.
   balance: false,
-  // Small, so that an upgraded host starts from snapshots that the earlier release wrote.
-  snapshotAfterBytes: 2_048,
   handler: { asyncError: reportError },
   async start(options, name) {
     const map = await ReplicatedMap.start(options);
@@ -38,8 +46,10 @@ for (let count = 1; host.election.state !== 'CLOSED'; count++) {
 async function write(name, value) {
   if (host.peek('idle') === undefined) await host.open('idle');
   const key = `${id}/${process.pid}/${value}`;
-  await (await host.open(name)).set(key, value);
+  const map = await host.open(name);
+  await map.set(key, value);
   report({ kind: 'written', key: `${name}/${key}`, value });
+  await snapshotPeriodically(map.replica, value);
 }
 
 async function reportValues() {

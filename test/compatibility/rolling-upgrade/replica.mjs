@@ -1,7 +1,17 @@
 // A service with a ReplicatedMap. It writes new keys until the test ends the load, and then reports its values.
 import { setTimeout } from 'node:timers/promises';
 import { ReplicatedMap } from 'graft-election/replica';
-import { createDriver, followOrders, orders, report, reportError, serve, settings, work } from './service.mjs';
+import {
+  createDriver,
+  followOrders,
+  orders,
+  report,
+  reportError,
+  serve,
+  settings,
+  snapshotPeriodically,
+  work,
+} from './service.mjs';
 
 const { id, voters, path } = settings;
 const map = await ReplicatedMap.start({
@@ -9,8 +19,6 @@ const map = await ReplicatedMap.start({
   id,
   directory: path,
   rpc: await createDriver(),
-  // Small, so that an upgraded replica starts from a snapshot that the earlier release wrote.
-  snapshotAfterBytes: 4_096,
   handler: { asyncError: reportError },
 });
 const { election } = map.replica;
@@ -28,6 +36,7 @@ async function useMap() {
 async function write(key, value) {
   await map.set(key, value);
   report({ kind: 'written', key, value });
+  await snapshotPeriodically(map.replica, value);
 }
 
 async function reportValues() {

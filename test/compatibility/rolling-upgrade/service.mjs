@@ -60,3 +60,10 @@ export async function work(election, { term, signal, isLeader }) {
     await setTimeout(WORK_INTERVAL_MS);
   }
 }
+
+/** Takes a snapshot after every tenth write. The log grows by whole segments, so no size threshold would be reached in time. */
+export async function snapshotPeriodically(replica, writes) {
+  if (writes % 10 !== 0) return;
+  await replica.takeSnapshot();
+  report({ kind: 'snapshot' });
+}

@@ -30,6 +30,9 @@ export class Upgrade {
     const deployment = this.#deployment;
     const old = deployment.running.find((service) => service.id === id);
     if (old === undefined) throw new Error(`${id} is not running`);
+    if (old.program === 'replica' || old.program === 'host') {
+      await deployment.until(`${old.name} has a snapshot for its successor`, () => old.reports('snapshot').length > 0);
+    }
     if (this.#canTakeOver(old)) await this.#makeLeader(old);
 
     this.#step(`${signal} to ${old.name}`);
