@@ -1,5 +1,4 @@
 // nats-server#6720, #8432: a move, a refill, a restore and the removal of a host overlap, and a host is killed at each step.
-// GRAFT_KILL_STRIDE=1 leaves out no step.
 import { expect, test } from 'vitest';
 import { rounds } from '../../support/rounds.js';
 import { Hosts } from '../hosts.js';
@@ -99,7 +98,7 @@ async function expectNothingLost(hosts, acknowledged, restoreOutcome) {
 
 test('no acknowledged write is lost, and the removed host is in no group', async () => {
   const victims = [['c'], ['b'], [...STAYING, 'd'], ['a'], ['d']];
-  const stride = Number(process.env.GRAFT_KILL_STRIDE ?? rounds({ quick: 9, all: 3 }));
+  const stride = rounds({ quick: 9, all: 1 });
   let kills = 0;
   for (let step = 1; ; step += stride, kills++) {
     const ids = victims[kills % victims.length];

@@ -4,12 +4,13 @@ import { timePassed } from '../../../src/runtime/timeouts.js';
 import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../../src/testing/index.js';
 import { seededRng } from '../../../src/testing/random.js';
 import { PoolSim } from '../../pool/pool-sim.js';
-import { rounds } from '../../support/rounds.js';
+import { variants } from '../../support/rounds.js';
 import { FAULTS, playCarelessJob } from './careless-jobs.js';
-import { every, MemoryStore, range } from './stage.js';
+import { every, MemoryStore } from './stage.js';
 
 test.each(FAULTS)('a job that %s runs as often as documented, and the verdict follows the work', async (fault) => {
-  for (const seed of range(1, rounds({ quick: 1, all: 2 }))) {
+  // Seed 5 has the smallest cluster and the fewest retries.
+  for (const seed of variants([1, 2, 5])) {
     expect(await playCarelessJob(fault, seed), `seed ${seed}`).toEqual([]);
   }
 });

@@ -4,6 +4,9 @@ import { expect, test } from 'vitest';
 import { CoverageCounter } from '../../../src/testing/engine/coverage.js';
 import { describeRun } from '../../../src/testing/engine/report.js';
 import { runScenario } from '../../../src/testing/engine/runner.js';
+import { variants } from '../../support/rounds.js';
+import { MAP_BUGS } from '../simulation/replica-bugs/map-bugs.js';
+import { REPLICA_BUGS } from '../simulation/replica-bugs/replica-bugs.js';
 import { COMMON_COVERAGE, MAP_SCENARIO } from '../simulation/replicas/scenario.js';
 
 test('a map is linearizable in every world, and works again when all faults are over', {
@@ -25,3 +28,13 @@ test('a map is linearizable in every world, and works again when all faults are 
 test("a dead leader's late heartbeat to a survivor does not hold a recovery (replica seed 6884)", async () => {
   expect((await runScenario(MAP_SCENARIO, 6884)).verdict).toBe('passed');
 });
+
+/** .ci/run simulates the seeds up to 200. */
+const RARE_BUGS = [...REPLICA_BUGS, ...MAP_BUGS].filter(({ likelySeed = 0 }) => likelySeed > 200);
+
+test.each(variants(RARE_BUGS))(
+  'the real code passes the seed that exposes the mutant $name',
+  async ({ likelySeed }) => {
+    expect((await runScenario(MAP_SCENARIO, likelySeed)).verdict).toBe('passed');
+  },
+);
