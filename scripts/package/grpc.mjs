@@ -44,14 +44,14 @@ export async function prepareGrpc(folder, tarball) {
   user.take('with-clients');
   user.write('required.cjs', REQUIRED);
   user.write('print-loaded.cjs', PRINT_LOADED);
-  return user;
-}
-
-export async function checkGrpc(user) {
   await check("a program that mounts the driver into its own grpc.Server compiles with gRPC's types", async () => {
     await compile(user, NEWEST, { module: 'nodenext', skipLibCheck: true, include: ['*-grpc.ts'], outDir: 'out' });
     cpSync(user.path('out/elect-over-grpc.js'), user.path('service.mjs'));
   });
+  return user;
+}
+
+export async function checkGrpc(user) {
   await check(`three nodes elect over gRPC with @grpc/grpc-js ${user.versionOf('@grpc/grpc-js')}`, () =>
     elects(user, user.path('service.mjs')),
   );
