@@ -1,5 +1,4 @@
 // Proves that each program belongs to its release, and compiles the TypeScript programs; see programs/README.md.
-import { execFileSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -83,7 +82,7 @@ test('a wrapper of Replica.start takes any machine, which excludes looking up ho
 }, 900_000);
 
 /** The programs that the newest release has run against their own releases. Neither side can have changed since. */
-const PROVEN = execFileSync('git', ['show', `${RELEASES.at(-1)}:./SHA256SUMS`], { cwd: PROGRAMS, encoding: 'utf8' });
+const PROVEN = await readFile(join(builtRelease(RELEASES.at(-1)), 'test/compatibility/programs/SHA256SUMS'), 'utf8');
 
 test('the programs that the newest release has proven still have the same checksums', async () => {
   const checksums = await readFile(join(PROGRAMS, 'SHA256SUMS'), 'utf8');
