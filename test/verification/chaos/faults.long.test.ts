@@ -5,8 +5,7 @@ import { ChaosProcess } from './chaos-process.js';
 import { LEADER, type Transport } from './fault.js';
 import { drawCast, drawSchedule } from './schedule.js';
 
-// A run mostly waits for its schedule. More than two at a time would cost each other their leases.
-vi.setConfig({ testTimeout: 240_000, maxConcurrency: 2 });
+vi.setConfig({ testTimeout: 240_000 });
 
 /** Long enough for most kinds of faults to come up. */
 const MINUTES = 0.4;
@@ -43,8 +42,8 @@ function seedOfLostDisk(): number {
   }
 }
 
-describe.concurrent('Chaos', () => {
-  test.each([
+describe('Chaos', () => {
+  test.concurrent.each([
     { transport: 'nats', over: 'three nats-servers', kinds: /SIGKILL of s\d|SIGSTOP of s\d|restart of s\d/ },
     { transport: 'http', over: 'plain HTTP', kinds: /SIGKILL of/ },
   ] as const)(
