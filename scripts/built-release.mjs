@@ -1,7 +1,7 @@
 // Builds an earlier release from this repository's git history, for the tests that run it beside the current code.
 // As a command, `node scripts/built-release.mjs 03c27d7` prints the folder of the build.
 import { execFileSync } from 'node:child_process';
-import { linkSync, mkdirSync, readdirSync } from 'node:fs';
+import { linkSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { madeOnce } from './compiled-once.mjs';
@@ -26,8 +26,15 @@ export function builtRelease(commit) {
     execFileSync('tar', ['-x'], { ...options, input: archive });
     const install = ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline', '--loglevel=error'];
     if (!shareDependencies(draft)) execFileSync('npm', install, options);
+    skipTypeCheck(draft);
     execFileSync(process.execPath, ['scripts/build.mjs'], options);
   });
+}
+
+/** The types of a release were checked when it was made. */
+function skipTypeCheck(release) {
+  const path = join(release, 'tsconfig.json');
+  writeFileSync(path, readFileSync(path, 'utf8').replace('"compilerOptions": {', '$& "noCheck": true,'));
 }
 
 /**
