@@ -1,6 +1,6 @@
 // Exhaustive exploration of small clusters of real electors (docs/internals/verification.md). The large ones run by
 // `npm run model -- --ci`; these are small enough to run with every test.
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Elector } from '../../../src/core/election/elector.js';
 import { rounds, variants } from '../../support/rounds.js';
 import { seededRandom } from '../../support/seeded-random.js';
@@ -40,6 +40,17 @@ test('exploring twice finds the same: states, transitions, depth, machines', () 
   const { seconds: again, ...twice } = opened.check(configurationNamed('names-and-hints'));
   expect(Math.min(seconds, again)).toBeGreaterThan(0);
   expect(twice).toEqual(once);
+});
+
+test('the cache of steps changes nothing about an exploration', () => {
+  const votes = configurationNamed('votes');
+  const configuration = { ...votes, bounds: { ...votes.bounds, terms: 2, restarts: 1, steps: 7 } };
+  const cached = { ...opened.check(configuration), seconds: 0 };
+  expect(cached.states).toBeGreaterThan(500);
+  // A full cache is replaced before each state.
+  using isFull = vi.spyOn(opened.StepCache.prototype, 'isFull', 'get').mockReturnValue(true);
+  expect({ ...opened.check(configuration), seconds: 0 }).toEqual(cached);
+  expect(isFull).toHaveBeenCalled();
 });
 
 test('an exploration that never gets to what its bounds allow is said to be idle', () => {

@@ -11,6 +11,7 @@ export const { copyGraph, visitGraph, writeGraph }: typeof import('./object-grap
   `${from}/object-graph.js`
 );
 export const { putToRest }: typeof import('./rest.js') = await import(`${from}/rest.js`);
+export const { StepCache }: typeof import('./step-cache.js') = await import(`${from}/step-cache.js`);
 export const { Symmetry }: typeof import('./symmetry.js') = await import(`${from}/symmetry.js`);
 export const { tell }: typeof import('./story.js') = await import(`${from}/story.js`);
 export const { Elector }: typeof import('../../../src/core/election/elector.js') = await import(
