@@ -21,9 +21,8 @@ describe('npm run fuzz finds', () => {
     expect(found.stdout).toContain(text);
     expect(found.status).toBe(1);
     const replay = /npm run fuzz -- (.*)/.exec(found.stdout)?.[1]?.split(' ') ?? [];
-    const again = fuzz(...replay, ...hang);
     // What has been growing all along does not grow as much in the few cases since it was last measured.
-    if (name !== 'canary-growth') expect(again.stdout).toContain(text);
+    if (name !== 'canary-growth') expect(fuzz(...replay, ...hang).stdout).toContain(text);
   });
 });
 

@@ -2,7 +2,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { NatsServer } from '../../../../scripts/harness/nats-server.mjs';
 import { checkRegisters } from '../../../../src/testing/index.js';
-import { rounds } from '../../../support/rounds.js';
 import { MapCluster } from './map-cluster.js';
 
 let server: NatsServer;
@@ -13,7 +12,7 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]();
 });
 
-test('each of three replicas may lose its directory, one after the other, and nothing is lost', {
+test('each of three replicas is killed and loses its directory in turn, and the map stays linearizable', {
   timeout: 300_000,
 }, async () => {
   await using cluster = await MapCluster.start(server.url);
@@ -26,20 +25,6 @@ test('each of three replicas may lose its directory, one after the other, and no
     const [other] = cluster.running;
     await cluster.kill(other.id);
     await cluster.start(other.id).succeeds(1);
-  }
-  await cluster.close();
-  expect(checkRegisters(cluster.history)).toBeUndefined();
-});
-
-test('three replicas of a map are linearizable while each of them is killed and started again', {
-  timeout: 300_000,
-}, async () => {
-  await using cluster = await MapCluster.start(server.url);
-  await Promise.all(cluster.running.map((member) => member.votes()));
-  for (let kills = 0; kills < rounds({ quick: 1, all: 4 }); kills++) {
-    const [victim] = cluster.running;
-    await cluster.kill(victim.id);
-    await cluster.start(victim.id).succeeds(1);
   }
   const last = cluster.running;
   await cluster.close();
