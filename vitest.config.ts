@@ -3,6 +3,7 @@ import { defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { compiledLibrary } from './scripts/compiled-library.mjs';
 import { commitId } from './test/support/commit.js';
+import { SHORT_LIVED } from './test/support/short-lived.js';
 
 /** `quick`, `named` or `all`, from scripts/test.mjs. Undefined when vitest is started directly, as in watch mode. */
 const mode = process.env['GRAFT_TESTS'];
@@ -56,56 +57,52 @@ const onRealTime = ['test/verification/processes/**/*.test.ts', 'test/thread/**/
  */
 const expensive = [
   'test/bench/command-line.test.ts',
-  'test/verification/chaos/{command-line,nats-network,schedule}.test.ts',
-  'test/cli/live/{commands,exclusive,first-process,launchers,trigger}.test.ts',
   'test/cli/commands/{hosts,members}.test.ts',
+  'test/cli/live/{commands,exclusive,first-process,launchers,trigger}.test.ts',
+  'test/cli/{backup/files,flags/wrong-values,kv/https,kv/tokens}.test.ts',
   'test/client/{accounts,nats}.test.ts',
+  'test/compatibility/{programs,stored-data-pools,stored-data-replicas}.test.ts',
+  'test/core/election/{stories/gone-peers,worlds}.test.ts',
+  'test/core/pool/{foreign-worlds,jetstream/{many-elections,shares,worlds},mutants/shares,rules/many-shards}.test.ts',
   'test/demo/demo.test.ts',
-  'test/deploy/kubernetes/pools.test.ts',
+  'test/deploy/kubernetes/{pools,rollout}.test.ts',
   'test/docs/{cli,client,dashboard,examples,pools,programs,replica}.test.ts',
-  'test/transport/grpc/{mistakes,streams}.test.ts',
-  'test/transport/http/{grpc-peer,hostile,peer-gone,peers,renewal}.test.ts',
-  'test/transport/peers/{election,links,peer-gone,unreachable}.test.ts',
-  'test/transport/nats/{delivery,exit,own-connection,slow-names,transient-failures}.test.ts',
-  'test/verification/fuzz/fuzz.test.ts',
-  'test/pool/jetstream/{command-line,missed-claims,routing,shards,tenants}.test.ts',
-  'test/verification/model/{model,reachability,symmetry}.test.ts',
-  'test/verification/simulation/{balance,hosts,overload,pools,replicas}/**/*.test.ts',
-  'test/verification/replica-worlds/{slow-disks,user-code,worlds}.test.ts',
-  'test/host/{operations,placement}/*.test.ts',
+  'test/host/{backup-gaps,bounds,call-bursts,call-routing,existing-cluster,rationing}.test.ts',
   'test/host/{calls,group-backups,hazards,host-recovery,machine-versions,memory,mutants}.test.ts',
+  'test/host/{operations,placement}/*.test.ts',
   'test/host/{recovery-files,slow-disks,snapshot-permits,traffic,unreadable-copies}.test.ts',
-  'test/replica/integrity/{files,foreign-files,vanished}.test.ts',
-  'test/replica/members/{failed-disks,replaced-directories}.test.ts',
+  'test/package/ensure.test.ts',
+  'test/pool/jetstream/{command-line,missed-claims,refusals,routing,shards,tenants}.test.ts',
+  'test/pool/member/{balance,running-work,slow-work}.test.ts',
+  'test/replica/integrity/{files,foreign-files,repair,vanished}.test.ts',
+  'test/replica/members/{distance,existing-cluster,failed-disks,neighbours,replaced-directories,simulated-faults}.test.ts',
+  'test/replica/nats/{message-size,snapshot-barriers,subscriptions}.test.ts',
   'test/replica/persistent/groups.test.ts',
   'test/replica/recovery/{same-id,stored-hold,woken-follower,working-cluster}.test.ts',
-  'test/pool/member/balance.test.ts',
-  'test/runtime/schedule/careless-jobs.test.ts',
-  'test/storage/{shared/crashes,vote-file/crash}.test.ts',
-  'test/wire/agreement.test.ts',
-  'test/compatibility/{programs,stored-data-pools}.test.ts',
-  'test/cli/{backup/files,flags/wrong-values,kv/https,kv/tokens}.test.ts',
-  'test/{host,replica}/disk-space.test.ts',
-  'test/testing/{replicas/*,nodes/faults,nodes/healed}.test.ts',
-  'test/package/ensure.test.ts',
-  'test/core/pool/{jetstream/worlds,mutants/shares,rules/many-shards}.test.ts',
+  'test/replica/{comparison,slow-joins,slow-link,snapshot-window}.test.ts',
+  'test/replica/{map/clock-steps,persistent/managed,recovery/succession}.test.ts',
+  'test/runtime/{corrected-clock,key-updates,schedule/careless-jobs,schedule/dates}.test.ts',
   'test/storage/journal/kills.test.ts',
-  'test/verification/{cover,host,pool,replica}-model/model.test.ts',
-  'test/verification/processes/{handover,outage,pause,thread}.test.ts',
-  'test/verification/processes/replicas/kills.test.ts',
-  'test/replica/nats/{message-size,snapshot-barriers,subscriptions}.test.ts',
-  'test/replica/{slow-joins,slow-link,snapshot-window}.test.ts',
-  'test/transport/suite.test.ts',
-  'test/verification/simulation/bugs/caught.test.ts',
-  'test/verification/simulation/{connectivity,splits,timings,weather}.test.ts',
+  'test/storage/{shared/crashes,vote-file/crash}.test.ts',
   'test/storage/{vote-file/disk-faults,lock/lock-race}.test.ts',
   'test/support/wall-clock.test.ts',
+  'test/testing/{linearizability,nodes/world,pools/world}.test.ts',
+  'test/testing/{replicas/*,nodes/faults,nodes/healed}.test.ts',
   'test/thread/{end,grpc,hooks,node,renewed-credentials}.test.ts',
-  'test/host/{bounds,call-bursts,call-routing}.test.ts',
-  'test/replica/{map/clock-steps,persistent/managed,recovery/succession}.test.ts',
-  'test/testing/nodes/world.test.ts',
+  'test/transport/grpc/{mistakes,streams}.test.ts',
+  'test/transport/http/{grpc-peer,hostile,peer-gone,peers,renewal}.test.ts',
+  'test/transport/nats/{delivery,exit,outage,own-connection,slow-names,transient-failures}.test.ts',
+  'test/transport/peers/{election,links,peer-gone,unreachable}.test.ts',
   'test/transport/replica-suite.test.ts',
-  'test/verification/replica-worlds/shared-requests.test.ts',
+  'test/transport/suite.test.ts',
+  'test/verification/processes/replicas/kills.test.ts',
+  'test/verification/processes/{handover,outage,pause}.test.ts',
+  'test/verification/simulation/bugs/caught.test.ts',
+  'test/verification/simulation/{balance,hosts,overload,pools,replicas}/**/*.test.ts',
+  'test/verification/simulation/{connectivity,splits,timings,weather}.test.ts',
+  'test/verification/{chaos,fuzz,model,*-model,replica-worlds}/**/*.test.ts',
+  'test/wire/agreement.test.ts',
+  'test/{host,replica}/disk-space.test.ts',
 ];
 /** These run only with `--all` too. The processes of one file use more than half a core, so few files run at a time. */
 const long = 'test/**/*.long.test.ts';
@@ -116,6 +113,16 @@ const longAlone = [
   'test/node/real-clock.long.test.ts',
   'test/verification/chaos/faults.long.test.ts',
   'test/verification/processes/{short-lease,thread}.long.test.ts',
+];
+/** Long tests that only compute, in simulated time. */
+const longAtAnySpeed = [
+  'test/compatibility/mixed-{hosts,schedules}.long.test.ts',
+  'test/core/**/*.long.test.ts',
+  'test/deploy/prometheus/schedules.long.test.ts',
+  'test/host/{placement/*,unequal-timings}.long.test.ts',
+  'test/pool/mixed-releases.long.test.ts',
+  'test/replica/{members/hazards,members/mutants,persistent/*,snapshot-releases}.long.test.ts',
+  'test/verification/{model,replica-model,simulation/command}/*.long.test.ts',
 ];
 /** These need Go: `npm run test:interop`. */
 const withGo = 'test/verification/interop/**';
@@ -138,7 +145,8 @@ const slow = [
   'test/compatibility/rolling-upgrade.long.test.ts',
   'test/pool/jetstream/cluster.long.test.ts',
   'test/compatibility/api.long.test.ts',
-  'test/cli/health/alerts.long.test.ts',
+  'test/docs/recovery-runbooks.long.test.ts',
+  'test/sqlite/sqlite.long.test.ts',
 ];
 
 /** Starts the slow files first in their projects. In a fresh checkout, vitest has only the files' sizes to go by. */
@@ -152,9 +160,9 @@ class SlowFirst extends BaseSequencer {
 /**
  * Resolves imports of src/ to the compiled library, which child processes need anyway. Node.js loads it natively, which
  * saves transforming every file, and an indirection at each call between modules.
- * @param prefix limits this to the paths below src/ that begin with it.
+ * @param only limits this to some modules below src/.
  */
-function useCompiledLibrary(prefix: string): Plugin {
+function useCompiledLibrary(only?: readonly string[]): Plugin {
   const source = join(import.meta.dirname, 'src') + sep;
   const { folder } = compiledLibrary();
   return {
@@ -163,14 +171,17 @@ function useCompiledLibrary(prefix: string): Plugin {
     resolveId(id, importer) {
       if (importer === undefined || !id.startsWith('.')) return undefined;
       const path = resolve(dirname(importer), id);
-      return path.startsWith(source + prefix) ? join(folder, path.slice(source.length)) : undefined;
+      const isCompiled = only?.some((module) => path === join(source, module)) ?? path.startsWith(source);
+      return isCompiled ? join(folder, path.slice(source.length)) : undefined;
     },
   };
 }
-// Coverage is reported for the files that vitest transforms, so it needs src/ itself. The exception is the module that
-// reads the dashboard's compiled scripts from its own folder.
-const compiledPrefix = process.argv.includes('--coverage') ? join('cli', 'dashboard', 'assets.js') : '';
-const plugins = mode === undefined ? [] : [useCompiledLibrary(compiledPrefix)];
+// Coverage is reported for the files that vitest transforms, so it needs src/ itself. The exceptions are the modules that
+// need compiled scripts in their own folder.
+const compiledModules = process.argv.includes('--coverage')
+  ? ['cli/dashboard/assets.js', 'cli/run/guard/guard-process.js']
+  : undefined;
+const plugins = mode === undefined ? [] : [useCompiledLibrary(compiledModules)];
 
 /** Settings of V8 that save processor time in the tests that only compute. */
 const v8Flags = [
@@ -186,79 +197,50 @@ const v8Flags = [
   ...(Number.parseInt(process.versions.node, 10) >= 24 ? ['--invocation-count-for-turbofan=30000'] : []),
 ];
 
+const env = { GRAFT_PROPERTY_SEED: process.env['GRAFT_PROPERTY_SEED'] ?? commitId()?.slice(0, 7) ?? '1' };
+
 const common = {
-  testTimeout: 60_000,
   hookTimeout: 60_000,
-  setupFiles: ['test/support/end-on-sigterm.ts'],
+  setupFiles: ['test/support/stop-leftovers.ts', 'test/support/property-seed.ts'],
+  // Files share the modules that are loaded, since loading them again costs more than most files do.
+  isolate: false,
 };
 
-/** For the projects that have property tests. */
-const seeded = {
+const computing = {
   ...common,
-  env: { GRAFT_PROPERTY_SEED: process.env['GRAFT_PROPERTY_SEED'] ?? commitId()?.slice(0, 7) ?? '1' },
-  setupFiles: [...common.setupFiles, 'test/support/property-seed.ts'],
+  env,
+  // The default would leave one processor idle.
+  maxWorkers: '100%',
+  execArgv: v8Flags,
+  // With all their seeds, some take minutes on a busy machine.
+  testTimeout: 300_000,
 };
 
-// With `isolate: false` files share the modules that are loaded: to load them anew costs more than most files do.
+const waiting = {
+  ...common,
+  env: { ...env, NODE_OPTIONS: `${SHORT_LIVED} ${process.env['NODE_OPTIONS'] ?? ''}` },
+  testTimeout: 60_000,
+};
+
+/** They run one after the other, in this order. */
+const projects = [
+  {
+    ...computing,
+    name: 'at any speed',
+    include: ['test/**/*.test.ts'],
+    exclude: [...excluded, ...overRealServers, ...onRealTime],
+  },
+  { ...computing, name: 'long, at any speed', include: longAtAnySpeed },
+  { ...waiting, name: 'over real servers', include: overRealServers, exclude: excluded, maxWorkers: 5 },
+  { ...waiting, name: 'on real time', include: onRealTime, exclude: excluded, maxWorkers: 3 },
+  { ...waiting, name: 'long', include: [long], exclude: [withGo, ...longAtAnySpeed, ...longAlone], maxWorkers: 3 },
+  { ...waiting, name: 'long, alone', include: longAlone, maxWorkers: 1 },
+];
+
 export default defineConfig({
   test: {
     sequence: { sequencer: SlowFirst },
     coverage: { include: ['src/**/*.ts'], reporter: ['text-summary', 'html', 'lcovonly'], reportOnFailure: true },
-    projects: [
-      {
-        plugins,
-        test: {
-          ...seeded,
-          name: 'at any speed',
-          include: ['test/**/*.test.ts'],
-          exclude: [...excluded, ...overRealServers, ...onRealTime],
-          sequence: { groupOrder: 0 },
-          // They compute all the time. The default would leave one processor idle.
-          maxWorkers: '100%',
-          execArgv: v8Flags,
-          // With all their seeds, some take minutes on a busy machine.
-          testTimeout: 300_000,
-          isolate: false,
-        },
-      },
-      {
-        plugins,
-        test: {
-          ...seeded,
-          name: 'over real servers',
-          include: overRealServers,
-          exclude: excluded,
-          sequence: { groupOrder: 1 },
-          maxWorkers: 5,
-          isolate: false,
-        },
-      },
-      {
-        plugins,
-        test: {
-          ...common,
-          name: 'on real time',
-          include: onRealTime,
-          exclude: excluded,
-          sequence: { groupOrder: 2 },
-          maxWorkers: 3,
-        },
-      },
-      {
-        plugins,
-        test: {
-          ...common,
-          name: 'long',
-          include: [long],
-          exclude: [withGo, ...longAlone],
-          sequence: { groupOrder: 3 },
-          maxWorkers: 3,
-        },
-      },
-      {
-        plugins,
-        test: { ...common, name: 'long, alone', include: longAlone, sequence: { groupOrder: 4 }, maxWorkers: 1 },
-      },
-    ],
+    projects: projects.map((project, groupOrder) => ({ plugins, test: { ...project, sequence: { groupOrder } } })),
   },
 });

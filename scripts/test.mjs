@@ -8,7 +8,7 @@ import { runVitest } from './run-vitest.mjs';
 
 const given = process.argv.slice(2);
 const runsAll = given.includes('--all');
-// `long` and `long, alone` are projects in vitest.config.ts.
+// In vitest.config.ts, the projects of the long tests have names that begin with `long`.
 // vitest runs the projects that match any filter, so ours would undo the caller's.
 const choosesProjects = runsAll || given.some((one) => one.startsWith('--project'));
 const args = [...(choosesProjects ? [] : ['--project=!long*']), ...given.filter((one) => one !== '--all')];

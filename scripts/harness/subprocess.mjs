@@ -17,9 +17,12 @@ const MAX_UNREAD_MESSAGES = 100_000;
  */
 const running = new Map();
 // Before other listeners, which may remove the directories that these processes write to.
-process.prependListener('exit', () => {
+process.prependListener('exit', stopAllSubprocesses);
+
+/** Sends each running process its stop signal, without waiting for its end. */
+export function stopAllSubprocesses() {
   for (const [child, signal] of running) child.signal(signal);
-});
+}
 
 /**
  * Where an output stream goes: into the text fields, nowhere, to our own stream, to a file descriptor, or line by line

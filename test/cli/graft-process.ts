@@ -3,15 +3,10 @@ import { promisify } from 'node:util';
 import { vi } from 'vitest';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 import { compiledSourceDir } from '../support/compiled.js';
+import { SHORT_LIVED } from '../support/short-lived.js';
 
 /** The environment of a command under test. It has no address of a server, and no settings for colours. */
 export const BARE_ENV = { PATH: process.env['PATH'], HOME: '/nonexistent' };
-
-/**
- * Options of Node.js for a process that lives for seconds. Optimizing undici's HTTP parser, which is WebAssembly, would take
- * a fifth of its processor time.
- */
-export const SHORT_LIVED = ['--liftoff-only'];
 
 export interface GraftOptions {
   readonly env?: Readonly<Record<string, string>>;
@@ -26,9 +21,9 @@ export class GraftProcess extends Subprocess {
 
   /** Starts another program of Node.js, which is treated alike. */
   static startProgram(program: string, args: readonly string[], { env = {}, cwd }: GraftOptions = {}): GraftProcess {
-    return new GraftProcess(process.execPath, [...SHORT_LIVED, program, ...args], {
+    return new GraftProcess(process.execPath, [program, ...args], {
       cwd,
-      env: { ...BARE_ENV, ...env },
+      env: { ...BARE_ENV, ...env, NODE_OPTIONS: `${SHORT_LIVED} ${env['NODE_OPTIONS'] ?? ''}` },
     });
   }
 

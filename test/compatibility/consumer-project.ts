@@ -2,6 +2,7 @@ import { chmod, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } fro
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
+import { SHORT_LIVED } from '../support/short-lived.js';
 
 /** The packages that a user installs beside ours. Each build gets the versions of its own lock file. */
 const PEERS = ['nats', '@nats-io/transport-node', 'prom-client', 'undici', 'croner', '@grpc/grpc-js', '@types/node'];
@@ -79,7 +80,13 @@ export class ConsumerProject implements AsyncDisposable {
     const { cwd = this.directory, limitMs = 120_000 } = options;
     const path = [join(this.directory, 'node_modules/.bin'), dirname(process.execPath), process.env['PATH']];
     // Nothing else is inherited: a developer's NATS_URL or NATS context must not reach the product.
-    const env = { PATH: path.join(delimiter), HOME: this.directory, NO_COLOR: '1', ...options.env };
+    const env = {
+      PATH: path.join(delimiter),
+      HOME: this.directory,
+      NO_COLOR: '1',
+      NODE_OPTIONS: SHORT_LIVED,
+      ...options.env,
+    };
     const child = new Subprocess(command, args, { cwd, env, group: true });
     this.#running.add(child);
     const limit = setTimeout(() => child.signal('SIGKILL'), limitMs);

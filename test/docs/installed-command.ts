@@ -1,8 +1,8 @@
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { SHORT_LIVED } from '../cli/graft-process.js';
 import { compiledSourceDir } from '../support/compiled.js';
+import { SHORT_LIVED } from '../support/short-lived.js';
 
 /** `graft`, as an installation puts it on the path. Gone at the end of the block that holds it. */
 export class InstalledCommand implements AsyncDisposable {
@@ -15,10 +15,7 @@ export class InstalledCommand implements AsyncDisposable {
   static async create(): Promise<InstalledCommand> {
     const bin = await mkdtemp(join(tmpdir(), 'graft-bin-'));
     const program = `${await compiledSourceDir()}/cli/main.js`;
-    await writeFile(
-      join(bin, 'graft'),
-      `#!/bin/sh\nexec "${process.execPath}" ${SHORT_LIVED.join(' ')} "${program}" "$@"\n`,
-    );
+    await writeFile(join(bin, 'graft'), `#!/bin/sh\nexec "${process.execPath}" ${SHORT_LIVED} "${program}" "$@"\n`);
     await chmod(join(bin, 'graft'), 0o755);
     return new InstalledCommand(bin);
   }

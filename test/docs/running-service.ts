@@ -1,5 +1,4 @@
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
-import { SHORT_LIVED } from '../cli/graft-process.js';
 
 /** A program of the documentation, running. Killed at the end of the block that holds it, at the latest. */
 export class RunningService extends Subprocess {
@@ -12,6 +11,6 @@ export class RunningService extends Subprocess {
   ) {
     // On a busy machine a node may warn that its event loop was late; that is no part of what a page shows.
     const env = { ...process.env, NODE_NO_WARNINGS: '1', ...environment };
-    super(process.execPath, [...SHORT_LIVED, program, ...args], { cwd, env, stdin: 'pipe' });
+    super(process.execPath, [program, ...args], { cwd, env, stdin: 'pipe' });
   }
 }

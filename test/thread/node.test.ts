@@ -259,7 +259,7 @@ describe('a lease that this thread has found over', () => {
     await untilLeads(node);
     const { term } = node;
     // Time goes on by an hour, here alone.
-    const clock = vi.spyOn(process.hrtime, 'bigint').mockReturnValue(process.hrtime.bigint() + 3_600_000_000_000n);
+    using clock = vi.spyOn(process.hrtime, 'bigint').mockReturnValue(process.hrtime.bigint() + 3_600_000_000_000n);
     expect(node.isLeader()).toBe(false);
     clock.mockRestore();
     // By the clock the lease would hold again; but somebody was told that it is over.

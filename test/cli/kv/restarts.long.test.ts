@@ -12,7 +12,6 @@ import { compiledLibrary } from '../../../scripts/compiled-library.mjs';
 import { freePort } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { KvClient } from '../../../src/client/index.js';
-import { SHORT_LIVED } from '../graft-process.js';
 
 const LIMIT = { timeout: 60_000, interval: 100 };
 const MAIN = join(compiledLibrary().folder, 'cli/main.js');
@@ -31,7 +30,7 @@ async function startCluster(ids: string[], { descriptors = 1_024, flags = [] as 
   const endpoints = ports.map((port) => `http://127.0.0.1:${port}`);
   const start = async (at: number) => {
     const args = `kv -c flags --voters ${ids} --peers ${peers} --id ${ids[at]} --serve ${ports[at]}`.split(' ');
-    const command = [process.execPath, ...SHORT_LIVED, MAIN, ...args, ...flags, '--dir', join(folder, ids[at])];
+    const command = [process.execPath, MAIN, ...args, ...flags, '--dir', join(folder, ids[at])];
     nodes[at] = new Subprocess('sh', ['-c', `ulimit -n ${descriptors} && exec "$@"`, 'sh', ...command]);
     await vi.waitFor(async () => expect((await fetch(`${endpoints[at]}/kv/none`)).status).toBe(404), LIMIT);
   };
@@ -45,6 +44,7 @@ test('a rolling restart under load gives no error to clients of this release or 
   for (const at of nodes.keys()) {
     const ordered = [...endpoints.slice(at), ...endpoints.slice(0, at)];
     const clients = [KvClient, old.KvClient].map((Client) => new Client({ endpoints: ordered, timeoutMs: 60_000 }));
+    for (const client of clients) onTestFinished(() => client.close());
     const errors: string[] = [];
     const stopping = nodes[at];
     let [writes, isWriting] = [0, true];

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { GraftError } from '../../../src/base/errors.js';
 import { decodeLog } from '../../../src/storage/vote-file/format.js';
@@ -34,20 +34,20 @@ export class LogWatch {
   async stop(): Promise<void> {
     this.#stopping.abort();
     await this.#watching;
-    await this.#readAll();
+    this.#readAll();
   }
 
   async #watch(): Promise<void> {
     while (!this.#stopping.signal.aborted) {
-      await this.#readAll();
+      this.#readAll();
       await setTimeout(INTERVAL_MS);
     }
   }
 
-  /** Serial, so that what is read first is noted first. */
-  async #readAll(): Promise<void> {
+  /** Synchronous, since the thread pool would cost several times as much as reading these few bytes. */
+  #readAll(): void {
     for (const log of new Set(this.#logs())) {
-      const bytes = await readUnlessMissing(log);
+      const bytes = readUnlessMissing(log);
       try {
         this.#note(log, bytes);
       } catch (error) {
@@ -65,9 +65,9 @@ export class LogWatch {
 }
 
 /** A log that is not there yet holds what an empty one does. */
-async function readUnlessMissing(file: string): Promise<Uint8Array> {
+function readUnlessMissing(file: string): Uint8Array {
   try {
-    return await readFile(file);
+    return readFileSync(file);
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return new Uint8Array();
     throw error;
