@@ -284,17 +284,20 @@ export class BucketMemberRules {
     return Math.min(Math.floor(this.#elections.size / 50), this.#settings.promiseMs / 50);
   }
 
-  #advance(at: Instant): void {
+  #advance(at: BucketMemberInput): void {
     this.#deadline.clear();
     if (this.#closeMs !== Number.POSITIVE_INFINITY) {
       this.#advanceClosing(at);
       return;
     }
-    if (at.nowMs < this.#passMs) {
-      this.#deadline.atLatest(this.#passMs);
+    const intervalMs = this.passIntervalMs();
+    // On a slow machine the interval is over before the pass is. So passes also wait for the timer, which fires only after
+    // the pending input has been handled.
+    if (at.nowMs < this.#passMs || (intervalMs > 0 && at.kind !== 'deadline')) {
+      this.#deadline.atLatest(Math.max(this.#passMs, at.nowMs));
       return;
     }
-    this.#passMs = at.nowMs + this.passIntervalMs();
+    this.#passMs = at.nowMs + intervalMs;
     const { bucket } = this;
     if (bucket !== undefined) this.#advanceIn(bucket, at);
     this.#identity.advance(at);

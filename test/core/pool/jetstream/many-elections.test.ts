@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseElectionName } from '../../../../src/core/pool/ids.js';
 import { BucketElections } from '../../../../src/core/pool/jetstream/bucket-elections.js';
+import { BucketMemberRules } from '../../../../src/core/pool/jetstream/bucket-member-rules.js';
 import { BucketStage, type BucketStageOptions } from './stage.js';
 import { WithPassAfterEachInput } from './without.js';
 
@@ -22,4 +23,25 @@ test('a member with 300 elections goes through them once for many answers', () =
 
 test('mutant: without a pause, it goes through all of them for each answer', () => {
   expect(countPasses({ makeMember: (start) => new WithPassAfterEachInput(start) })).toBeGreaterThan(600);
+});
+
+test('a backlog of inputs takes one pass, also if a pass lasts longer than the pause', () => {
+  let member: BucketMemberRules;
+  const makeMember = (start) => (member = new BucketMemberRules(start));
+  const stage = new BucketStage({ group: GROUP, makeMember });
+  using handle = vi.spyOn(BucketMemberRules.prototype, 'handle');
+  stage.start('m1').run(1_500);
+  const [{ nowMs, wallMs }] = handle.mock.lastCall;
+  using passes = vi.spyOn(BucketElections.prototype, 'advance');
+  const tell = (input) => {
+    // Each pass takes 10 ms, and the pause is 6 ms.
+    const spentMs = 10 * (1 + passes.mock.calls.length);
+    return member.handle({ ...input, nowMs: nowMs + spentMs, wallMs: wallMs + spentMs });
+  };
+
+  const backlog = Array.from({ length: 50 }, () => tell({ kind: 'notice', notice: { kind: 'absent', session: 7 } }));
+  tell({ kind: 'deadline' });
+  expect(passes).toHaveBeenCalledTimes(1);
+  // The pass waits for the backlog only, and for no further pause.
+  expect(backlog.at(-1).nextDeadlineMs).toBeLessThanOrEqual(nowMs + 11);
 });
