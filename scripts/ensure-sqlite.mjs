@@ -38,7 +38,8 @@ async function install(home, level) {
     // node-gyp downloads the headers, unless it is given those that came with Node.js.
     const prefix = dirname(dirname(process.execPath));
     const headers = existsSync(join(prefix, 'include/node/node.h')) ? { npm_config_nodedir: prefix } : {};
-    const env = { ...headers, CFLAGS: level, CXXFLAGS: level };
+    // In SQLite's one large source file, GCC spends half of its time on this warning.
+    const env = { ...headers, CFLAGS: `${level} -Wno-misleading-indentation`, CXXFLAGS: level };
     await npm(['run', '--prefix', join(draft, 'node_modules/better-sqlite3'), 'build-release'], env);
     renameSync(draft, home);
   } catch (error) {
