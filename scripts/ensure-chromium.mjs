@@ -4,7 +4,14 @@ import { delimiter, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { installWithApt, installWithBrew, run } from './install-package.mjs';
 
-const EXECUTABLES = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
+/** The headless shell comes first, because the full browser renders its own toolbar for every page that a test opens. */
+const EXECUTABLES = [
+  'chromium-headless-shell',
+  'chromium',
+  'chromium-browser',
+  'google-chrome',
+  'google-chrome-stable',
+];
 /** On macOS, applications are not on the PATH. */
 const APPLICATIONS = [
   '/Applications/Chromium.app/Contents/MacOS/Chromium',
@@ -31,7 +38,12 @@ export async function ensureChromium({ log = (line) => console.error(line) } = {
   if (found) return { ...found, how: 'found' };
 
   const tried = [];
-  for (const install of [() => installWithApt('chromium', log), () => installWithBrew(['--cask', 'chromium'], log)]) {
+  const installers = [
+    () => installWithApt('chromium-headless-shell', log),
+    () => installWithApt('chromium', log),
+    () => installWithBrew(['--cask', 'chromium'], log),
+  ];
+  for (const install of installers) {
     const { name, failure } = await install();
     const installed = failure === undefined ? await findChromium() : undefined;
     if (installed) return { ...installed, how: name };
