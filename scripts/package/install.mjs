@@ -9,15 +9,13 @@ import { project, UserProject } from './user-project.mjs';
 /** The README's placeholder for the folder of a clone. */
 const CLONE = '/path/to/clone';
 
-/**
- * Installs the package with the README's commands, in an empty folder each. Installing from git builds it, so only the harder,
- * global case runs here. test/package/prepare.long.test.ts tries both with the same lifecycle scripts.
- */
+/** Installs the package with each of the README's commands, in an empty folder each. Installing from git builds it. */
 export function prepareInstalls(folder, tarball) {
   const clone = commitWorkingTree(join(folder, 'clone'));
-  const [, fromGitGlobally] = installCommands('from git').map((line) => line.replace(CLONE, clone));
+  const [fromGit, fromGitGlobally] = installCommands('from git').map((line) => line.replace(CLONE, clone));
   const [fromTarball] = installCommands('from a tarball');
   const ways = [
+    { name: 'a git URL', command: fromGit },
     { name: 'a git URL with -g', command: fromGitGlobally },
     { name: 'the tarball', command: fromTarball },
     { name: 'the tarball with -g', command: `${fromTarball} -g` },
