@@ -42,6 +42,6 @@ test('a backlog of inputs takes one pass, also if a pass lasts longer than the p
   const backlog = Array.from({ length: 50 }, () => tell({ kind: 'notice', notice: { kind: 'absent', session: 7 } }));
   tell({ kind: 'deadline' });
   expect(passes).toHaveBeenCalledTimes(1);
-  // The pass waits for the backlog only, and for no further pause.
-  expect(backlog.at(-1).nextDeadlineMs).toBeLessThanOrEqual(nowMs + 11);
+  // The pass is due at once. A deadline in the past would count as a blocked event loop.
+  expect(backlog.at(-1).nextDeadlineMs).toBe(nowMs + 10);
 });

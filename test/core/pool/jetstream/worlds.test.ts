@@ -39,10 +39,14 @@ describe(`worlds ${first} to ${first + count - 1}: safe under all faults, led wh
   );
 });
 
-test('shards are led when healed, evenly within one', () => {
-  const worlds = asked ? 0 : rounds({ quick: 4, all: 12 });
+// From fifty elections on, a member defers its scans (rule J10, limits).
+test.each([
+  { shards: 12, seeds: rounds({ quick: 4, all: 12 }) },
+  { shards: 60, seeds: rounds({ quick: 1, all: 4 }) },
+])('$shards shards are led when healed, evenly within one', ({ shards, seeds }) => {
+  const worlds = asked ? 0 : seeds;
   for (let seed = 1; seed <= worlds; seed++) {
-    const report = new BucketWorld({ seed, shards: 12 }).run();
+    const report = new BucketWorld({ seed, shards }).run();
     expect.soft(report.violation, describeCoreFailure(report)).toBeUndefined();
   }
 });
