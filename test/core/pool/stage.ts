@@ -51,6 +51,12 @@ interface MemberPlace {
   alarm: number;
 }
 
+/** The milliseconds that a process needs for each message that it receives, and for each election in it. */
+interface MessageCost {
+  readonly messageMs: number;
+  readonly effortMs: number;
+}
+
 export interface StageOptions {
   readonly voters?: readonly string[];
   readonly makeVoter?: (start: VoterRulesOptions) => VoterRules;
@@ -83,6 +89,7 @@ export class Stage {
   readonly #held = new Map<string, (() => void)[]>();
   /** The times until which processes are busy. */
   readonly #busyUntilMs = new Map<string, number>();
+  readonly #costs = new Map<string, MessageCost>();
   readonly #cuts = new Set<string>();
   /** All messages ever sent, by link. */
   readonly #sent = new Map<string, (() => void)[]>();
@@ -261,6 +268,17 @@ export class Stage {
 
   heal(): this {
     this.#cuts.clear();
+    return this;
+  }
+
+  slowDown(name: string, cost: MessageCost): this {
+    this.#costs.set(name, cost);
+    return this;
+  }
+
+  /** Keeps a process busy. Its messages and timers wait. */
+  pause(name: string, forMs: number): this {
+    this.#busyUntilMs.set(name, Math.max(this.nowMs, this.#busyUntilMs.get(name) ?? 0) + forMs);
     return this;
   }
 
@@ -456,12 +474,12 @@ export class Stage {
 
   /** Lets a process take a message when it has handled all earlier ones. */
   #work(name: string, message: VoterCommand | MemberCommand, take: () => void): void {
-    const { effortMs = 0 } = this.#options;
-    if (effortMs === 0) {
+    const { messageMs, effortMs } = this.#costs.get(name) ?? { messageMs: 0, effortMs: this.#options.effortMs ?? 0 };
+    if (messageMs + effortMs === 0 && !this.#busyUntilMs.has(name)) {
       take();
       return;
     }
-    const doneMs = Math.max(this.nowMs, this.#busyUntilMs.get(name) ?? 0) + effortMs * electionsIn(message);
+    const doneMs = Math.max(this.nowMs, this.#busyUntilMs.get(name) ?? 0) + messageMs + effortMs * electionsIn(message);
     this.#busyUntilMs.set(name, doneMs);
     this.#timeline.in(doneMs - this.nowMs, take);
   }

@@ -14,6 +14,7 @@ export interface HeartbeatNeeds {
 /** Decides when a member sends its next heartbeat: the more depends on it, the sooner. */
 export class HeartbeatSchedule {
   readonly #voters: VoterLinks;
+  readonly #maxUnanswered: number;
   /** The deadline set by a recent change. */
   #hurriedMs = Number.POSITIVE_INFINITY;
   /** The regular deadlines: while claims must be resent, while leading, and while only waiting. */
@@ -23,11 +24,12 @@ export class HeartbeatSchedule {
   /** The remaining fast retries. Claims that are still unacknowledged after them ride on the regular heartbeats. */
   #urgentFrames = 0;
 
-  constructor(voters: VoterLinks) {
+  constructor(voters: VoterLinks, maxUnanswered: number) {
+    this.#maxUnanswered = maxUnanswered;
     this.#voters = voters;
   }
 
-  /** Sends the next heartbeat immediately. */
+  /** Sends the next heartbeat immediately, unless too many are unanswered. */
   hurry(nowMs: number): void {
     this.#hurriedMs = nowMs;
     this.#urgentFrames = URGENT_FRAMES;
@@ -60,7 +62,17 @@ export class HeartbeatSchedule {
 
   /** `Infinity` before the first {@link hurry}. */
   nextMs(needs: HeartbeatNeeds): number {
-    return Math.min(this.#hurriedMs, this.#regularMs(needs));
+    const dueMs = Math.min(this.#hurriedMs, this.#regularMs(needs));
+    return dueMs < this.#heartbeatMs && this.#isWindowFull ? this.#heartbeatMs : dueMs;
+  }
+
+  /**
+   * If responses are late because the voters or this member are overloaded, early heartbeats would delay them further.
+   * Candidacies would then time out, and cause yet more heartbeats (rule P11, limits).
+   */
+  get #isWindowFull(): boolean {
+    const oldest = this.#voters.nextFrame - this.#maxUnanswered;
+    return oldest > 0 && !this.#voters.isAcknowledged(oldest);
   }
 
   #regularMs({ isCampaigning, isLeading, hasUnacknowledged }: HeartbeatNeeds): number {

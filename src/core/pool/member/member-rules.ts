@@ -72,7 +72,7 @@ export class MemberRules {
     this.session = session;
     this.#rng = rng;
     this.voters = this.createVoterLinks();
-    this.#schedule = new HeartbeatSchedule(this.voters);
+    this.#schedule = new HeartbeatSchedule(this.voters, this.maxUnanswered());
     this.#suspended = new SuspendedVoters(this.voters);
   }
 
@@ -191,6 +191,11 @@ export class MemberRules {
    */
   protected maxResentUnacked(): number {
     return 10;
+  }
+
+  /** How many heartbeats may await a quorum's response before the member stops sending early ones (rule P11, limits). */
+  protected maxUnanswered(): number {
+    return 3;
   }
 
   // ------------------------------------------------------------ inputs
@@ -472,7 +477,7 @@ export class MemberRules {
     const { voters } = this;
     if (voters.link(voter) === undefined || this.isContested()) return;
     const { nowMs, wallMs } = at;
-    let shardsMs: number | undefined;
+    let lastsMs: number | undefined;
     for (const invited of elections) {
       const { election } = invited;
       if (!this.#isWilling(election)) continue;
@@ -489,9 +494,8 @@ export class MemberRules {
       const participation = known ?? this.#enterShard(election);
       participation.newestTerm = newestTerm;
       participation.isFailingElsewhere = invited.isFailing === true;
-      // Shard candidacies that start together expire together. Otherwise each expiry would cost a heartbeat.
-      if (participation.isShard) shardsMs ??= this.candidacyMs();
-      const lastsMs = participation.isShard && shardsMs !== undefined ? shardsMs : this.candidacyMs();
+      // Candidacies that start together expire together. Otherwise each expiry would cost a heartbeat.
+      lastsMs ??= this.candidacyMs();
       participation.campaign(voters.nextFrame, { endMs: nowMs + lastsMs, endWallMs: wallMs + lastsMs });
       this.#queueClaim(participation);
       this.#schedule.hurry(nowMs);
@@ -545,7 +549,7 @@ export class MemberRules {
       this.#queueClaim(participation);
     }
     for (const left of this.#suspended.check(this.#participations, at.nowMs)) this.#dropIfKnown(left);
-    const maxResent = this.#isAcknowledged(this.#claimsIn) ? this.maxResent() : this.maxResentUnacked();
+    const maxResent = voters.isAcknowledged(this.#claimsIn) ? this.maxResent() : this.maxResentUnacked();
     const elections = this.#claims.take({ max: MAX_CLAIMS, maxResent }, (election) => this.#needOf(election));
     if (elections.length > 0) this.#claimsIn = voters.nextFrame;
     const frame: Frame = {
@@ -583,13 +587,7 @@ export class MemberRules {
     for (const election of this.#claims.all()) {
       if ((this.#participations.get(election)?.acknowledgedBy.size ?? quorum) < quorum) return true;
     }
-    return this.#groups.size > 0 && !this.#isAcknowledged(this.#groupsIn);
-  }
-
-  /** Whether a quorum has responded to this heartbeat or a later one. */
-  #isAcknowledged(frame: FrameNumber): boolean {
-    const { quorum, all } = this.voters;
-    return all.filter(({ answered }) => answered >= frame).length >= quorum;
+    return this.#groups.size > 0 && !this.voters.isAcknowledged(this.#groupsIn);
   }
 
   /** Completes `close` once every voter whose grant may still be live has acknowledged it. */

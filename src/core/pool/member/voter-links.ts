@@ -99,6 +99,11 @@ export class VoterLinks {
     return this.#sent.sentAtMs(frame);
   }
 
+  /** Whether a quorum has responded to this heartbeat or a later one. */
+  isAcknowledged(frame: FrameNumber): boolean {
+    return this.#links.filter(({ answered }) => answered >= frame).length >= this.quorum;
+  }
+
   link(voter: NodeId): VoterLink | undefined {
     return this.#links.find((link) => link.voter === voter);
   }

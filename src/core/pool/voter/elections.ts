@@ -15,6 +15,9 @@ import type { KnownSession, Sessions } from './sessions.js';
 /** Per response, which must fit into one message. The rest are named once these have moved. */
 const MAX_MOVABLE = 500;
 
+/** The fewest invitations per backoff step, so that a lost message does not slow down a pool of one or two members. */
+const MIN_ATTEMPTS_PER_STEP = 4;
+
 /** The groups of a heartbeat that a voter could not adopt. */
 export interface UnmetGroups {
   /** Those for which it has no room. */
@@ -33,6 +36,7 @@ export interface InvitedSession {
 export interface InvitationLimits {
   readonly settleMs: number;
   readonly maxInvited: number;
+  readonly maxBackoff: number;
 }
 
 /** One pool's active elections on a voter: their sessions, who holds each grant, and whom to invite next. */
@@ -41,6 +45,7 @@ export class Elections {
   readonly #intervals: PoolIntervals;
   readonly #timings: LedgerTimings;
   readonly #maxElections: number;
+  readonly #maxBackoff: number;
   readonly #known = new Map<ElectionName, KnownElection>();
   readonly #free: FreeElections;
   readonly #groups = new Map<ElectionName, GroupLedger>();
@@ -58,13 +63,14 @@ export class Elections {
   constructor(
     sessions: Sessions,
     { promiseMs, maxElections }: VoterSettings,
-    { settleMs, maxInvited }: InvitationLimits,
+    { settleMs, maxInvited, maxBackoff }: InvitationLimits,
   ) {
     this.#sessions = sessions;
     this.#intervals = intervalsOf(promiseMs);
     this.#free = new FreeElections(this.#intervals, maxInvited);
     this.#timings = { promiseMs, settleMs };
     this.#maxElections = maxElections;
+    this.#maxBackoff = maxBackoff;
   }
 
   get size(): number {
@@ -94,6 +100,7 @@ export class Elections {
       isLed: false,
       token: 0,
       invited: new Set(),
+      attempts: 0,
       turn: 'taken',
       inviteMs: 0,
       group: undefined,
@@ -248,6 +255,7 @@ export class Elections {
   grant(session: KnownSession, known: KnownElection, isLed: boolean): void {
     known.standsBy = session.session;
     known.isLed = isLed;
+    if (isLed) known.attempts = 0;
     this.#free.delete(known);
     known.group?.hold(known.key, session.session);
     session.granted.add(known.election);
@@ -306,9 +314,21 @@ export class Elections {
       // Even if it is 0, so that a shard that nobody can take does not stay at the head of the queue.
       known.invited.add(session);
       if (session === 0) continue;
+      this.#backOff(known, nowMs);
       round?.assign(key, session);
       yield { election, session, isFailing: group?.isRefusedElsewhere(key, session) === true };
     }
+  }
+
+  /**
+   * Doubles the wait for the next invitation whenever every member could have had a turn. Invitations that come faster
+   * than an overloaded pool can vote only add rival candidates. The first pass is not slowed, since it skips dead members.
+   */
+  #backOff(known: KnownElection, nowMs: number): void {
+    known.attempts += 1;
+    const steps = Math.floor(known.attempts / Math.max(MIN_ATTEMPTS_PER_STEP, this.#sessions.size));
+    const untilMs = nowMs + this.#intervals.heartbeatMs * Math.min(2 ** steps, this.#maxBackoff);
+    if (untilMs > known.inviteMs) this.#free.delay(known, untilMs);
   }
 
   /** Returns 0 if no member can take this shard. */

@@ -56,6 +56,7 @@ export class PoolVoting {
     this.#elections = new Elections(this.#sessions, context.settings, {
       settleMs: this.settleMs(),
       maxInvited: this.maxInvited(),
+      maxBackoff: this.maxBackoff(),
     });
   }
 
@@ -249,6 +250,11 @@ export class PoolVoting {
    */
   protected maxInvited(): number {
     return 1_000;
+  }
+
+  /** The longest backoff between two invitations to one election, in heartbeat intervals (rule P7, invitations). */
+  protected maxBackoff(): number {
+    return 8;
   }
 
   /**

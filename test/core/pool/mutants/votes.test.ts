@@ -59,7 +59,7 @@ describe('an election that is forgotten without a floor (rule P2)', () => {
 describe('votes and grants that belong to names (rule P3)', () => {
   /** A leader is cut off, and a second process with its name starts. */
   function overlapsOf(options: StageOptions): readonly string[] {
-    const stage = new Stage(options).startVoters().startMembers('one').run(600);
+    const stage = new Stage(options).startVoters().startMembers('one').run(510);
     expect(stage.leaders()).toEqual(['one']);
     for (const voter of ['v1', 'v2', 'v3']) stage.cut('one', voter);
     return stage.startMembers('other').run(1_000).overlaps;

@@ -478,6 +478,22 @@ export class WithAllRepeated extends MemberRules {
   }
 }
 
+/** Without rule P11 (limits): every change and retry sends a heartbeat, however many are unanswered. */
+export class WithoutHeartbeatWindow extends MemberRules {
+  protected override maxUnanswered(): number {
+    return Number.POSITIVE_INFINITY;
+  }
+}
+
+/** Without rule P7 (invitations): an election that stays leaderless gets an invitation in every heartbeat interval. */
+export const WithoutInvitationBackoff = votingAs(
+  class extends PoolVoting {
+    protected override maxBackoff(): number {
+      return 1;
+    }
+  },
+);
+
 /** Without rule P11 (limits): each member repeats a whole frame of claims, however many members do so. */
 export class WithAllShardsRepeatedAtOnce extends MemberRules {
   protected override maxResent(): number {

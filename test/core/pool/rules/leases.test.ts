@@ -179,8 +179,21 @@ describe('rule P5: a member leads when a quorum grants it a lease, until that ex
 describe('rule P6: a member repeats its claims until they are acknowledged', () => {
   test('a candidate asks every 30 ms, and ends after a lease at the latest', () => {
     const subject = standing();
-    const asking = Array.from({ length: 7 }, (_, index) => broadcasts(4 + index, [claim('stands', 1_001)]));
-    expect(subject.wakesUntil(100 + LEASE_MS / 2)).toEqual([...asking, broadcasts(11, [claim('waits')])]);
+    for (let number = 3; number < 10; number++) {
+      subject.hears(answer('v1', 7, number, 10, [stance('declines')]));
+      subject.hears(answer('v2', 7, number, 20, [stance('declines')]));
+      expect(subject.wakesUntil(100 + 30 * (number - 2))).toEqual([broadcasts(number + 1, [claim('stands', 1_001)])]);
+    }
+    expect(subject.wakesUntil(100 + LEASE_MS / 2)).toEqual([broadcasts(11, [claim('waits')])]);
+  });
+
+  test('after three unanswered heartbeats, the next waits for the regular interval or a quorum (rule P11)', () => {
+    const subject = standing();
+    expect(subject.wakesUntil(259)).toHaveLength(2);
+    expect(subject.wakesUntil(260)).toEqual([broadcasts(6, [claim('stands', 1_001)])]);
+    expect(subject.takes({ kind: 'leave', election: REPORT })).toEqual([]);
+    expect(subject.hears(answer('v1', 7, 4, 10))).toEqual([]);
+    expect(subject.hears(answer('v2', 7, 4, 20))).toEqual([broadcasts(7, [claim('leaves')])]);
   });
 
   test('a candidate whose term is too low asks in a greater one', () => {
@@ -244,7 +257,7 @@ describe('rule P8: handover', () => {
       broadcasts(4, [claim('leaves')]),
     ]);
     const said = subject
-      .wakesUntil(1_120)
+      .wakesUntil(1_200)
       .flatMap((effect) => (effect.kind === 'broadcast' ? effect.frame.claims : []));
     expect(said.at(-2)).toEqual(claim('leaves'));
     expect(said.at(-1)).toEqual(claim('waits'));

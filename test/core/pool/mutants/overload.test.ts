@@ -1,0 +1,48 @@
+// Rules P7 and P11: a pool with little CPU to spare recovers from the loss of all its leases.
+import { describe, expect, test } from 'vitest';
+import { parseElectionName } from '../../../../src/core/pool/ids.js';
+import { Stage, type StageOptions } from '../stage.js';
+import { WithoutHeartbeatWindow, WithoutInvitationBackoff } from './without.js';
+
+const VOTERS = ['v1', 'v2', 'v3', 'v4', 'v5'];
+const MEMBERS = ['m1', 'm2', 'm3', 'm4'];
+const ELECTIONS = Array.from({ length: 20 }, (_, index) => parseElectionName(`job-${index}`));
+const GROUP = { group: parseElectionName('shard'), shards: 200 };
+const TOTAL = 1 + ELECTIONS.length + GROUP.shards;
+
+/** Slows some processes down, pauses the members for a second, and counts the leaders ten seconds later. */
+function ledAfterPause(slow: readonly string[], messageMs: number, options: StageOptions = {}): number {
+  const stage = new Stage({ voters: VOTERS, ...options }).startVoters().startMembers(...MEMBERS);
+  const countLed = () => MEMBERS.flatMap((name) => stage.ledBy(name)).length;
+  for (const name of MEMBERS) {
+    for (const election of ELECTIONS) stage.tell(name, { kind: 'join', election });
+    stage.tell(name, { kind: 'joinGroup', group: GROUP });
+  }
+  stage.run(2_000);
+  for (const name of slow) stage.slowDown(name, { messageMs, effortMs: messageMs / 50 });
+  expect(stage.run(2_000).events).toHaveLength(TOTAL);
+  for (const [index, name] of MEMBERS.entries()) stage.pause(name, 1_000 + 70 * index);
+  stage.run(900);
+  expect(countLed()).toBe(0);
+  expect(stage.run(10_000).overlaps).toEqual([]);
+  return countLed();
+}
+
+describe('after a pause of all members', () => {
+  const all = [...VOTERS, ...MEMBERS];
+
+  test.each([
+    ['the voters', 10, VOTERS],
+    ['the members', 6, MEMBERS],
+    ['all processes', 5, all],
+  ])('all elections are led again, though %s need %i ms for a message', (_, messageMs, slow) => {
+    expect(ledAfterPause(slow, messageMs)).toBe(TOTAL);
+  });
+
+  test.each([
+    ['members send early heartbeats without limit', { makeMember: (start) => new WithoutHeartbeatWindow(start) }],
+    ['voters invite without backoff', { makeVoter: (start) => new WithoutInvitationBackoff(start) }],
+  ] satisfies [string, StageOptions][])('mutant: none is led if %s', (_, options) => {
+    expect(ledAfterPause(all, 5, options)).toBe(0);
+  });
+});
