@@ -1,5 +1,6 @@
 // `npm run chaos` as a stranger runs it: real processes, real servers, real faults, a short while. The seeds are
 // fixed, so the faults are the same each time; real time is not. `npm run chaos` itself draws new seeds.
+// The run of replicas is in ../interop/histories.test.ts, where Porcupine checks its history too.
 import { describe, expect, test, vi } from 'vitest';
 import { ChaosProcess } from './chaos-process.js';
 import { LEADER, type Transport } from './fault.js';
@@ -25,20 +26,6 @@ function seedOfLongPauses(transport: Transport): number {
     );
     const ends = faults.filter(({ action }) => action.kind === 'kill' || action.kind === 'terminate');
     if (pauses.length >= 3 && ends.every(({ startMs }) => startMs > NO_END_BEFORE_MS)) return seed;
-  }
-}
-
-/** The first seed that takes a disk of replicas away, ends a leader, and removes one as its first change. */
-function seedOfLostDisk(): number {
-  for (let seed = 0; ; seed++) {
-    const faults = drawSchedule(drawCast({ transport: 'nats', seed, replica: true }), {
-      seed,
-      lengthMs: MINUTES * 60_000 * 0.8,
-    });
-    const hasLeaderEnded = faults.some(({ action }) => action.kind === 'kill' && action.member === LEADER);
-    const first = faults.find(({ action }) => action.kind.startsWith('member'))?.action;
-    if (first?.kind !== 'memberRemoved' || first.member !== LEADER) continue;
-    if (hasLeaderEnded && faults.some(({ action }) => action.kind === 'diskLost')) return seed;
   }
 }
 
@@ -85,20 +72,6 @@ describe('Chaos', () => {
     expect(faults.filter(({ skipped }) => skipped === undefined).length).toBeGreaterThan(15);
     expect(counts['elections']).toBeGreaterThan(0);
     expect(counts['writesTaken']).toBeGreaterThan(10);
-    expect(await chaos.leftovers()).toEqual([]);
-  });
-
-  test('of a map, replicas lose nothing while they are killed, stopped, cut off, removed and added, and one of them loses its disk', async () => {
-    const seed = String(seedOfLostDisk());
-    await using chaos = await ChaosProcess.start(['--replica', '--minutes', String(MINUTES), '--seed', seed]);
-    expect(await chaos.end(), chaos.output).toBe(0);
-    const { violations, counts, faults, voterChanges } = await chaos.report();
-    expect(violations).toEqual([]);
-    expect(faults.map(({ what }) => what)).toContain('disk lost');
-    expect(voterChanges.map(({ kind }) => kind)).toEqual(expect.arrayContaining(['replaced', 'removed', 'added']));
-    expect(counts['elections']).toBeGreaterThan(0);
-    expect(counts['callsDone']).toBeGreaterThan(100);
-    for (const kind of ['transactions', 'listings', 'expiries']) expect(counts[kind], kind).toBeGreaterThan(0);
     expect(await chaos.leftovers()).toEqual([]);
   });
 

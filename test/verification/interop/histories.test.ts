@@ -5,7 +5,12 @@ import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import type { Rng } from '../../../src/base/random.js';
 import { checkRegisters, type RegisterOperation, seededRng } from '../../../src/testing/index.js';
 import { ChaosProcess } from '../chaos/chaos-process.js';
+import { LEADER } from '../chaos/fault.js';
+import { drawCast, drawSchedule } from '../chaos/schedule.js';
 import { operationsIn } from '../processes/replicas/client-entries.js';
+
+/** Long enough for most kinds of faults to come up. */
+const MINUTES = 0.4;
 
 /** Asks Porcupine which of the histories are linearizable. */
 async function porcupine(histories: readonly (readonly RegisterOperation[])[]): Promise<readonly boolean[]> {
@@ -51,9 +56,32 @@ test('of 5,000 random histories, both find the same ones linearizable, and some 
   expect(share).toBeLessThan(0.9);
 });
 
-test('the clients of three replicas under chaos have seen a linearizable map, says Porcupine too', async () => {
-  await using chaos = await ChaosProcess.start(['--replica', '--minutes', '0.4']);
+/** The first seed that takes a disk of replicas away, ends a leader, and removes one as its first change. */
+function seedOfLostDisk(): number {
+  for (let seed = 0; ; seed++) {
+    const faults = drawSchedule(drawCast({ transport: 'nats', seed, replica: true }), {
+      seed,
+      lengthMs: MINUTES * 60_000 * 0.8,
+    });
+    const hasLeaderEnded = faults.some(({ action }) => action.kind === 'kill' && action.member === LEADER);
+    const first = faults.find(({ action }) => action.kind.startsWith('member'))?.action;
+    if (first?.kind !== 'memberRemoved' || first.member !== LEADER) continue;
+    if (hasLeaderEnded && faults.some(({ action }) => action.kind === 'diskLost')) return seed;
+  }
+}
+
+test('replicas stay linearizable while they are killed, stopped, cut off, removed and added, and one of them loses its disk', async () => {
+  const seed = String(seedOfLostDisk());
+  await using chaos = await ChaosProcess.start(['--replica', '--minutes', String(MINUTES), '--seed', seed]);
   expect(await chaos.end(), chaos.output).toBe(0);
+  const { violations, counts, faults, voterChanges } = await chaos.report();
+  expect(violations).toEqual([]);
+  expect(faults.map(({ what }) => what)).toContain('disk lost');
+  expect(voterChanges.map(({ kind }) => kind)).toEqual(expect.arrayContaining(['replaced', 'removed', 'added']));
+  expect(counts['elections']).toBeGreaterThan(0);
+  expect(counts['callsDone']).toBeGreaterThan(100);
+  for (const kind of ['transactions', 'listings', 'expiries']) expect(counts[kind], kind).toBeGreaterThan(0);
+  expect(await chaos.leftovers()).toEqual([]);
   const history = (await chaos.histories()).flatMap(operationsIn);
   expect(history.length).toBeGreaterThan(100);
   expect(await porcupine([history])).toEqual([true]);
