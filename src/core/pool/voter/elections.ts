@@ -16,7 +16,7 @@ import type { KnownSession, Sessions } from './sessions.js';
 const MAX_MOVABLE = 500;
 
 /** The fewest invitations per backoff step, so that a lost message does not slow down a pool of one or two members. */
-const MIN_ATTEMPTS_PER_STEP = 4;
+const MIN_RETRIES_PER_STEP = 4;
 
 /** The groups of a heartbeat that a voter could not adopt. */
 export interface UnmetGroups {
@@ -100,7 +100,7 @@ export class Elections {
       isLed: false,
       token: 0,
       invited: new Set(),
-      attempts: 0,
+      retries: undefined,
       turn: 'taken',
       inviteMs: 0,
       group: undefined,
@@ -255,7 +255,7 @@ export class Elections {
   grant(session: KnownSession, known: KnownElection, isLed: boolean): void {
     known.standsBy = session.session;
     known.isLed = isLed;
-    if (isLed) known.attempts = 0;
+    known.retries = isLed ? undefined : (known.retries ?? 0);
     this.#free.delete(known);
     known.group?.hold(known.key, session.session);
     session.granted.add(known.election);
@@ -325,8 +325,10 @@ export class Elections {
    * than an overloaded pool can vote only add rival candidates. The first pass is not slowed, since it skips dead members.
    */
   #backOff(known: KnownElection, nowMs: number): void {
-    known.attempts += 1;
-    const steps = Math.floor(known.attempts / Math.max(MIN_ATTEMPTS_PER_STEP, this.#sessions.size));
+    // Without a failed candidacy, this is an outage rather than overload, and a backoff would only prolong it.
+    if (known.retries === undefined) return;
+    known.retries += 1;
+    const steps = Math.floor(known.retries / Math.max(MIN_RETRIES_PER_STEP, this.#sessions.size));
     const untilMs = nowMs + this.#intervals.heartbeatMs * Math.min(2 ** steps, this.#maxBackoff);
     if (untilMs > known.inviteMs) this.#free.delay(known, untilMs);
   }

@@ -22,8 +22,8 @@ export interface KnownElection {
   token: Term;
   /** The sessions invited since the election became free; `0` marks a shard that nobody can take. */
   readonly invited: Set<Session>;
-  /** How many invitations this voter has sent since it last granted a leader's lease. */
-  attempts: number;
+  /** The invitations since this voter voted for a candidate; `undefined` before that, and once somebody leads. */
+  retries: number | undefined;
   /** `due`: free, and ready for an invitation. `waits`: free, and delayed until {@link inviteMs}. `taken`: not free. */
   turn: 'due' | 'waits' | 'taken';
   inviteMs: number;

@@ -224,7 +224,7 @@ describe('two voters that are removed one right after the other', () => {
   function overlapsOf(Change: typeof ListChange): readonly string[] {
     const stage = joining({ voters: ['v1', 'v2', 'v3', 'v4', 'v5'] });
     cutOff(stage, 'm1', 'v1', 'v2').startVoters().startMembers('m1').run(1_500);
-    cutOff(stage, 'm2', 'v4', 'v5').startMembers('m2').run(200);
+    cutOff(stage, 'm2', 'v4', 'v5').startMembers('m2').run(300);
     for (const voter of ['v4', 'v5']) cutOff(stage, voter, 'person');
     stage.change({ kind: 'remove', voter: parseNodeId('v5') }, Change).run(3);
     cutOff(stage, 'm1', 'v3').run(4);

@@ -39,35 +39,41 @@ describe('rule P7: a voter invites one member at a time to a free election', () 
 
   test('and starts again when all were invited', () => {
     const [first = 0] = ORDER;
-    expect(wantedByFour().wakesUntil(1_030).at(-1)).toEqual(invites(first, OF_REPORT));
+    expect(wantedByFour().wakesUntil(930).at(-1)).toEqual(invites(first, OF_REPORT));
   });
 
   test.each([
     [1, 4],
     [10, 10],
-  ])('with %i members, the wait doubles every %i invitations, until somebody has led', (members, step) => {
-    const subject = new VoterSubject().at(500);
-    const sessions = Array.from({ length: members }, (_, index) => index + 1);
-    let number = 1;
-    let nowMs = 500;
-    const gapsMs = (count: number) => {
-      const times: number[] = [];
-      for (; times.length <= count; nowMs += 100) {
-        number += 1;
-        const effects = sessions.flatMap((each) =>
-          subject.at(nowMs).hears(frame(each, number, [claim('waits')], each)),
-        );
-        if (effects.some(({ kind }) => kind === 'invite')) times.push(nowMs);
-      }
-      return times.slice(1).map((atMs, index) => atMs - (times[index] ?? 0));
-    };
-    for (const session of sessions) subject.hears(frame(session, number));
-    const expected = [100, 200, 400, 800, 800].flatMap((gapMs) => Array(step).fill(gapMs)).slice(1);
-    expect(gapsMs(expected.length)).toEqual(expected);
-    number += 1;
-    subject.hears(frame(1, number, [claim('leads', 1_001)], 1));
-    expect(gapsMs(2)).toEqual([100, 100]);
-  });
+  ])(
+    'with %i members, the wait doubles every %i invitations, from a failed candidacy until a leadership',
+    (members, step) => {
+      const subject = new VoterSubject().at(500);
+      const sessions = Array.from({ length: members }, (_, index) => index + 1);
+      let number = 1;
+      let nowMs = 500;
+      const gapsMs = (count: number) => {
+        const times: number[] = [];
+        for (; times.length <= count; nowMs += 100) {
+          number += 1;
+          const effects = sessions.flatMap((each) =>
+            subject.at(nowMs).hears(frame(each, number, [claim('waits')], each)),
+          );
+          if (effects.some(({ kind }) => kind === 'invite')) times.push(nowMs);
+        }
+        return times.slice(1).map((atMs, index) => atMs - (times[index] ?? 0));
+      };
+      for (const session of sessions) subject.hears(frame(session, number));
+      expect(gapsMs(30)).toEqual(Array(30).fill(100));
+      number += 1;
+      subject.hears(frame(1, number, [claim('stands', 1_001)], 1));
+      const expected = [100, 200, 400, 800, 800].flatMap((gapMs) => Array(step).fill(gapMs)).slice(1);
+      expect(gapsMs(expected.length)).toEqual(expected);
+      number += 1;
+      subject.hears(frame(1, number, [claim('leads', 1_001)], 1));
+      expect(gapsMs(2)).toEqual([100, 100]);
+    },
+  );
 
   test('a member that has just led is invited last', () => {
     const [first = 0, second = 0] = ORDER;

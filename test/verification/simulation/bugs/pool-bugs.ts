@@ -49,12 +49,12 @@ export const POOL_BUGS: readonly Bug[] = [
   }),
   mutant(MEMBER, 'WithLeaseFromReceipt', 'lease from receipt instead of send', 'P5', {
     breaks: ['a quorum is bound to the leader'],
-    firstSeed: 79,
+    firstSeed: 81,
     withinSeeds: 1000,
   }),
   mutant(MEMBER, 'WithAnswersThatRenewAll', 'answer renews all that is led', 'P5', {
     breaks: ['a quorum is bound to the leader'],
-    firstSeed: 70,
+    firstSeed: 25,
     withinSeeds: 500,
   }),
   mutant(MEMBER, 'WithWordsOfAnyEpoch', 'answers count whatever their epoch', 'P5', {
@@ -84,7 +84,7 @@ export const POOL_BUGS: readonly Bug[] = [
   }),
   mutant(VOTER, 'WithEpochsEndedByHandover', 'handover ends other promises too', 'P8', {
     breaks: ['a quorum is bound to the leader', 'all is well after healing', 'one leader at a time'],
-    firstSeed: 142,
+    firstSeed: 88,
     withinSeeds: 500,
   }),
   mutant(MEMBER, 'WithOnlyTheNumberTakenOver', 'only the number of a newer list taken over', 'P9', {
@@ -99,7 +99,7 @@ export const POOL_BUGS: readonly Bug[] = [
   }),
   mutant(MEMBER, 'WithoutSurplusHandedOver', 'no shard is handed over', 'P12', {
     breaks: ['shards are spread evenly'],
-    firstSeed: 1008,
+    firstSeed: 1002,
     withinSeeds: 1200,
   }),
 ];
