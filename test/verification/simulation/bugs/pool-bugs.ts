@@ -68,7 +68,7 @@ export const POOL_BUGS: readonly Bug[] = [
     withinSeeds: 1000,
   }),
   mutant(VOTER, 'WithOldFramesTaken', 'older frames taken', 'P6', {
-    breaks: ['a quorum is bound to the leader', 'all is well after healing'],
+    breaks: ['all is well after healing', 'a quorum is bound to the leader'],
     firstSeed: 54,
     withinSeeds: 100,
   }),
