@@ -1,6 +1,7 @@
 // Rules P7 and P11: a pool with little CPU to spare recovers from the loss of all its leases.
 import { describe, expect, test } from 'vitest';
 import { parseElectionName } from '../../../../src/core/pool/ids.js';
+import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
 import { Stage, type StageOptions } from '../stage.js';
 import { WithoutHeartbeatWindow, WithoutInvitationBackoff } from './without.js';
 
@@ -45,4 +46,14 @@ describe('after a pause of all members', () => {
   ] satisfies [string, StageOptions][])('mutant: none is led if %s', (_, options) => {
     expect(ledAfterPause(all, 5, options)).toBe(0);
   });
+});
+
+test('candidacies that start together draw one timeout', () => {
+  let draws = 0;
+  const rng = { next: () => ++draws / 100 };
+  const stage = new Stage({ makeMember: (start) => new MemberRules({ ...start, rng }) });
+  stage.startVoters().startMembers('m1');
+  for (const election of ELECTIONS) stage.tell('m1', { kind: 'join', election });
+  expect(stage.run(1_000).ledBy('m1')).toHaveLength(1 + ELECTIONS.length);
+  expect(draws).toBe(1);
 });

@@ -256,11 +256,12 @@ describe('rule P8: handover', () => {
       lost(1_001, 'gaveUp'),
       broadcasts(4, [claim('leaves')]),
     ]);
-    const said = subject
-      .wakesUntil(1_200)
-      .flatMap((effect) => (effect.kind === 'broadcast' ? effect.frame.claims : []));
-    expect(said.at(-2)).toEqual(claim('leaves'));
-    expect(said.at(-1)).toEqual(claim('waits'));
+    const frames = subject.wakesUntil(1_119).flatMap((effect) => (effect.kind === 'broadcast' ? [effect.frame] : []));
+    expect(frames.at(-1)?.claims).toEqual([claim('leaves')]);
+    const last = 4 + frames.length;
+    subject.hears(answer('v1', 7, last, 10, [stance('noted')]));
+    subject.hears(answer('v2', 7, last, 20, [stance('noted')]));
+    expect(subject.wakesUntil(1_120)).toEqual([broadcasts(last + 1, [claim('waits')])]);
   });
 
   test('a member that closes says so until all voters that may be bound know it, and then sends nothing more', () => {
