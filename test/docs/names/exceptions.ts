@@ -17,7 +17,7 @@ const BY_ORIGIN = {
     localtime now randomblob() sqlite_version() state.db unhex() unixepoch() utc`,
   'units and time zones': 'UTC',
   'examples and placeholders': 'DIR.SUFFIX _ acme.com b c log.old orders.eu password url x x.b',
-  'ours, but described as removed or internal': 'VoteRequest.leadershipTransfer d0ad369 d0b6a89',
+  'ours, but described as removed or internal': 'VoteRequest.leadershipTransfer d0ad369 d0b6a89 9d60578c',
   'ours, in input or output that has no public type':
     'CRON_TZ GraftPoolSchedule GraftWarning TZ current err err.cause periods reigns rejects replica.map ttl yes',
 };
