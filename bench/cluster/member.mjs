@@ -31,10 +31,6 @@ class Listening {
     this.#driver.send(to, message);
   }
 
-  warmUp(message) {
-    this.#driver.warmUp(message);
-  }
-
   close() {
     return this.#driver.close();
   }

@@ -26,10 +26,6 @@ export class TracingDriver {
     this.#driver.send(to, message);
   }
 
-  warmUp(message) {
-    this.#driver.warmUp(message);
-  }
-
   close() {
     return this.#driver.close();
   }

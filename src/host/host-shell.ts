@@ -227,7 +227,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.#work = new RationedQueue(clock, forTasks);
     this.restoring = new RationedQueue(clock, forTasks);
     this.#notices = new RationedQueue(clock, { pace: { slots: 1 }, turnMs, begin: (run) => this.#notify(run) });
-    // The catalogue watches the event loop and warms up the election's code for all.
+    // The catalogue watches the event loop for all groups.
     const { watchDelay: _watchDelay, ...groupClock } = clock;
     // Hundreds of groups that repeat their requests several times in a heartbeat interval would delay the answers.
     const requestIntervalMs = Math.max(timings.requestIntervalMs, heartbeatIntervalMs);

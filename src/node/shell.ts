@@ -13,7 +13,6 @@ import { instantOf } from '../runtime/clock.js';
 import { ownLocation } from '../runtime/process-identity.js';
 import { StepLoop, type StepResult } from '../runtime/step-loop.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
-import type { WarmUpSchedule } from '../runtime/warm-up.js';
 import { LeaderTasks } from '../runtime/work/leader-tasks.js';
 import { type NodeControls, warmUpDriver } from '../transport/rpc-driver.js';
 import { NodeApi, type NodeBackend, type ServedSchedules, triggerServed } from './election-node.js';
@@ -27,7 +26,6 @@ import type { ShellSettings } from './options.js';
 import { type NodeStatus, StatusView } from './status.js';
 import { TimingsWatch } from './timings-watch.js';
 import { Tracer } from './tracer.js';
-import { WarmUp } from './warm-up.js';
 
 /** An input of the election as it is posted. The subclass adds the time and the application's answers. */
 export type ElectionInput =
@@ -90,7 +88,6 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   readonly #location: ProcessLocation;
   readonly #timingsWatch: TimingsWatch;
   protected readonly leaderWatch: LeaderWatch;
-  readonly #warmUps: WarmUpSchedule | undefined;
   #isListening = false;
   #closing: Promise<void> | undefined;
   /** The error that made this node close by itself. */
@@ -108,7 +105,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     remedies: ShellRemedies,
     publisher?: StatusPublisher,
   ) {
-    const { runtime, clock, rng, drainTimeoutMs } = options;
+    const { runtime, clock, drainTimeoutMs } = options;
     const { settings } = elector;
     const { timings, leaseMs } = settings;
     this.elector = elector;
@@ -162,13 +159,6 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
       report,
       waitingFor: publisher?.waitingFor ?? (options.writeLine && ((voters) => this.reporter.waitingFor(voters))),
       remedy: remedies.noLeader,
-    });
-    // Observers never campaign, and interop mode runs other code than the warm-up does.
-    if (settings.observer || settings.interop) return;
-    this.#warmUps = runtime.warmUps('election', {
-      rng,
-      timers,
-      run: (pause) => new WarmUp(elector.nextTerm, (message) => this.#warmUpDriver(message)).run(pause),
     });
   }
 
@@ -274,11 +264,12 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     }
   }
 
-  /** Warms up, starts the driver, and starts the election. If it rejects, the caller must close the storage. */
+  /** Starts the driver, and then the election. If it rejects, the caller must close the storage. */
   protected async join(admin?: NodeControls['admin']): Promise<void> {
     const { rpc, signal, clock } = this.#options;
     const { id, membership, interop, timings } = this.settings;
-    await (this.#warmUps?.start(signal) ?? untilAborted(Promise.resolve(), signal));
+    await untilAborted(Promise.resolve(), signal);
+    this.#warmUpDriver();
     const api = new NodeApi(this);
     await rpc.init(
       {
@@ -315,7 +306,6 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     }
     this.leaderWatch.noteLeader(undefined);
     this.delay.watch(clock, (lateMs) => this.loop.timer.wake(lateMs));
-    this.#warmUps?.repeat();
   }
 
   // ---------------------------------------------------------------- NodeBackend
@@ -419,9 +409,13 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     } else this.#reportDriverThrew('sending', cause);
   }
 
-  #warmUpDriver(message: Message): void {
+  /** Drivers that were written for releases up to 0.5 may count on a call of the deprecated `warmUp`. */
+  #warmUpDriver(): void {
+    const { id: leader, observer, interop } = this.settings;
+    const { rpc, clock } = this.#options;
+    if (observer || interop || clock.watchDelay === undefined) return;
     try {
-      warmUpDriver(this.#options.rpc, message);
+      warmUpDriver(rpc, { kind: 'heartbeat', term: 1, leader, round: 1, heir: undefined, incarnation: 1 });
     } catch (cause) {
       this.#reportDriverThrew('warming up', cause);
     }
@@ -460,7 +454,6 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
 
   /** @param failure the error that ended the driver or the core. Leadership cannot be transferred then. */
   async #close(failure: GraftError | undefined): Promise<void> {
-    this.#warmUps?.stop();
     await this.leaderTasks.stop(`node ${this.settings.id} is closing`, failure);
     if (this.fencingToken !== undefined && failure === undefined) await this.stepDown(this.term);
     await this.leadershipTransfer.settled();

@@ -1,7 +1,6 @@
 import { type OptionRule, withMethods } from '../base/options.js';
 import { type Clock, DelayWatch, steplessClock, systemClock } from './clock.js';
 import { MergedTimers } from './merged-timers.js';
-import { LastWarmUp, WarmUpSchedule, type WarmUpScheduleOptions } from './warm-up.js';
 
 /** The rules for the options `clock` and `rng`. */
 export const CLOCK: OptionRule = withMethods(
@@ -28,13 +27,12 @@ export class SharedParts {
 }
 
 /**
- * The clock, timers and warm-up state that nodes, pools, voters and replicas run on. Those whose drivers have the same
- * {@link SharedParts} share one runtime, and with it one timer of the event loop and one warm-up.
+ * The clock and timers that nodes, pools, voters and replicas run on. Those whose drivers have the same
+ * {@link SharedParts} share one runtime, and with it one timer of the event loop.
  */
 export class Runtime {
   readonly clock: Clock;
   readonly #timers: MergedTimers | undefined;
-  readonly #lastWarmUps = new Map<string, LastWarmUp>();
 
   /** Returns a private runtime if the user gave a `clock` or the driver shares nothing, and the shared runtime otherwise. */
   static of(clock: Clock | undefined, shared: SharedParts | undefined): Runtime {
@@ -65,16 +63,5 @@ export class Runtime {
   /** Keeps merged timers punctual enough for a user: they are delayed by at most a tenth of its heartbeat interval. */
   keepPaceWith(heartbeatIntervalMs: number): void {
     this.#timers?.limitBatching(heartbeatIntervalMs / 10);
-  }
-
-  /**
-   * Creates a warm-up schedule. Schedules with the same `kind` run the same code, so one warms up for all.
-   * @returns undefined in simulated time, where compiling takes no time.
-   */
-  warmUps(kind: string, options: Omit<WarmUpScheduleOptions, 'clock' | 'last'>): WarmUpSchedule | undefined {
-    if (this.clock.watchDelay === undefined) return undefined;
-    const last = this.#lastWarmUps.get(kind) ?? new LastWarmUp();
-    this.#lastWarmUps.set(kind, last);
-    return new WarmUpSchedule({ clock: this.clock, last, ...options });
   }
 }

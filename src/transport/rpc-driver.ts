@@ -100,12 +100,9 @@ export interface RpcDriver {
   broadcast(message: Message): void;
   /** Sends `message` to the node `to`: to every live process that has this id, where the transport can. */
   send(to: NodeId, message: Message): void;
-  /**
-   * Encodes and decodes `message` without sending it, even before `init`. A starting node runs simulated elections so
-   * that the code for a real one is already compiled, and this adds the driver's code. It must be fast.
-   */
+  /** @deprecated Leave it out. A starting node may call it once, before `init`, with a message that must not be sent. */
   warmUp?(message: Message): void;
-  /** @deprecated Use {@link warmUp}. A node calls this only on a driver that has no `warmUp`. */
+  /** @deprecated Leave it out. A node calls this only on a driver that has no `warmUp`. */
   rehearse?(message: Message): void;
   /** The address that this node announces, on a transport that has addresses. A replica reads it before `init`. */
   readonly address?: string | undefined;

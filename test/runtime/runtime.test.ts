@@ -15,27 +15,6 @@ test('the users of the same shared parts get one runtime, unless they bring thei
   expect(Runtime.of(clock, link).clock).toBe(clock);
 });
 
-test('a schedule skips its warm-up if another of its kind on the same runtime has run meanwhile', async () => {
-  const runtime = new Runtime();
-  const alarms: (() => void)[] = [];
-  const timers = {
-    setTimer: (_delayMs: number, fire: () => void) => {
-      alarms.push(fire);
-      return { cancel: () => undefined };
-    },
-  };
-  const schedule = (kind: string) => runtime.warmUps(kind, { rng: { next: () => 0 }, timers, run: async () => true });
-  schedule('election')?.repeat();
-  await schedule('election')?.warmUp();
-  alarms[0]?.();
-  // Skipping sets the next alarm at once. A warm-up would set it only after it has ended.
-  expect(alarms).toHaveLength(2);
-  await schedule('pool')?.warmUp();
-  alarms[1]?.();
-  expect(alarms).toHaveLength(2);
-  await expect.poll(() => alarms, { timeout: 20_000 }).toHaveLength(3);
-});
-
 test('the timers of a shared clock fire, and a cancelled one does not', async () => {
   const { clock } = new SharedParts().get(Runtime);
   const rung: string[] = [];

@@ -102,11 +102,6 @@ export class Elector {
     return this.#election.voterState.term;
   }
 
-  /** The term that a campaign of this node would enter. */
-  get nextTerm(): Term {
-    return this.#election.voterState.nextTerm;
-  }
-
   get votedFor(): string | undefined {
     return this.#election.voterState.votedFor;
   }

@@ -18,10 +18,10 @@ const CHECKS_PER_RECOVERY_CHECK = 25;
 /** Limits the delay of a failover in a large pool, if a member on standby is the last candidate. */
 const MAX_WAIT_FOR_TURNS_MS = 30_000;
 
-/** The part of `PoolMember` that work needs. The warm-up supplies its own. */
+/** The part of `PoolMember` that work needs. */
 export interface WorkMember {
   readonly timers: Timers;
-  readonly allTurnsMs?: number;
+  readonly allTurnsMs: number;
   isLeader(election: ElectionName): boolean;
   post(call: MemberCall): void;
   flush(): Promise<void>;
@@ -146,7 +146,7 @@ export class ElectionWork {
   ): Promise<void> {
     this.#isOnStandby = true;
     this.#update();
-    const patienceMs = () => STANDBY_CHECK_MS + Math.min(this.#member.allTurnsMs ?? 0, MAX_WAIT_FOR_TURNS_MS);
+    const patienceMs = () => STANDBY_CHECK_MS + Math.min(this.#member.allTurnsMs, MAX_WAIT_FOR_TURNS_MS);
     for (let vacantMs = 0, checks = 1; vacantMs <= patienceMs() && this.state !== 'none'; checks++) {
       await timePassed(this.#member.timers, STANDBY_CHECK_MS);
       const leader = await findLeader(vacantMs > 0).catch(() => undefined);

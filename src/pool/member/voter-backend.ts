@@ -10,7 +10,6 @@ import { MissingNames } from '../../core/pool/missing-names.js';
 import { DEFAULT_VOTER_OPTIONS } from '../../core/pool/options.js';
 import type { Timers } from '../../runtime/clock.js';
 import { drawIncarnation } from '../../runtime/process-identity.js';
-import type { WarmUpSchedule } from '../../runtime/warm-up.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import {
   type LeadersReport,
@@ -21,7 +20,6 @@ import {
   UNUSED_LOOKUP,
 } from '../../wire/pool/codec.js';
 import { openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
-import { startWarmUps } from '../warm-up.js';
 import { type VoterConnection, VoterLeaders } from './leaders/voter-leaders.js';
 import type { BackendOwner, MemberListener, PoolBackend } from './member.js';
 import type { PoolSettings } from './options.js';
@@ -44,7 +42,6 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
   #leaders: VoterLeaders | undefined;
   #listener: MemberListener | undefined;
   #channel: PoolChannel | undefined;
-  #warmUps: WarmUpSchedule | undefined;
 
   constructor(settings: PoolSettings, driver: ChannelDriver, profile: OwnProfile) {
     const { pool, member, rng } = settings;
@@ -70,7 +67,6 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
     const { pool, member, signal } = this.#settings;
     const { listener } = owner;
     this.#listener = listener;
-    this.#warmUps = await startWarmUps(this.#settings, owner.timers);
     this.#channel = await openPoolChannel({
       driver: this.#driver,
       id: member.name,
@@ -171,7 +167,6 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
   }
 
   async close(): Promise<void> {
-    this.#warmUps?.stop();
     await this.#channel?.close();
   }
 }

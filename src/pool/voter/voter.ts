@@ -15,11 +15,9 @@ import type { Listener } from '../../runtime/events.js';
 import { drawIncarnation } from '../../runtime/process-identity.js';
 import { Reporter } from '../../runtime/reporter.js';
 import { StepLoop } from '../../runtime/step-loop.js';
-import type { WarmUpSchedule } from '../../runtime/warm-up.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
 import { type ControlMessage, type PoolQuestion, triggerEnvelope } from '../../wire/pool/codec.js';
 import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, toMember } from '../channel.js';
-import { startWarmUps } from '../warm-up.js';
 import { parseVoterOptions, type VoterStartOptions, type VoterStartSettings } from './options.js';
 import { OrphanTracker } from './orphan-tracker.js';
 import { ReportBuilder } from './reports.js';
@@ -59,7 +57,6 @@ export class Voter implements AsyncDisposable {
   #channel: PoolChannel | undefined;
   #hasStarted = false;
   #closing: Promise<void> | undefined;
-  #warmUps: WarmUpSchedule | undefined;
 
   /**
    * Opens the directory and connects. Resolves once this voter is listening. It starts to vote `promiseMs` later (rule
@@ -166,7 +163,6 @@ export class Voter implements AsyncDisposable {
   async #join(start: VoterStartSettings): Promise<void> {
     const { rpc, signal } = start;
     try {
-      this.#warmUps = await startWarmUps(start, this.#loop.timer);
       this.#channel = await openPoolChannel({
         driver: rpc,
         id: this.id,
@@ -192,7 +188,6 @@ export class Voter implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    this.#warmUps?.stop();
     this.#loop.stop();
     await this.#channel?.close();
     await this.#journal.close().catch((error: unknown) => {

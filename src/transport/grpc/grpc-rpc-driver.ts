@@ -6,7 +6,7 @@ import { causeText, GraftError } from '../../base/errors.js';
 import type { Message } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { invalidOption, type OptionGroup, type OptionTable } from '../../base/options.js';
-import { decodeFrame, encodeFrame } from '../../wire/election/codec.js';
+import { encodeFrame } from '../../wire/election/codec.js';
 import type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../peer-channel-driver.js';
 import { GRPC, parseAddress } from '../peers/addresses.js';
 import { RejectionCounts } from '../peers/authentication.js';
@@ -153,9 +153,8 @@ export class GrpcRpcDriver implements RpcDriver, PeerChannelDriver {
     this.#node.links?.send(to, encode(message));
   }
 
-  warmUp(message: Message): void {
-    decodeFrame(encode(message).frame);
-  }
+  /** @deprecated Does nothing. */
+  warmUp(_message: Message): void {}
 
   /** See {@link PeerChannelDriver.openPeerChannel}. A message has at most 1 MiB, and 127 KiB if it goes to an address. */
   openPeerChannel(receive: PeerReceiver, name?: string): PeerChannel {

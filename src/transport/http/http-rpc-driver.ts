@@ -2,7 +2,7 @@
 // Receiving: its own server, or the user's -> RequestHandler -> the node
 import type { Message } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import { decodeMessage, encodeMessage } from '../../wire/election/codec.js';
+import { encodeMessage } from '../../wire/election/codec.js';
 import type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../peer-channel-driver.js';
 import { parseAddress } from '../peers/addresses.js';
 import { RejectionCounts } from '../peers/authentication.js';
@@ -11,7 +11,7 @@ import type { ChannelCounts, PeerCounts } from '../peers/queues.js';
 import type { DriverContext, DriverPeer, RpcDriver } from '../rpc-driver.js';
 import { HttpSender } from './http-sender.js';
 import { importUndici } from './import-undici.js';
-import { decodeJson, encodeJson } from './json-body.js';
+import { encodeJson } from './json-body.js';
 import { type HttpDriverOptions, parseHttpOptions, requestTimeoutFor } from './options.js';
 import type { EncodedMessage } from './peer-link.js';
 import { JSON_TYPE, PROTOBUF_TYPE, type Rejection } from './protocol.js';
@@ -120,16 +120,11 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
     return this.#node.openChannel(receive, name);
   }
 
-  warmUp(message: Message): void {
-    const { kind, body } = this.#encode(message);
-    if (typeof body === 'string') decodeJson(kind, body);
-    else decodeMessage(kind, body);
-  }
+  /** @deprecated Does nothing. */
+  warmUp(_message: Message): void {}
 
-  /** @deprecated Use {@link warmUp}. */
-  rehearse(message: Message): void {
-    this.warmUp(message);
-  }
+  /** @deprecated Does nothing. */
+  rehearse(_message: Message): void {}
 
   /**
    * Stops receiving at once. Then waits until the queued messages are delivered, and closes all connections and the

@@ -112,14 +112,11 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
     this.#session?.send(to, message);
   }
 
-  warmUp(message: Message): void {
-    decodeMessage(message.kind, encodeMessage(message));
-  }
+  /** @deprecated Does nothing. */
+  warmUp(_message: Message): void {}
 
-  /** @deprecated Use {@link warmUp}. */
-  rehearse(message: Message): void {
-    this.warmUp(message);
-  }
+  /** @deprecated Does nothing. */
+  rehearse(_message: Message): void {}
 
   /** @internal */
   get serverInfo(): NatsServerInfoLike | undefined {
