@@ -56,7 +56,6 @@ export class KeyUpdates {
       signal: update.signal,
       startMs: this.#options.clock.nowMs(),
       callbackMs: 0,
-      wasWoken: false,
     };
     this.#queues.set(key, queue);
     queue.calls += 1;
@@ -90,8 +89,6 @@ interface UpdateCall extends Waiting {
   readonly startMs: number;
   /** How long its callback was last awaited. */
   callbackMs: number;
-  /** Whether it has left the queue to retry without the lock. Allowing that only once keeps the work linear. */
-  wasWoken: boolean;
 }
 
 interface QueuedCall {
@@ -112,8 +109,6 @@ class KeyQueue {
   readonly #options: KeyUpdatesOptions;
   /** In order of arrival. Empty while nobody holds the lock. */
   readonly #queued = new Set<QueuedCall>();
-  /** Those of them that have never been woken. */
-  readonly #wakeable = new Set<QueuedCall>();
   #holder: UpdateCall | undefined;
   #conflictsInARow = 0;
   /** The time that holders have spent on failed requests since a write last got a response. */
@@ -143,7 +138,6 @@ class KeyQueue {
       const remove = (): void => {
         stopListening();
         this.#queued.delete(queued);
-        this.#wakeable.delete(queued);
       };
       const queued: QueuedCall = {
         call,
@@ -158,7 +152,6 @@ class KeyQueue {
         },
       };
       this.#queued.add(queued);
-      if (!call.wasWoken) this.#wakeable.add(queued);
     });
   }
 
@@ -169,11 +162,8 @@ class KeyQueue {
   leave(call: UpdateCall): void {
     if (this.#holder !== call) return;
     if (call.signal?.aborted) this.#deadlineMs = this.#options.clock.nowMs() - call.startMs;
-    for (const queued of this.#wakeable) {
-      queued.call.wasWoken = true;
-      queued.resume();
-    }
-    this.#unlock();
+    this.#holder = undefined;
+    for (const queued of this.#queued) queued.resume();
   }
 
   /** Awaits an async callback. If the call holds the lock, it may lose it meanwhile. */

@@ -63,6 +63,13 @@ test.each([
   expect((await settled(times(100, () => update(slow(100, change))))).ms).toBeLessThan(400);
 });
 
+test('after every write, the calls that have nothing left to change end together', async () => {
+  const { state, update, settled } = register();
+  const { ms } = await settled(times(500, (at) => update((bits) => bits | (1 << Math.floor(at / 100)))));
+  expect([state.value, state.writes]).toEqual([0b11111, 5]);
+  expect(ms).toBeLessThan(50);
+});
+
 test('callbacks that throw fail alone, and the work stays linear', async () => {
   const { state, update, settled } = register();
   const change = vi.fn((count, at) => {
