@@ -9,7 +9,6 @@ import type { State } from '../base/states.js';
 import type { Settings } from '../core/election/options.js';
 import type { Listener } from '../runtime/events.js';
 import type { CronLike } from '../runtime/schedule/cron.js';
-import { FailureHandover } from '../runtime/schedule/failure-handover.js';
 import type { ScheduledJob, ScheduleOptions } from '../runtime/schedule/options.js';
 import { Schedules, type TriggerOptions } from '../runtime/schedule/schedules.js';
 import { checkWaiting, untilAborted, WAITING_GROUPS, type Waiting, type WaitingGroups } from '../runtime/timeouts.js';
@@ -152,14 +151,12 @@ export class NodeApi implements ElectionNode {
   constructor(backend: NodeBackend) {
     this.id = backend.settings.id;
     this.#backend = backend;
-    const handover = new FailureHandover('shared', () => this.#transferToNext());
     this.#schedules = new Schedules({
       reporter: backend.reporter,
       drainTimeoutMs: backend.leaderTasks.drainTimeoutMs,
       timers: backend.leaderTasks.timers,
       closing: () => backend.closing,
       lead: (_name, work, options) => this.lead(work, options),
-      handoverFor: () => handover,
     });
   }
 
@@ -265,19 +262,6 @@ export class NodeApi implements ElectionNode {
     const { fencingToken, leader = 'nobody' } = this.#backend;
     if (fencingToken !== undefined) return await untilAborted(this.#backend.transfer(fencingToken, to), signal);
     throw new GraftError('NOT_LEADER', `node ${this.id} does not lead; ${leader} does, as far as is known`);
-  }
-
-  /** Goes round the voters. Two nodes that are each other's designated successor would never let a third one lead. */
-  async #transferToNext(): Promise<NodeId> {
-    const voters = this.status().voters?.toSorted() ?? [];
-    for (const to of [...voters.filter((id) => id > this.id), ...voters.filter((id) => id < this.id)]) {
-      try {
-        return await this.transfer({ to });
-      } catch (error) {
-        if (!(error instanceof GraftError) || error.code !== 'NO_HEIR') throw error;
-      }
-    }
-    return await this.transfer();
   }
 
   async stepDown(options: Waiting = {}): Promise<void> {

@@ -173,7 +173,7 @@ export class Pool implements AsyncDisposable {
       closing: () => this.#closing,
       lead: (name, work, options) => this.lead(name, work, options),
       handoverFor: (name) =>
-        new FailureHandover('own', async (hasRecovered) => {
+        new FailureHandover(async (hasRecovered) => {
           await this.stepDown(name);
           await this.#works.find(name)?.standBy((fresh) => this.leaderOf(name, { fresh }), hasRecovered);
         }),

@@ -4,7 +4,7 @@
 //       ├──────── StoredRecord    reads it, and writes it with a compare-and-set
 //       ├──────── attemptJob      calls the job, with its timeout
 //       ├──────── RunRequests     the calls of trigger() that are not recorded yet
-//       ├──────── FailureHandover lets another instance try a job that keeps failing
+//       ├──────── FailureHandover lets another member of a pool try a job that keeps failing
 //       └──────── SteadyDate, ScheduleLog
 import { BackOff } from '../../base/backoff.js';
 import { causeText, GraftError } from '../../base/errors.js';
@@ -57,7 +57,7 @@ export interface RegisteredSchedule extends ScheduleLogOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly drainTimeoutMs: number;
-  readonly handover: FailureHandover;
+  readonly handover: FailureHandover | undefined;
   /** Outlives a leadership: if this instance is elected again first, it still knows how the run has ended. */
   open?: OpenRun | undefined;
 }
@@ -152,7 +152,7 @@ export class Scheduler {
   }
 
   async #step(): Promise<void> {
-    const { timetable, policy } = this.#schedule;
+    const { timetable, policy, handover } = this.#schedule;
     const { term: token, signal } = this.#leadership;
     const { text, record } = await this.#stored.read(signal);
     // The lease has expired, and `signal` is about to abort.
@@ -160,7 +160,7 @@ export class Scheduler {
     if (text !== undefined && record === undefined) {
       return await this.#block(`its record is unreadable, ${describe(text)}: delete it to start afresh`);
     }
-    if (this.#isHandoverDue) return await this.#handOver();
+    if (handover !== undefined && this.#isHandoverDue) return await this.#handOver(handover);
     const wallMs = this.#date.nowMs();
     const step = nextScheduleStep(record, { token, timetable, policy }, wallMs);
     // Requests are also recorded while a job runs, so a stream of them need not delay its start.
@@ -198,16 +198,16 @@ export class Scheduler {
 
   get #isHandoverDue(): boolean {
     const { handover, clock, policy } = this.#schedule;
-    return handover.isDue(this.#tenure, policy, clock.nowMs());
+    return handover?.isDue(this.#tenure, policy, clock.nowMs()) === true;
   }
 
-  async #handOver(): Promise<void> {
+  async #handOver(handover: FailureHandover): Promise<void> {
     this.#tenure.failuresInARow = 0;
     this.#log.handsOver();
     const hasRecovered = async (): Promise<boolean> =>
       (await this.#stored.hasChanged(new AbortController().signal)) && this.#stored.latest?.error === undefined;
     // The handover aborts `signal`, and then waits for this scheduler to return.
-    await untilAborted(this.#schedule.handover.start(hasRecovered), this.#leadership.signal).catch(() => undefined);
+    await untilAborted(handover.start(hasRecovered), this.#leadership.signal).catch(() => undefined);
   }
 
   // ---------------------------------------------------------------- runs
@@ -237,7 +237,7 @@ export class Scheduler {
       outcome,
       close: (running) => withOutcome(running, outcome, schedule.policy, endMs),
     };
-    this.#tenure.noteAttempt(state, schedule.clock.nowMs());
+    this.#tenure.noteAttempt(state);
     this.#hasHungJob = end.isHung === true;
     this.#log.ended(run, end, schedule.open.close(record));
   }
@@ -245,17 +245,15 @@ export class Scheduler {
   /** Records requests and watches for overdue runs until the job has ended. Never rejects. */
   async #runJob(run: RunStatus): Promise<AttemptEnd> {
     const { signal, lost, term, isLeader } = this.#leadership;
-    const { timers, policy, handover } = this.#schedule;
+    const { timers, policy } = this.#schedule;
     const [ended, drained] = [new ChildSignal(signal), new ChildSignal(lost)];
     const tickMs = Math.min(RECHECK_MS, activityIntervalMs(policy));
     const active = (record: ScheduleRecord) => withActivity(record, policy, this.#date.nowMs());
     this.#showHealth();
     this.#log.starts(run, term);
-    handover.runningJobs += 1;
     const options = { ...this.#schedule, clock: timers, timeoutMs: policy.timeoutMs };
     const attempt = attemptJob(run, this.#leadership, options);
     void attempt.then(() => {
-      handover.runningJobs -= 1;
       for (const each of [ended, drained]) each.abort('the job has ended');
     });
     while (!ended.signal.aborted) {

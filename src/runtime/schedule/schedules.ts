@@ -27,8 +27,8 @@ export interface ScheduleOwner {
   /** The pending or completed shutdown. */
   closing(): Promise<void> | undefined;
   lead(name: string, work: Work, options: LeadOptions): Promise<void>;
-  /** Called once for each call of `schedule()`. */
-  handoverFor(name: string): FailureHandover;
+  /** Called once for each call of `schedule()`. Without it, an instance keeps leading while its job fails. */
+  handoverFor?(name: string): FailureHandover;
 }
 
 export interface TriggerOptions extends Waiting {
@@ -103,7 +103,7 @@ export class Schedules {
       const closing = owner.closing();
       if (closing !== undefined) return await closing;
       const { reporter, drainTimeoutMs, timers = clock } = owner;
-      const handover = owner.handoverFor(name);
+      const handover = owner.handoverFor?.(name);
       const schedule = { name, job, timetable, policy, store, clock, timers, reporter, drainTimeoutMs, handover };
       this.#registered.set(name, schedule);
       new ScheduleLog(schedule).nextRuns(calendarMs(reporter.clock));

@@ -39,7 +39,7 @@ test.each([
 });
 
 /** Runs nodes with a schedule that fails as `fails` says, beside a healthy one and other leader work. */
-async function onNodes(voters, minutes, fails, healthyMs = 20_000) {
+async function onNodes(voters, minutes, fails) {
   const clock = new SimulatedClock();
   const network = new MemoryNetwork({ clock });
   const stores = [new MemoryStore(), new MemoryStore()];
@@ -52,7 +52,7 @@ async function onNodes(voters, minutes, fails, healthyMs = 20_000) {
     nodes.push(node.on('asyncError', () => undefined));
     const failing = () => (fails(id, seen.leaders) ? Promise.reject(new Error('no space left')) : seen.successes++);
     const healthy = async ({ signal }) => {
-      await timePassed(clock, healthyMs);
+      await timePassed(clock, 20_000);
       if (signal.aborted) seen.interruptions++;
     };
     void node.lead(() => void seen.leaders.push(id));
@@ -64,25 +64,9 @@ async function onNodes(voters, minutes, fails, healthyMs = 20_000) {
   return seen;
 }
 
-test('a node on which a job fails hands over, once its other jobs have ended', async () => {
+test('a node on which a job keeps failing keeps leading, so that its other work goes on', async () => {
   const { leaders, successes, interruptions } = await onNodes(['a', 'b', 'c'], 10, (id, [first]) => id === first);
-  expect([leaders.length, successes > 0, interruptions]).toEqual([2, true, 0]);
-});
-
-test('a job that fails on every node moves leadership at most once per node, and then once an hour', async () => {
-  const { leaders } = await onNodes(['a', 'b', 'c'], 110, () => true);
-  expect(leaders.length).toBeGreaterThan(3);
-  expect(leaders.length).toBeLessThanOrEqual(5);
-});
-
-test('two broken nodes do not pass the job between themselves', async () => {
-  const { leaders, successes } = await onNodes(['a', 'b', 'c'], 12, (id, all) => all.slice(0, 2).includes(id));
-  expect([leaders.toSorted(), successes > 0]).toEqual([['a', 'b', 'c'], true]);
-});
-
-test('a node whose other jobs never pause hands over after an hour', async () => {
-  const { leaders } = await onNodes(['a', 'b', 'c'], 70, (id, [first]) => id === first, 61_003);
-  expect(leaders).toHaveLength(2);
+  expect([leaders.length, successes, interruptions]).toEqual([1, 0, 0]);
 });
 
 /** Returns the members that a job has run on, which fails on the first `broken` of them. */

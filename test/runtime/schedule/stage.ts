@@ -107,7 +107,7 @@ export class Instance {
       store: stage.store,
       closing: () => undefined,
       // Only the test moves leadership.
-      handoverFor: () => new FailureHandover('own', async () => undefined),
+      handoverFor: () => new FailureHandover(async () => undefined),
       lead: (_name, work, leadOptions) => this.tasks.run(work, this.term, parseLead(work, leadOptions)),
     });
     const recorded: ScheduledJob = (run) => {
