@@ -153,16 +153,45 @@ export function rawMessage(thrown: unknown): string {
 /** How many errors of one chain or `AggregateError` are shown. It also ends a cycle of causes. */
 export const MAX_CAUSES = 8;
 
+/** The path of a web address, which is the secret of a webhook, without the punctuation of the sentence around it. */
+const WEB_PATH = /(https?:\/\/[^\s"/?#]+\/)[^\s"?#]*[^\s"?#'),.:>…]/gi;
+const PLAIN_CODE = /^[\w.-]{1,64}$/;
+
 /**
- * Formats a thrown value with its causes, as in `fetch failed: connect ECONNREFUSED 10.0.0.7:80`. The text is
- * {@link redacted}. Anything can be thrown, even a value whose getters throw.
+ * Formats a thrown value for a text that may leave the process, as any error's message can in a status, a record or a
+ * response. Of its causes it shows only the codes, as in `fetch failed: ECONNREFUSED`, since an application may wrap an
+ * error in order to hide its message.
  */
 export function causeText(thrown: unknown): string {
+  const text = chainText(thrown, codeText);
+  return text === UNSHOWABLE || thrown instanceof GraftError ? text : text.replace(WEB_PATH, '$1***');
+}
+
+/**
+ * Formats a thrown value for the local log, with the messages of its causes: `fetch failed: connect ECONNREFUSED 10.0.0.7:80`.
+ * The cause of a `GraftError` is shown only where its message quotes it, since others may hold the content of a credential file.
+ */
+export function fullCauseText(thrown: unknown): string {
+  const text = chainText(thrown, ownText);
+  if (text === UNSHOWABLE || !(thrown instanceof GraftError) || thrown.cause === undefined) return text;
+  const [quoted, full] = [causeText(thrown.cause), fullCauseText(thrown.cause)];
+  const at = text.lastIndexOf(quoted);
+  return at < 0 || text.includes(full) ? text : text.slice(0, at) + full + text.slice(at + quoted.length);
+}
+
+function codeText(cause: unknown): string {
+  const { code } = Object(cause);
+  if (typeof code === 'number') return `code ${code}`;
+  return typeof code === 'string' && PLAIN_CODE.test(code) ? code : '';
+}
+
+/** The text is {@link redacted}. Anything can be thrown, even a value whose getters throw. */
+function chainText(thrown: unknown, describeCause: (cause: unknown) => string): string {
   let text = '';
   let remaining = MAX_CAUSES;
   const append = (value: unknown, separator: string): void => {
     if (remaining-- <= 0) return;
-    const own = redacted(ownText(value));
+    const own = redacted(value === thrown ? ownText(value) : describeCause(value));
     // Many wrappers already quote their cause.
     if (!text.includes(own)) text += text === '' ? own : separator + own;
     for (const [index, cause] of causesOf(value).entries()) append(cause, index === 0 ? ': ' : '; ');
@@ -170,7 +199,7 @@ export function causeText(thrown: unknown): string {
   try {
     if (thrown instanceof GraftError) return rawMessage(thrown);
     append(thrown, '');
-    return redacted(text);
+    return redacted(text) || 'an error without a message';
   } catch {
     return redacted(text) || UNSHOWABLE;
   }

@@ -1,4 +1,4 @@
-import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
+import { fullCauseText, GraftError, type GraftErrorCode } from '../base/errors.js';
 import { printable, printableStack } from '../base/printable.js';
 import { pause } from '../runtime/timeouts.js';
 
@@ -65,9 +65,12 @@ export function exitCodeOf(error: unknown): number {
 
 /** Describes `error` for the user. The stack is included only for a bug in `graft`. */
 export function failureText(error: unknown): { readonly code: string; readonly message: string } {
-  if (error instanceof GraftError) return { code: error.code, message: printable(error.message) };
+  if (error instanceof GraftError) return { code: error.code, message: printable(fullCauseText(error)) };
   if (error instanceof UsageError) return { code: 'USAGE', message: printable(error.message) };
-  return { code: 'INTERNAL', message: error instanceof Error ? printableStack(error) : printable(causeText(error)) };
+  return {
+    code: 'INTERNAL',
+    message: error instanceof Error ? printableStack(error) : printable(fullCauseText(error)),
+  };
 }
 
 /** Node's resource names for work in its thread pool: file access and DNS lookups. */

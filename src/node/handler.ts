@@ -1,4 +1,4 @@
-import { causeText, GraftError } from '../base/errors.js';
+import { fullCauseText, GraftError } from '../base/errors.js';
 import type { Message } from '../base/messages.js';
 import type { StateChange } from '../base/node-events.js';
 import { invalidOption, nearestName, type OptionNames } from '../base/options.js';
@@ -109,7 +109,7 @@ export class UserHooks {
   /** @returns whether the user has handled the error. */
   asyncError(error: GraftError): boolean {
     const onFailure = (cause: unknown): void => {
-      const text = `handler.asyncError failed: ${causeText(cause)}; it was called with: ${error.message}`;
+      const text = `handler.asyncError failed: ${fullCauseText(cause)}; it was called with: ${error.message}`;
       // Reporting this through `asyncError` would loop.
       warn(new GraftError('HANDLER_FAILED', text, { cause: error }));
     };
@@ -167,5 +167,5 @@ export class UserHooks {
 /** Describes an invalid return value. If it is a promise, its rejection must not end the process. */
 function describeInvalid(answer: unknown): string {
   catchRejection(answer, () => undefined);
-  return answer instanceof Promise ? 'a promise' : causeText(answer);
+  return answer instanceof Promise ? 'a promise' : fullCauseText(answer);
 }

@@ -1,7 +1,7 @@
 import { Console } from 'node:console';
 import {
-  causeText,
   directCause,
+  fullCauseText,
   GraftError,
   type GraftErrorCode,
   isError,
@@ -73,7 +73,7 @@ function redactedFields(fields: object): object {
   return { ...fields, err };
 }
 
-/** Returns `cause` itself if there is nothing to redact. A copy omits other fields, which tend to repeat the message. */
+/** Returns `cause` itself if there is nothing to redact. A copy omits other strings and objects, which tend to repeat the message. */
 function redactedCause(cause: unknown, budget: { remaining: number }): unknown {
   if (typeof cause === 'string') return redacted(cause);
   if (typeof cause !== 'object' || cause === null) return cause;
@@ -87,8 +87,9 @@ function redactedCause(cause: unknown, budget: { remaining: number }): unknown {
     const kept = members.slice(0, MAX_CAUSES).map((each) => redactedCause(each, budget));
     const isSame = copy.message === message && copy.stack === stack && copy.cause === inner;
     if (isSame && members.every((each, index) => each === kept[index])) return cause;
-    return Object.assign(copy, { name, code }, kept.length > 0 && { errors: kept });
+    const plain = Object.entries(cause).filter(([, value]) => typeof value === 'number' || typeof value === 'boolean');
+    return Object.assign(copy, Object.fromEntries(plain), { name, code }, kept.length > 0 && { errors: kept });
   } catch {
-    return causeText(cause);
+    return fullCauseText(cause);
   }
 }

@@ -1,4 +1,4 @@
-import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
+import { fullCauseText, GraftError, type GraftErrorCode } from '../base/errors.js';
 import type { OnIgnored, OptionNames } from '../base/options.js';
 import { printable } from '../base/printable.js';
 import { diagnose, diagnosisOf } from '../base/remedies.js';
@@ -94,17 +94,17 @@ export class Reporter<Events extends { readonly asyncError: GraftError } = { rea
   };
 
   callbackFailed(what: string, cause: unknown): void {
-    this.report(new GraftError('HANDLER_FAILED', `${what} failed: ${causeText(cause)}`, { cause }), what);
+    this.report(new GraftError('HANDLER_FAILED', `${what} failed: ${fullCauseText(cause)}`, { cause }), what);
   }
 
   /** Delivers an error without counting or throttling it, for one that was already reported in another thread. */
   deliver(error: GraftError): void {
     const isHandled = this.emitError(error);
-    const { code, message } = error;
+    const { code } = error;
     // pino, and tools that read its output, expect the error in the field `err`.
-    this.log(TRANSIENT.has(code) ? 'warn' : 'error', `${code}: ${message}`, { code, err: error });
+    this.log(TRANSIENT.has(code) ? 'warn' : 'error', `${code}: ${fullCauseText(error)}`, { code, err: error });
     // No error is lost: without a listener or a logger, it becomes a process warning.
-    if (!isHandled && this.#target.writeLine === undefined) warn(error);
+    if (!isHandled && this.#target.writeLine === undefined) warn({ code, message: fullCauseText(error) });
   }
 
   log(level: LogLevel, text: string, fields: object = {}): void {

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
-import { causeText, GraftError, isError } from '../../src/base/errors.js';
+import { causeText, fullCauseText, GraftError, isError } from '../../src/base/errors.js';
 
 test('instanceof knows a GraftError of a second copy of the library, and no other error', async () => {
   const copy = await import('../../src/base/errors.js?copy');
@@ -16,7 +16,7 @@ const foreign: unknown = runInNewContext('new TypeError("no such file")');
 describe('an error of another context', () => {
   test('is one, and says its message', () => {
     expect(isError(foreign)).toBe(true);
-    expect(causeText(foreign)).toBe('no such file');
+    expect(fullCauseText(foreign)).toBe('no such file');
   });
 
   test('mutant: instanceof takes it for none', () => {
@@ -39,7 +39,7 @@ test.each([
   [Object.create(null), 'an empty object'],
 ])('%j is no error, and is shown as %j', (thrown, text) => {
   expect(isError(thrown)).toBe(false);
-  expect(causeText(thrown)).toBe(text);
+  expect(fullCauseText(thrown)).toBe(text);
 });
 
 const cyclic = new Error('again');
@@ -64,13 +64,40 @@ test.each([
     new Error('job', { cause: new GraftError('INVALID_OPTION', 'invalid path', { cause: 'secret' }) }),
   ],
 ])('an error and its causes are shown as %j', (text, thrown) => {
-  expect(causeText(thrown)).toBe(text);
+  expect(fullCauseText(thrown)).toBe(text);
 });
 
 test('a value that throws when it is read has a text too', () => {
-  expect(causeText(revoked.proxy)).toBe('something that cannot be shown');
+  expect(fullCauseText(revoked.proxy)).toBe('something that cannot be shown');
 });
 
 test('a message that is a list or a number is shown', () => {
-  expect([causeText({ message: ['no name', 'no age'] }), causeText({ message: 42 })]).toEqual(['no name,no age', '42']);
+  expect([fullCauseText({ message: ['no name', 'no age'] }), fullCauseText({ message: 42 })]).toEqual([
+    'no name,no age',
+    '42',
+  ]);
+});
+
+const withCode = (code) => Object.assign(new Error('secret'), { code });
+
+test.each([
+  ['outer', new Error('outer', { cause: 'secret' })],
+  ['outer', new Error('outer', { cause: withCode('run --password secret') })],
+  ['outer', new Error('outer', { cause: { detail: 'secret' } })],
+  ['outer: code 2', new Error('outer', { cause: withCode(2) })],
+  ['outer: BUSY', new Error('outer', { cause: new GraftError('BUSY', 'secret') })],
+  ['outer: EPIPE; EIO', new Error('outer', { cause: new AggregateError([withCode('EPIPE'), withCode('EIO')]) })],
+  ['an error without a message', new Error('', { cause: new Error('secret') })],
+  ['POST https://hooks.example/***: 500', new Error('POST https://hooks.example/T1/secret: 500')],
+  ['(http://***@[::1]:80/***?a=***)', '(http://me:pw@[::1]:80/bot1:secret/send?a=b)'],
+])('outside the process, an error is shown as %j, and the log has the rest', (text, cause) => {
+  expect(causeText(cause)).toBe(text);
+  const inner = new GraftError('WORK_FAILED', `it threw: ${causeText(cause)}; retrying`, { cause });
+  const logged = fullCauseText(new GraftError('BUSY', `stopped: ${causeText(inner)}`, { cause: inner }));
+  expect(logged).toBe(`stopped: it threw: ${fullCauseText(cause)}; retrying`);
+  expect(logged).toContain('secret');
+});
+
+test('the log does not show a cause that the library has chosen not to quote', () => {
+  expect(fullCauseText(new GraftError('INVALID_OPTION', 'not JSON', { cause: new Error('secret') }))).toBe('not JSON');
 });

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { causeText } from '../../base/errors.js';
+import { fullCauseText } from '../../base/errors.js';
 import { type CronLike, DEFAULT_TIMEZONE, parseCron, timetableOf } from '../../runtime/schedule/cron.js';
 import {
   DEFAULT_CATCH_UP_MS,
@@ -96,7 +96,7 @@ async function loadStore(flags: FlagValues): Promise<ScheduleStore | undefined> 
   }
   const what = `--schedule-store is ${JSON.stringify(file)}`;
   const module: { readonly default: ScheduleStore } = await import(pathToFileURL(resolve(file)).href).catch((cause) => {
-    throw new UsageError(`${what}, which does not load: ${causeText(cause)}`);
+    throw new UsageError(`${what}, which does not load: ${fullCauseText(cause)}`);
   });
   if (SCHEDULE_STORE.accepts(module.default)) return module.default;
   throw new UsageError(`${what}: its default export must have read() and replace(). See docs/guide/schedules.md`);

@@ -95,8 +95,7 @@ export class OwnProfile {
     try {
       await work({ ...leadership, setFailing });
     } catch (error) {
-      if (!leadership.signal.aborted)
-        this.#record(election, shortLine(causeText(error)) || 'an error without a message');
+      if (!leadership.signal.aborted) this.#record(election, shortLine(causeText(error)));
       throw error;
     } finally {
       returned();

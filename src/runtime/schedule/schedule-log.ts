@@ -1,4 +1,4 @@
-import { causeText, GraftError } from '../../base/errors.js';
+import { fullCauseText, GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type {
   AbandonedRun,
@@ -55,9 +55,10 @@ export class ScheduleLog {
       const text = `${subject} returned after its timeout, and counts as finished: a job that stops early must throw`;
       reporter.warn(text, fields);
     } else if (state === 'finished') reporter.log('debug', `${subject} has finished`, fields);
-    else if (state === 'interrupted') reporter.log('warn', `${subject} was interrupted: ${causeText(cause)}`, fields);
+    else if (state === 'interrupted')
+      reporter.log('warn', `${subject} was interrupted: ${fullCauseText(cause)}`, fields);
     else {
-      let text = `${subject} has failed: ${causeText(cause)}`;
+      let text = `${subject} has failed: ${fullCauseText(cause)}`;
       if (retryAtMs !== undefined) text += `; retry ${failures} of ${policy.retries} is at ${scheduleTime(retryAtMs)}`;
       else if (policy.retries > 0) text += '; it has no retry left';
       reporter.report(new GraftError('WORK_FAILED', text, { cause }));

@@ -229,8 +229,7 @@ export class Scheduler {
     if (run === undefined) return;
     const end = await this.#runJob(run);
     const { state, cause } = end;
-    const outcome: RunOutcome =
-      state === 'failed' ? { state, error: shortLine(causeText(cause)) || 'an error without a message' } : { state };
+    const outcome: RunOutcome = state === 'failed' ? { state, error: shortLine(causeText(cause)) } : { state };
     const endMs = this.#date.nowMs();
     schedule.open = {
       start: record,

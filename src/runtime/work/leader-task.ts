@@ -1,5 +1,5 @@
 import type { BackOff } from '../../base/backoff.js';
-import { causeText, GraftError, isError } from '../../base/errors.js';
+import { causeText, fullCauseText, GraftError, isError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { WorkState } from '../../base/states.js';
 import type { Timers } from '../clock.js';
@@ -173,7 +173,7 @@ export class LeaderTask {
       return;
     }
     const steppedDown = this.#deps.changed();
-    const text = `${failure.message}; this instance campaigns again in ${delayMs} ms`;
+    const text = `${fullCauseText(failure)}; this instance campaigns again in ${delayMs} ms`;
     this.#deps.report(new GraftError('WORK_FAILED', text, { cause: failure.cause }));
     await steppedDown;
     await within(this.#deps.timers, delayMs, Promise.allSettled([this.ended]));

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { causeText } from '../../base/errors.js';
+import { fullCauseText } from '../../base/errors.js';
 import type { Rng } from '../../base/random.js';
 import {
   type PersistentSnapshot,
@@ -68,7 +68,7 @@ export class SimulatedDatabases<Command, Machine extends TestedMachine<Command>>
   run<Result>(by: string, call: () => Result | Promise<Result>): Promise<Result> {
     const done = Promise.resolve(this.pending).then(call);
     const pending = done
-      .catch((cause) => this.deps.fail(SURVIVES, `the database of ${by} failed: ${causeText(cause)}`))
+      .catch((cause) => this.deps.fail(SURVIVES, `the database of ${by} failed: ${fullCauseText(cause)}`))
       .then(() => {
         if (this.pending === pending) this.pending = undefined;
       });

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { causeText, rawMessage } from '../../base/errors.js';
+import { fullCauseText, rawMessage } from '../../base/errors.js';
 import type { Rng } from '../../base/random.js';
 import {
   isPersistent,
@@ -187,7 +187,7 @@ export class StateMachineChecker<Command, Machine extends TestedMachine<Command>
       (error) => {
         if (!isPersistent(inner) || inner.isRejection?.(error) === true) return;
         const text = `command ${index} threw an error that isRejection() does not accept, which closes every replica`;
-        this.#fail(SAME_RESULTS, `${text}: ${causeText(error)}`);
+        this.#fail(SAME_RESULTS, `${text}: ${fullCauseText(error)}`);
       },
     );
     checked.index = index;
@@ -217,7 +217,7 @@ export class StateMachineChecker<Command, Machine extends TestedMachine<Command>
     } catch (cause) {
       this.#fail(
         RESTORES_STATE,
-        `${checked.by} could not restore the snapshot of command ${index}: ${causeText(cause)}`,
+        `${checked.by} could not restore the snapshot of command ${index}: ${fullCauseText(cause)}`,
       );
       return;
     }
@@ -236,7 +236,7 @@ export class StateMachineChecker<Command, Machine extends TestedMachine<Command>
     try {
       this.#subject.check?.(inner);
     } catch (cause) {
-      this.#fail(USER_CHECK, `on ${by} after command ${index}: ${causeText(cause)}`);
+      this.#fail(USER_CHECK, `on ${by} after command ${index}: ${fullCauseText(cause)}`);
     }
   }
 
@@ -247,7 +247,7 @@ export class StateMachineChecker<Command, Machine extends TestedMachine<Command>
         ? Buffer.concat([...machine.snapshot()]).toString('latin1')
         : canonical(state?.(machine));
     } catch (cause) {
-      this.#fail(RESTORES_STATE, `${state === undefined ? 'snapshot' : 'state'}() failed: ${causeText(cause)}`);
+      this.#fail(RESTORES_STATE, `${state === undefined ? 'snapshot' : 'state'}() failed: ${fullCauseText(cause)}`);
       return '';
     }
   }
