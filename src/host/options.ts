@@ -20,6 +20,7 @@ import {
   REPLICATION_OPTIONS,
   type ReplicationOptions,
 } from '../replica/options.js';
+import { bindContext } from '../runtime/async-context.js';
 import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
 import type { LogStorage } from '../storage/segments/log-storage.js';
 import { DirectoryHostStorage } from '../storage/shared/directory-host-storage.js';
@@ -211,7 +212,7 @@ export function parseHostOptions(options: HostOptions & ServeOptions<never>, mac
     copies,
     zone = options.id,
     repairAfterMs = DEFAULT_REPAIR_AFTER_MS,
-    deleteDatabase,
+    deleteDatabase: unbound,
     ...replication
   } = rest;
   const { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs } = replication;
@@ -234,6 +235,7 @@ export function parseHostOptions(options: HostOptions & ServeOptions<never>, mac
   }
   const owner = { cluster: parseClusterName(options.cluster.name), id: parseNodeId(options.id) };
   const shared = storage ?? new DirectoryHostStorage({ directory: directory ?? '', owner });
+  const deleteDatabase = unbound && bindContext(unbound);
   return { catalogue, storage: shared, deleteDatabase, maxGroups, balance, copies, zone, repairAfterMs, forGroups };
 }
 

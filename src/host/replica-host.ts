@@ -9,6 +9,7 @@ import { SNAPSHOT_OPTIONS, type SnapshotOptions } from '../replica/backup/backup
 import { defaultMaxBytes } from '../replica/map/map-size.js';
 import { ReplicatedMap } from '../replica/map/replicated-map.js';
 import type { ReplicaMembers } from '../replica/requests/members.js';
+import { bindContext } from '../runtime/async-context.js';
 import type { Listener } from '../runtime/events.js';
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { HostBackup, HostRestore } from './backup/backup-directory.js';
@@ -57,7 +58,7 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
   static async start(options: HostOptions): Promise<unknown> {
     const limits = { maxBytes: defaultMaxBytes(), historyBytes: MAP_HISTORY_BYTES };
     const start: StartGroup<unknown> = options?.start ?? ((given) => ReplicatedMap.start({ ...given, ...limits }));
-    return new ReplicaHost(await HostShell.start(options, start));
+    return new ReplicaHost(await HostShell.start(options, bindContext(start)));
   }
 
   private constructor(shell: HostShell<Group>) {

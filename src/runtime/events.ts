@@ -3,6 +3,7 @@ import { GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import type { NodeEvents } from '../base/node-events.js';
 import { nearestName, type OnIgnored, type OptionNames, throwIgnored } from '../base/options.js';
+import { AsyncContext } from './async-context.js';
 
 /** A listener of one event, by default of a node. */
 export type Listener<Name extends keyof Events, Events = NodeEvents> = (event: Events[Name]) => void;
@@ -10,6 +11,7 @@ export type Listener<Name extends keyof Events, Events = NodeEvents> = (event: E
 /** One call of `on` or `once`. */
 interface Registration {
   callsLeft: number;
+  readonly context: AsyncContext;
 }
 
 /** A typed event emitter. If a listener throws or rejects, the error is reported, and the other listeners still run. */
@@ -37,11 +39,14 @@ export class GuardedEvents<Events> {
   }
 
   on<Name extends keyof Events & string>(name: Name, listener: Listener<Name, Events>): void {
-    this.#emitter.on(name, this.#guardedOf(name, listener), { callsLeft: Number.POSITIVE_INFINITY });
+    this.#emitter.on(name, this.#guardedOf(name, listener), {
+      callsLeft: Number.POSITIVE_INFINITY,
+      context: new AsyncContext(),
+    });
   }
 
   once<Name extends keyof Events & string>(name: Name, listener: Listener<Name, Events>): void {
-    this.#emitter.once(name, this.#guardedOf(name, listener), { callsLeft: 1 });
+    this.#emitter.once(name, this.#guardedOf(name, listener), { callsLeft: 1, context: new AsyncContext() });
   }
 
   off<Name extends keyof Events & string>(name: Name, listener: Listener<Name, Events>): void {
@@ -79,7 +84,8 @@ export class GuardedEvents<Events> {
     // A listener of 'asyncError' that throws causes a nested emit. The outer one then goes on with its old list, which
     // still has the `once` listeners that the nested one has called.
     function guarded(this: Registration, event: unknown): void {
-      if (this.callsLeft-- > 0) guard(`a listener of '${name}'`, () => listener(event as Events[Name]));
+      if (this.callsLeft-- <= 0) return;
+      guard(`a listener of '${name}'`, () => this.context.run(() => listener(event as Events[Name])));
     }
     ofListener.set(name, guarded);
     return guarded;

@@ -2,6 +2,7 @@ import { fullCauseText, GraftError, type GraftErrorCode } from '../base/errors.j
 import type { OnIgnored, OptionNames } from '../base/options.js';
 import { printable } from '../base/printable.js';
 import { diagnose, diagnosisOf } from '../base/remedies.js';
+import { AsyncContext } from './async-context.js';
 import type { Clock } from './clock.js';
 import { GuardedEvents } from './events.js';
 import type { LogLevel, WriteLine } from './logger.js';
@@ -60,6 +61,7 @@ export class Reporter<Events extends { readonly asyncError: GraftError } = { rea
   readonly clock: Clock;
   readonly #counts = new Map<GraftErrorCode, number>();
   readonly #throttles = new Map<string, { suppressed: number; nextMs: number }>();
+  readonly #context = new AsyncContext();
   #target: LogTarget;
 
   constructor({ clock, events, onUnknownEvent, ...target }: ReporterOptions<Events>) {
@@ -87,7 +89,7 @@ export class Reporter<Events extends { readonly asyncError: GraftError } = { rea
   /** Calls the user's code, and reports an exception or a rejection as `HANDLER_FAILED`. */
   readonly guard = (what: string, call: () => unknown): void => {
     try {
-      catchRejection(call(), (cause) => this.callbackFailed(what, cause));
+      catchRejection(this.#context.run(call), (cause) => this.callbackFailed(what, cause));
     } catch (cause) {
       this.callbackFailed(what, cause);
     }
@@ -99,7 +101,7 @@ export class Reporter<Events extends { readonly asyncError: GraftError } = { rea
 
   /** Delivers an error without counting or throttling it, for one that was already reported in another thread. */
   deliver(error: GraftError): void {
-    const isHandled = this.emitError(error);
+    const isHandled = this.#context.run(() => this.emitError(error));
     const { code } = error;
     // pino, and tools that read its output, expect the error in the field `err`.
     this.log(TRANSIENT.has(code) ? 'warn' : 'error', `${code}: ${fullCauseText(error)}`, { code, err: error });

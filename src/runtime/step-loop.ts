@@ -1,4 +1,5 @@
 import { causeText, GraftError } from '../base/errors.js';
+import { AsyncContext } from './async-context.js';
 import type { Clock } from './clock.js';
 import { DeadlineTimer, type DeadlineTimerOwner } from './deadline-timer.js';
 
@@ -48,6 +49,8 @@ export class StepLoop<Input, Effect> {
   readonly #handler: StepHandler<Input, Effect>;
   /** Read by index and cleared at once, since each `shift()` would move the thousands of inputs that may be queued. */
   readonly #queue: (Input | Deadline)[] = [];
+  /** Effects call the user's driver, storage and state machine, which must not see the context of whoever has posted. */
+  readonly #context = new AsyncContext();
   #queueStart = 0;
   #isBusy = false;
   #isStopped = false;
@@ -72,10 +75,11 @@ export class StepLoop<Input, Effect> {
   /** Handles the input now, or right after the current step. */
   post(input: Input | Deadline): void {
     if (this.#isStopped || this.hasFailed) return;
-    if (this.#isBusy) {
-      this.#queue.push(input);
-      return;
-    }
+    if (this.#isBusy) this.#queue.push(input);
+    else this.#context.runInAsyncScope(this.#run, this, input);
+  }
+
+  #run(input: Input | Deadline): void {
     this.#isBusy = true;
     try {
       for (let next: Input | Deadline | undefined = input; next !== undefined; next = this.#dequeue()) this.#step(next);

@@ -1,7 +1,8 @@
 import { causeText, GraftError } from '../../base/errors.js';
-import type { GroupNumber } from '../../base/names.js';
+import type { GroupNumber, NodeId } from '../../base/names.js';
 import type { MemberStep } from '../../core/membership/membership-view.js';
 import type { ReplicaControl } from '../../replica/replica-control.js';
+import { bindContext } from '../../runtime/async-context.js';
 import { RANK } from '../capacity/rationed-queue.js';
 import { admissionWaitMs, type HostParts, settlingMs } from '../host-parts.js';
 import { type HostRequests, notRun } from '../links/host-requests.js';
@@ -40,7 +41,11 @@ export class CallServer<Group> {
     this.serve = serve;
     this.#codec = new CallCodec(host.requests);
     this.#settledAtMs = host.clock.nowMs() + settlingMs(host.settings);
-    host.requests.handle(CALL_KIND, (request) => this.#onCall(request), { maxWaitMs: admissionWaitMs(host.settings) });
+    // A local call keeps the async context of its caller, like any function call.
+    const onRemoteCall = bindContext((request: SessionRequest) => this.#onCall(request));
+    const onCall = (request: SessionRequest, from: NodeId): Promise<RequestOutcome> =>
+      from === host.id ? this.#onCall(request) : onRemoteCall(request);
+    host.requests.handle(CALL_KIND, onCall, { maxWaitMs: admissionWaitMs(host.settings) });
     host.requests.handle(DRAIN_KIND, (request) => this.#onDrain(request));
   }
 

@@ -10,6 +10,7 @@ import {
   splitShard,
   withShardNames,
 } from '../../core/pool/shards.js';
+import { AsyncContext } from '../../runtime/async-context.js';
 import { type Deferred, deferred } from '../../runtime/deferred.js';
 import { onAbort } from '../../runtime/timeouts.js';
 import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.js';
@@ -59,6 +60,8 @@ export class ShardedWork {
   readonly #shards = new Map<string, ElectionWork>();
   /** The shards whose work has been stopped for good, by a new list or in an earlier `lead()`, until it has returned. */
   readonly #blocked = new Set<string>();
+  /** That of the call of `lead()`. */
+  readonly #context = new AsyncContext();
   #stopping: Promise<void> | undefined;
   /** The error with which `lead()` rejects. */
   #failure: unknown;
@@ -178,7 +181,8 @@ export class ShardedWork {
     // Parsed again, so that each shard has its own backoff.
     const settings = { ...parseLead(this.#work as Work, this.#options), signal: undefined };
     const { shardEnds } = this.#deps.works;
-    const end = work.run(this.#workOn(election, shard), settings).then(
+    const running = this.#context.run(() => work.run(this.#workOn(election, shard), settings));
+    const end = running.then(
       () => void shardEnds.delete(election),
       (failure: unknown) => {
         shardEnds.delete(election);

@@ -2,6 +2,7 @@ import type { BackOff } from '../../base/backoff.js';
 import { causeText, fullCauseText, GraftError, isError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { WorkState } from '../../base/states.js';
+import { AsyncContext } from '../async-context.js';
 import type { Timers } from '../clock.js';
 import { deferred } from '../deferred.js';
 import { within } from '../timeouts.js';
@@ -60,6 +61,8 @@ export class LeaderTask {
   readonly #work: Work;
   readonly #deps: LeaderTaskDeps;
   readonly #backoff: BackOff | undefined;
+  /** That of the call of `lead()`, for the work and for the listeners of its signals. */
+  readonly #context = new AsyncContext();
   readonly #outcome = deferred();
   #abort: AbortController | undefined;
   #lost: AbortController | undefined;
@@ -118,14 +121,14 @@ export class LeaderTask {
   /** Aborts the work, since leadership has ended or is about to. Resolves when the current run has returned. */
   async halt(reason: GraftError): Promise<void> {
     this.#leaderTerm = undefined;
-    this.#abort?.abort(reason);
+    this.#context.run(() => this.#abort?.abort(reason));
     void this.#deps.changed();
     await this.#running;
   }
 
   /** Tells the current run that another instance may start the work from now on. */
   signalLost(reason: GraftError): void {
-    this.#lost?.abort(reason);
+    this.#context.run(() => this.#lost?.abort(reason));
   }
 
   /**
@@ -202,13 +205,14 @@ export class LeaderTask {
     await undefined;
     if (signal.aborted) return undefined;
     try {
-      await this.#work({
+      const leadership: Leadership = {
         term,
         signal,
         lost,
         isLeader: () => this.#deps.isLeader(term),
         setFailing: (isFailing, reason?: string) => this.#setFailing(isFailing, reason, signal),
-      });
+      };
+      await this.#context.run(() => this.#work(leadership));
       return undefined;
     } catch (cause) {
       // Work that stops because its `signal` has aborted usually throws the abort, which is no failure.
