@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { Subprocess } from '../scripts/harness/subprocess.mjs';
+import { floorRows } from './idle-floor.mjs';
 
 const host = fileURLToPath(new URL('cluster/host.mjs', import.meta.url));
 const PROCESSES = ['a', 'b', 'c'];
@@ -8,9 +9,10 @@ const PROCESSES = ['a', 'b', 'c'];
 /** Measures a cluster that has nothing to do: three processes, each with one node of every group. */
 export const idle = {
   name: 'idle',
-  about: 'idle clusters: 3 processes, 1 to 1,000 groups, one connection a process: messages, CPU, memory, timers',
-  async run({ library, tiny, progress }) {
-    const rows = [];
+  about: 'idle clusters: 3 processes beside bare nats.js, and with 1 to 1,000 groups: messages, CPU, memory, timers',
+  async run({ library, beside, tiny, progress }) {
+    progress('beside bare nats.js');
+    const rows = await floorRows({ beside, tiny });
     let fewer;
     for (const groups of tiny ? [1] : [1, 10, 100, 1_000]) {
       progress(`${groups} groups`);
