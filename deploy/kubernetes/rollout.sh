@@ -7,6 +7,7 @@
 # cannot take a second voter. It exits with 0 when every pod is up to date and available, and with 1 after TIMEOUT seconds
 # (600) without progress. It is safe to interrupt and to run again. See docs/operations/deploying.md.
 # It replaces `kubectl rollout status`, which does not work with OnDelete.
+# It waits for the readiness probes, and not for `graft status`, whose exit code also depends on the results of jobs.
 #
 # It needs permission to read the StatefulSet, its pods and its PodDisruptionBudget, to create pods/eviction, and for
 # rollbacks to delete pods. If it may also list volume claims, it warns about claims beyond `replicas`, whose pods may be voters.
