@@ -1,6 +1,7 @@
 import { causeText } from '../../base/errors.js';
 import { checkKvTls } from '../../client/kv/kv-tls.js';
 import { readCredentialFile } from '../../transport/credential-files.js';
+import { OwnCertificate } from '../../transport/peers/tls-warnings.js';
 import { UsageError } from '../exit.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
 
@@ -28,6 +29,7 @@ interface TlsParts {
 /** The certificate that a node presents to clients, and the CA of theirs. The files may be replaced at any time. */
 export class ServedCertificate {
   readonly areInFiles = true;
+  ownCertificate: OwnCertificate | undefined;
   readonly #files: TlsParts;
   #pem: TlsParts = { cert: '', key: '', ca: undefined };
 
@@ -74,6 +76,7 @@ export class ServedCertificate {
     if (JSON.stringify(pem) === JSON.stringify(this.#pem)) return false;
     checkKvTls({ cert, key, ...(ca && { ca }) });
     this.#pem = pem;
+    this.ownCertificate = new OwnCertificate(cert, 'serverAuth');
     return true;
   }
 }

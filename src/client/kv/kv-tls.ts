@@ -4,6 +4,7 @@ import { isRecord } from '../../base/json.js';
 import { checkOptions, type OptionGroup } from '../../base/options.js';
 import { checkTls, type NamedText, readPem, TLS_PARTS, type TlsPart } from '../../transport/credential-files.js';
 import { type HttpTlsOptions, TLS_GROUP } from '../../transport/peers/credentials.js';
+import { OwnCertificate } from '../../transport/peers/tls-warnings.js';
 
 export type KvTlsOptions = Omit<HttpTlsOptions, 'names' | 'members'>;
 
@@ -25,6 +26,7 @@ export function checkKvTls(parts: Readonly<Partial<Record<TlsPart, NamedText>>>)
 export class KvTls {
   readonly #options: KvTlsOptions;
   #current: { readonly fingerprint: string; readonly context: SecureContext } | undefined;
+  #ownCertificate: OwnCertificate | undefined;
   #loading: Promise<SecureContext> | undefined;
   #loadedAtMs = -Infinity;
 
@@ -65,11 +67,15 @@ export class KvTls {
       );
       const parts = { ...(cert && key && { cert, key }), ...(ca && { ca }) };
       const fingerprint = JSON.stringify(parts);
-      if (fingerprint !== this.#current?.fingerprint) this.#current = { fingerprint, context: checkKvTls(parts) };
+      if (fingerprint !== this.#current?.fingerprint) {
+        this.#current = { fingerprint, context: checkKvTls(parts) };
+        this.#ownCertificate = parts.cert && new OwnCertificate(parts.cert, 'clientAuth');
+      }
     } catch (error) {
       // A certificate and its key are replaced one after the other, and the previous pair may still work.
       if (this.#current === undefined) throw error;
     }
+    this.#ownCertificate?.warnIfExpired();
     return this.#current.context;
   }
 }

@@ -20,6 +20,7 @@ import {
   TLS_PARTS,
   type TlsPart,
 } from '../credential-files.js';
+import { OwnCertificate } from './tls-warnings.js';
 
 /**
  * Mutual TLS: each side presents a certificate that `ca` has signed and that has the node's name. Each of the three
@@ -171,6 +172,7 @@ type SecretFileName = 'secretFile' | '--token-file';
 
 /** The secret and the certificates, from the options or from files. The files may be replaced at any time. */
 export class Credentials {
+  ownCertificate: OwnCertificate | undefined;
   readonly #options: CredentialOptions;
   readonly #fileName: SecretFileName;
   #current: PresentedCredentials | undefined;
@@ -236,6 +238,7 @@ export class Credentials {
     const { warnings, ...secrets } = file === undefined ? givenSecret(this.#options) : this.#secretsIn(file);
     this.#current = { ...secrets, tls: cert && key && ca && presentedTls({ cert, key, ca }) };
     this.#fingerprint = fingerprint;
+    this.ownCertificate = cert && new OwnCertificate(cert, 'clientAuth');
     for (const text of warnings) warn(new GraftError('INVALID_OPTION', text));
     return true;
   }
@@ -337,7 +340,7 @@ const POLL_INTERVAL_MS = 1_000;
 const FAILURES_UNTIL_REPORT = 5;
 
 interface CredentialWatchOptions {
-  readonly credentials: Pick<Credentials, 'areInFiles' | 'read'>;
+  readonly credentials: Pick<Credentials, 'areInFiles' | 'ownCertificate' | 'read'>;
   readonly renewed: () => void;
   /** Called once when the files have been unusable for some seconds, and again only after they have recovered. */
   readonly report: (error: GraftError) => void;
@@ -345,7 +348,8 @@ interface CredentialWatchOptions {
 
 /**
  * Picks up credentials that are replaced while a node runs. It polls the files instead of watching them: a mounted
- * Kubernetes secret is replaced by changing symbolic links, which causes no event on the file.
+ * Kubernetes secret is replaced by changing symbolic links, which causes no event on the file. It also notices
+ * when the certificate expires.
  */
 export class CredentialWatch {
   readonly #options: CredentialWatchOptions;
@@ -355,7 +359,7 @@ export class CredentialWatch {
 
   constructor(options: CredentialWatchOptions) {
     this.#options = options;
-    if (options.credentials.areInFiles) this.#wait();
+    if (options.credentials.areInFiles || options.credentials.ownCertificate) this.#wait();
   }
 
   end(): void {
@@ -370,7 +374,7 @@ export class CredentialWatch {
   async #poll(): Promise<void> {
     const { credentials, renewed, report } = this.#options;
     try {
-      const isNew = await credentials.read();
+      const isNew = credentials.areInFiles && (await credentials.read());
       this.#failures = 0;
       if (isNew && !this.#hasEnded) renewed();
     } catch (cause) {
@@ -379,6 +383,7 @@ export class CredentialWatch {
         report(failed(`${causeText(cause)}. The previous credentials stay in use`, cause));
       }
     }
+    credentials.ownCertificate?.warnIfExpired();
     this.#wait();
   }
 }

@@ -4,6 +4,7 @@ import { causeText, GraftError, isError } from '../../base/errors.js';
 import { endpointOf, type HostAndPort } from './addresses.js';
 import type { PresentedTls } from './credentials.js';
 import type { PeerSettings } from './options.js';
+import { warnAboutHandshakes } from './tls-warnings.js';
 
 const TLS_VERSION = { minVersion: 'TLSv1.3' } as const;
 const MUTUAL_TLS = { ...TLS_VERSION, requestCert: true, rejectUnauthorized: true, handshakeTimeout: 5_000 } as const;
@@ -48,6 +49,7 @@ export class PeerListener {
     const { host, port } = listenAt(settings, address);
     try {
       const server = createServer(tls && { ...tls.pem, ...MUTUAL_TLS });
+      if (server instanceof TlsServer) warnAboutHandshakes(server, `${host}:${port}`);
       const listener = new PeerListener(server, peerCount);
       listener.allowChannels(0);
       await new Promise<void>((resolve, reject) => {

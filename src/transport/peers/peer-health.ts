@@ -3,6 +3,8 @@ import type { NodeId } from '../../base/names.js';
 
 /** An outage is reported after this long. A restart or a lost packet is over sooner. */
 const OUTAGE_MS = 3_000;
+/** All that a client sees when Node.js rejects its certificate. */
+const HUNG_UP = /other side closed|ECONNRESET|EPIPE/;
 
 /** Receives what the links to peers find out. */
 export interface PeerObserver {
@@ -66,7 +68,9 @@ export class PeerHealth {
     if (id !== undefined && !this.#observer.isExpected(id)) return;
     this.#reported = 'outage';
     const text = `${destinationText(this.#destination)} has not answered for ${OUTAGE_MS} ms: ${withGrpcAdvice(causeText(cause))}`;
-    this.#observer.report(new GraftError('DRIVER_DISCONNECTED', text, { cause }));
+    const mayBeRefused = this.#destination.base.protocol.endsWith('s:') && HUNG_UP.test(text);
+    const advice = mayBeRefused ? ". If it refuses this node's certificate, its log says why" : '';
+    this.#observer.report(new GraftError('DRIVER_DISCONNECTED', text + advice, { cause }));
   }
 }
 

@@ -16,6 +16,7 @@ import { KvServer } from '../../../src/cli/kv/kv-server.js';
 import { SERVED_TLS_FLAGS, ServedCertificate } from '../../../src/cli/kv/served-certificate.js';
 import { loneStore } from '../../support/lone-store.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
+import { recordWarnings } from '../../support/warnings.js';
 import { Authority, type Identity } from '../../transport/http/certificates.js';
 import { graftHere } from '../graft-here.js';
 import { serve, until } from './served-map.js';
@@ -250,4 +251,11 @@ test.each([
   expect(log).toMatch(new RegExp(`serves ${scheme}://127.0.0.1:\\d+\n`));
   expect(/have the same CA|can join as a peer/.exec(log)?.[0]).toBe(warning);
   expect((await fetch(`http://127.0.0.1:${health}/alive`)).status).toBe(200);
+});
+
+test('an expired --serve-cert is a warning', async () => {
+  const [warnings, { certificateFor }] = [recordWarnings(), await credentialFiles()];
+  const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 3 * 86_400_000);
+  await certificateFor(HTTPS).finally(() => now.mockRestore());
+  expect(await warnings()).toMatchObject([{ message: expect.stringMatching(/^--serve-cert .* expired at/) }]);
 });

@@ -33,11 +33,11 @@ export class Authority implements AsyncDisposable {
   }
 
   /** Issues a certificate for these DNS names. With `commonName` and no names, it is one of the old kind. */
-  async issue(names: readonly string[], { commonName = 'node', days = 2 } = {}): Promise<Identity> {
+  async issue(names: readonly string[], { commonName = 'node', days = 2, usage = '' } = {}): Promise<Identity> {
     this.#issued += 1;
     const name = `node-${this.#issued}`;
     const extensions = names.length === 0 ? '' : `subjectAltName=${names.map((one) => `DNS:${one}`).join(',')}`;
-    await writeFile(this.#path(`${name}.ext`), `${extensions}\n`);
+    await writeFile(this.#path(`${name}.ext`), `${extensions}\n${usage && `extendedKeyUsage=${usage}`}\n`);
     await openssl(...this.#newKey(name, 'csr'), '-subj', `/CN=${commonName}`);
     const [request, extension] = [this.#path(`${name}.csr`), this.#path(`${name}.ext`)];
     const authority = ['-CA', this.#path('ca.crt'), '-CAkey', this.#path('ca.key'), '-CAcreateserial'];
