@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { allFlags } from '../../../src/cli/command.js';
 import { HTTP_FLAGS, readHttpFlags } from '../../../src/cli/flags/cluster-flags.js';
 import { parseFlags } from '../../../src/cli/flags/flags.js';
+import { INITIAL_STATE_FLAG, readInitialStateFlag } from '../../../src/cli/flags/initial-state-flag.js';
 import { COMMANDS, KV_COMMANDS, POOL_COMMANDS, SNAPSHOT_COMMANDS } from '../../../src/cli/program.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { graftHere } from '../graft-here.js';
@@ -83,4 +84,16 @@ test('every other repeated list keeps its last value, as in release 0.4, and the
       expect((await warnings()).at(-1)?.message, command).toMatch(new RegExp(`^--${name} .* with commas`));
     }
   }
+});
+
+test.each([
+  [[], '', 'new', ['$GRAFT_INITIAL_CLUSTER_STATE is empty']],
+  [['--initial-cluster-state='], undefined, 'new', ['--initial-cluster-state is empty']],
+  [['--initial-cluster-state=existing'], '', 'existing', []],
+  [[], undefined, 'new', []],
+])('%j with GRAFT_INITIAL_CLUSTER_STATE=%j means %s, and warns %j', async (args, value, state, texts) => {
+  const warnings = recordWarnings();
+  const flags = parseFlags(INITIAL_STATE_FLAG, args, { GRAFT_INITIAL_CLUSTER_STATE: value });
+  expect(readInitialStateFlag(flags)).toBe(state);
+  expect(await warnings()).toMatchObject(texts.map((text) => ({ message: expect.stringContaining(text) })));
 });
