@@ -88,6 +88,11 @@ export function invalidOption(
   return new GraftError(code, `${name} is ${describe(value)}: ${advice}`);
 }
 
+/** Creates the error of a private constructor that was given a user's options. Only TypeScript prevents that call. */
+export function notConstructible(name: string, method = 'start'): GraftError {
+  return new GraftError('INVALID_OPTION', `new ${name}() is not supported: use \`await ${name}.${method}(options)\``);
+}
+
 export function numberIn(min: number, max: number, advice = `a number from ${min} to ${max}`): OptionRule {
   return { accepts: (value) => typeof value === 'number' && value >= min && value <= max, advice };
 }

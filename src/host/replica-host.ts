@@ -3,6 +3,7 @@
 import type { SnapshotStream } from '../base/backups.js';
 import type { NodeId } from '../base/names.js';
 import type { NodeEvents } from '../base/node-events.js';
+import { notConstructible } from '../base/options.js';
 import type { GroupsStatus } from '../base/states.js';
 import type { ElectionNode } from '../node/election-node.js';
 import { SNAPSHOT_OPTIONS, type SnapshotOptions } from '../replica/backup/backups.js';
@@ -61,6 +62,7 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
   }
 
   private constructor(shell: HostShell<Group>) {
+    if (!(shell instanceof HostShell)) throw notConstructible('ReplicaHost');
     this.id = shell.id;
     this.#shell = shell;
   }

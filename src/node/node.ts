@@ -1,3 +1,4 @@
+import { notConstructible } from '../base/options.js';
 import { type ElectionNode, NodeApi, type NodeBackend } from './election-node.js';
 import { ElectorShell } from './elector-shell.js';
 import type { NodeOptions } from './options.js';
@@ -27,6 +28,7 @@ export class Node extends NodeApi implements ElectionNode {
   }
 
   private constructor(backend: NodeBackend) {
+    if (backend?.reporter === undefined) throw notConstructible('Node');
     super(backend);
   }
 }

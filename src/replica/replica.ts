@@ -4,6 +4,7 @@ import type { SnapshotStream } from '../base/backups.js';
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { NodeEvents } from '../base/node-events.js';
+import { notConstructible } from '../base/options.js';
 import type { ElectionNode } from '../node/election-node.js';
 import { Node } from '../node/node.js';
 import type { NodeStatus } from '../node/status.js';
@@ -140,6 +141,7 @@ export class Replica<
     machine: Machine,
     shell: ReplicaShell<Command, Result>,
   ) {
+    if (!(shell instanceof ReplicaShell)) throw notConstructible('Replica');
     this.id = shell.settings.id;
     this.#settings = settings;
     this.#machine = machine;

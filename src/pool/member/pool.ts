@@ -4,7 +4,7 @@ import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { describe } from '../../base/names.js';
-import { type OptionNames, type OptionTable, oneOf } from '../../base/options.js';
+import { notConstructible, type OptionNames, type OptionTable, oneOf } from '../../base/options.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
 import type { WorkState } from '../../base/states.js';
 import { type ElectionName, type PoolName, parseElectionName } from '../../core/pool/ids.js';
@@ -130,6 +130,7 @@ export class Pool implements AsyncDisposable {
   }
 
   private constructor(settings: PoolSettings) {
+    if (settings?.runtime === undefined) throw notConstructible('Pool', 'join');
     const { pool, member, runtime, writeLine, drainTimeoutMs } = settings;
     const { clock } = runtime;
     this.name = pool;

@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
+import { notConstructible } from '../../base/options.js';
 import type { WriteNumber } from '../../core/pool/ids.js';
 import type { Introduction, PoolMessage, VoterPresence } from '../../core/pool/messages.js';
 import { intervalsOf } from '../../core/pool/options.js';
@@ -82,7 +83,9 @@ export class Voter implements AsyncDisposable {
     return voter;
   }
 
-  private constructor({ settings, journal, runtime, rng, writeLine }: VoterStartSettings, durable: VoterDurableState) {
+  private constructor(start: VoterStartSettings, durable: VoterDurableState) {
+    if (start?.runtime === undefined) throw notConstructible('Voter');
+    const { settings, journal, runtime, rng, writeLine } = start;
     const { clock } = runtime;
     runtime.keepPaceWith(intervalsOf(settings.promiseMs).heartbeatMs);
     this.id = settings.id;

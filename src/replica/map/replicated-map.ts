@@ -4,6 +4,7 @@ import type { SnapshotStream } from '../../base/backups.js';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import type { NodeEvents } from '../../base/node-events.js';
+import { notConstructible } from '../../base/options.js';
 import type { NodeStatus } from '../../node/status.js';
 import type { Listener } from '../../runtime/events.js';
 import { KeyUpdates } from '../../runtime/key-updates.js';
@@ -63,7 +64,9 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return map;
   }
 
-  private constructor(store: MapStore<Value>, { clock, rpc, rng, timeoutMs }: MapOptions) {
+  private constructor(store: MapStore<Value>, options: MapOptions) {
+    if (!(store instanceof MapStore)) throw notConstructible('ReplicatedMap');
+    const { clock, rpc, rng, timeoutMs } = options;
     this.replica = store.replica;
     this.#store = store;
     this.#updates = new KeyUpdates({

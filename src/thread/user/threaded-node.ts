@@ -1,3 +1,4 @@
+import { notConstructible } from '../../base/options.js';
 import { type ElectionNode, NodeApi } from '../../node/election-node.js';
 import { MainThreadSide } from './main-thread-side.js';
 import { parseThreadedOptions, type ThreadedNodeOptions } from './options.js';
@@ -54,6 +55,7 @@ export class ThreadedNode extends NodeApi implements ElectionNode {
   }
 
   private constructor(side: MainThreadSide) {
+    if (!(side instanceof MainThreadSide)) throw notConstructible('ThreadedNode');
     super(side);
   }
 }
