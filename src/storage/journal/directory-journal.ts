@@ -51,7 +51,10 @@ export class DirectoryJournal implements VoterJournal {
 
   async open({ create, written, failed }: JournalPorts): Promise<VoterDurableState> {
     if (this.#open !== undefined) {
-      throw new GraftError('LOG_LOCKED', `the journal in ${this.#directory} is already open: give every voter its own`);
+      throw new GraftError(
+        'LOG_LOCKED',
+        `the journal in ${this.#directory} is already open: await close() of its voter first, or give every voter its own`,
+      );
     }
     const location = await this.acquire().catch(async (error: unknown) => {
       throw await openFailure(`the journal in ${this.#directory} could not be opened`, this.#directory, error);

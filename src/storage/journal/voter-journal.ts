@@ -45,7 +45,10 @@ export class MemoryJournal implements VoterJournal {
   /** @throws GraftError `LOG_LOCKED` if it is already open. */
   async open(ports: JournalPorts): Promise<VoterDurableState> {
     if (this.#ports !== undefined) {
-      throw new GraftError('LOG_LOCKED', 'this MemoryJournal is already open: give every voter its own');
+      throw new GraftError(
+        'LOG_LOCKED',
+        'this MemoryJournal is already open: await close() of its voter first, or give every voter its own',
+      );
     }
     this.#ports = ports;
     this.#written = 0;

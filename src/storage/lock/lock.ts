@@ -172,8 +172,12 @@ interface LockedFile extends LockNames {
 
 function locked({ file, path, what, user }: LockedFile, { owner, life }: Holder, self: LockOwner): GraftError {
   const who = `${what} ${file} is in use by process ${owner.pid} on host ${owner.host}`;
-  if (owner.pid === self.pid && owner.host === self.host) {
-    return new GraftError('LOG_LOCKED', `${who}, which is this process: give every ${user} a ${what} of its own`);
+  if (life === 'runs' && owner.pid === self.pid && owner.host === self.host) {
+    return new GraftError(
+      'LOG_LOCKED',
+      `${who}, which is this process: await close() of the earlier ${user} first, as on a hot reload or between tests, ` +
+        `or give every ${user} a ${what} of its own`,
+    );
   }
   if (life === 'runs') {
     return new GraftError('LOG_LOCKED', `${who}: stop that process, or give this ${user} a ${what} of its own`);

@@ -48,7 +48,10 @@ export class FileLog implements TermLog {
   /** See {@link TermLog.open}. Removes the remains of an unfinished save. */
   async open(): Promise<DurableState> {
     if (this.#open !== undefined) {
-      throw new GraftError('LOG_LOCKED', `log ${this.#path} is already open in this process, pid ${process.pid}`);
+      throw new GraftError(
+        'LOG_LOCKED',
+        `log ${this.#path} is already open in this process, pid ${process.pid}: await close() of its node first`,
+      );
     }
     try {
       return await this.#take();

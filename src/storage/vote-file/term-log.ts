@@ -59,7 +59,7 @@ export class MemoryLog implements TermLog {
     if (this.#isOpen) {
       throw new GraftError(
         'LOG_LOCKED',
-        `this MemoryLog is already open in this process, pid ${process.pid}: give every node a log of its own`,
+        `this MemoryLog is already open in this process, pid ${process.pid}: await close() of its node first, or give every node a log of its own`,
       );
     }
     this.#isOpen = true;

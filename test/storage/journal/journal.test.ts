@@ -75,7 +75,7 @@ test('a second process is refused, with the pid of the first', async () => {
   await openIn(directory);
   await expect(openIn(directory)).rejects.toMatchObject({
     code: 'LOG_LOCKED',
-    message: `journal ${join(directory, 'journal')} is in use by process ${process.pid} on host ${(await import('node:os')).hostname()}, which is this process: give every voter a journal of its own`,
+    message: `journal ${join(directory, 'journal')} is in use by process ${process.pid} on host ${(await import('node:os')).hostname()}, which is this process: await close() of the earlier voter first, as on a hot reload or between tests, or give every voter a journal of its own`,
   });
 });
 

@@ -59,7 +59,9 @@ describe('an open log is refused', () => {
     await logAt(path).open();
     await expect(logAt(path).open()).rejects.toMatchObject({
       code: 'LOG_LOCKED',
-      message: expect.stringMatching(new RegExp(`process ${process.pid} on host .*, which is this process`)),
+      message: expect.stringMatching(
+        new RegExp(`process ${process.pid} on host .*, which is this process: await close`),
+      ),
     });
   });
 
@@ -93,6 +95,12 @@ describe('an open log is refused', () => {
     expect(await readlink(lock)).toBe(formatOwner(record));
     await rm(lock);
     await logAt(path).open();
+  });
+
+  test('while another machine with the same host name and pid may own it, which is not taken for this process', async () => {
+    const { path, lock } = await place();
+    await symlink(formatOwner({ ...(await silentOwner()), kernel: 'another', volume: '6969:45' }), lock);
+    await expect(logAt(path).open()).rejects.toThrow(`has ended, remove ${lock};`);
   });
 
   test('and nothing of the refused one stays behind', async () => {
