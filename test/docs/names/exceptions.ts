@@ -3,10 +3,12 @@ const BY_ORIGIN = {
   JavaScript: 'Omit Pick await false implements import instanceof keyof null stack switch true using yield',
   'Node.js': `AbortError ERR_MODULE_NOT_FOUND ExperimentalWarning UV_THREADPOOL_SIZE execFileSync fetch process.env
     process.on process.on() requestCert signal.throwIfAborted()`,
-  'npm, TypeScript and bundlers': '--external --format -g allowScripts commonjs esnext node16 nodenext prepare',
+  'npm, TypeScript and bundlers': `--allow-git --external --format -g EALLOWGIT ERR_PNPM_GIT_DEP_PREPARE_NOT_ALLOWED allowScripts
+    commonjs esnext node16 nodenext onlyBuiltDependencies prepare`,
   'operating systems and supervisors': `--init CAP_DAC_OVERRIDE CAP_FOWNER ENOTEMPTY F_FULLFSYNC ReadWritePaths TMPDIR kill_timeout maxslewrate mv
     nohup`,
   HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT Via non_idempotent',
+  TLS: 'CERT_HAS_EXPIRED INVALID_PURPOSE clientAuth serverAuth socket.authorizationError tlsClientError',
   gRPC: 'NOT_SERVING ServerCredentials.createSsl() Watch forceShutdown tryShutdown',
   NATS: `allow_responses credsAuthenticator() domain max_bytes max_subscriptions response_type sync_interval tls_first
     urls`,
@@ -17,7 +19,7 @@ const BY_ORIGIN = {
     localtime now randomblob() sqlite_version() state.db unhex() unixepoch() utc`,
   'units and time zones': 'UTC',
   'examples and placeholders': 'DIR.SUFFIX _ acme.com b c log.old orders.eu password url x x.b',
-  'ours, but described as removed or internal': 'VoteRequest.leadershipTransfer d0ad369 d0b6a89 9d60578c',
+  'ours, but described as removed or internal': 'VoteRequest.leadershipTransfer d0ad369 d0b6a89',
   'ours, in input or output that has no public type':
     'CRON_TZ GraftPoolSchedule GraftWarning TZ current err err.cause periods reigns rejects replica.map ttl yes',
 };
