@@ -17,6 +17,7 @@ import { checkClients, checkNewestClients, prepareClients, prepareNewestClients 
 import { checkContents } from './package/contents.mjs';
 import { checkGrpc, prepareGrpc } from './package/grpc.mjs';
 import { checkInstalls, prepareInstalls } from './package/install.mjs';
+import { checkNatsCluster, prepareNatsCluster } from './package/nats-cluster.mjs';
 import { checkAsNewcomer, prepareNewcomer } from './package/newcomer.mjs';
 import { checkRecipes, prepareRecipes } from './package/recipes.mjs';
 import { checkRollingTimings, prepareRollingTimings } from './package/rolling-timings.mjs';
@@ -32,6 +33,7 @@ const PARTS = {
   recipes: [prepareRecipes, checkRecipes],
   clients: [prepareClients, checkClients],
   'rolling-timings': [prepareRollingTimings, checkRollingTimings],
+  'nats-cluster': [prepareNatsCluster, checkNatsCluster],
   successors: [prepareSuccessors, checkSuccessors],
   grpc: [prepareGrpc, checkGrpc],
   newcomer: [prepareNewcomer, checkAsNewcomer],

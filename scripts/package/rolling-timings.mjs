@@ -1,36 +1,14 @@
 // Takes the README's election from default to relaxed timings and back, node by node, and cuts off the leader at each step.
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { Subprocess } from '../harness/subprocess.mjs';
 import { check, expectEqual } from './check.mjs';
-import { firstProgram } from './documented-programs.mjs';
+import { overlapsOf, ProbedInstance, untilAgreed, writeProbedProgram } from './probed-instance.mjs';
 import { UserProject } from './user-project.mjs';
 
-/**
- * Appended to the program's start. It samples leadership by the machine's monotonic clock, which all processes share.
- * The clock is read on both sides of `status()`, so that a pause can only make a leadership look shorter.
- */
-const PROBE = `
-const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
-setInterval(() => {
-  const beforeMs = nowMs();
-  const { term, leader, timings } = node.status();
-  process.send({ term, leader, fromMs: nowMs(), untilMs: beforeMs, minMs: timings.electionTimeoutMinMs });
-}, 10).unref();
-process.on('message', ({ to }) => node.transfer({ to }).catch(() => undefined));
-process.channel.unref();
-`;
-
 /** One process, behind a TCP proxy that can hold its traffic without closing the connection. */
-class Instance {
-  /** The probe's latest report. */
-  report;
+class Instance extends ProbedInstance {
   #sockets = new Set();
   #isCut = false;
-
-  constructor(id, user, leases) {
-    Object.assign(this, { id, user, leases });
-  }
 
   async listen(port) {
     this.proxy = createServer((near) => {
@@ -53,30 +31,12 @@ class Instance {
     for (const socket of this.#sockets) socket[isCut ? 'pause' : 'resume']();
   }
 
-  async restart(timings) {
-    await this.child?.stop('SIGTERM');
-    this.report = undefined;
-    this.child = new Subprocess(process.execPath, ['rolling.mjs', this.id, timings], {
-      cwd: this.user.folder,
-      env: { ...process.env, NATS_URL: `nats://127.0.0.1:${this.proxy.address().port}` },
-      messages: 'ipc',
-      timeoutMs: 60_000,
-      onMessage: (report) => {
-        this.report = report;
-        if (!this.leads) return;
-        const key = `${this.id} in term ${report.term}`;
-        const { fromMs } = this.leases.get(key) ?? report;
-        this.leases.set(key, { key, fromMs, untilMs: report.untilMs });
-      },
-    });
-  }
-
-  get leads() {
-    return this.report?.leader === this.id;
+  restart(timings) {
+    return super.restart(timings, `nats://127.0.0.1:${this.proxy.address().port}`);
   }
 
   async close() {
-    await this.child?.stop();
+    await super.close();
     for (const socket of this.#sockets) socket.destroy();
     this.proxy?.close();
   }
@@ -87,8 +47,7 @@ export function prepareRollingTimings(folder, tarball) {
 }
 
 export async function checkRollingTimings(user, server) {
-  const program = firstProgram(server).program.replace("'reports'", "'rolling'");
-  user.write('rolling.mjs', program.replace(/(Node\.start\(\{)(.*\n)/, `$1 timings: process.argv[3],$2${PROBE}`));
+  writeProbedProgram(user, server);
   await check(
     'timings change node by node in both directions, and a cut-off leader overlaps with no other',
     async () => {
@@ -114,11 +73,6 @@ export async function checkRollingTimings(user, server) {
   );
 }
 
-function untilAgreed(all) {
-  const isAgreed = () => all.some(({ id }) => all.every(({ report }) => report?.leader === id));
-  return all[0].child.until('all nodes know one leader', isAgreed);
-}
-
 /** Lets a node with the longest timings lead, and cuts it off until it is replaced. Returns its election timeout. */
 async function cutOffLongestLease(all) {
   await untilAgreed(all);
@@ -132,12 +86,4 @@ async function cutOffLongestLease(all) {
   target.isCut = false;
   await untilAgreed(all);
   return target.report.minMs;
-}
-
-function overlapsOf(leases) {
-  return leases.flatMap((one) =>
-    leases
-      .filter((later) => later.fromMs > one.fromMs && later.fromMs < one.untilMs)
-      .map((later) => `${one.key} and ${later.key} for ${Math.round(one.untilMs - later.fromMs)} ms`),
-  );
 }
