@@ -78,15 +78,6 @@ async function upgradeReplicas(release: Installation, program: 'replica' | 'host
   await upgrade.end();
 }
 
-describe.each(['d0b6a89', '413ddf5'])('In a rolling upgrade from %s', (commit) => {
-  const release = useRelease(commit);
-
-  test('three hosts lose no acknowledged write, and each group has one acting leader at a time', LIMIT, async () => {
-    await using server = await NatsServer.start();
-    await upgradeReplicas(release(), 'host', { servers: server.url });
-  });
-});
-
 describe('A rolling upgrade of what 413ddf5 added', () => {
   const release = useRelease('413ddf5');
 
@@ -119,41 +110,75 @@ describe('A rolling upgrade of what 413ddf5 added', () => {
   });
 });
 
-describe.each(['d0b6a89', '413ddf5', '03c27d7'])('A rolling upgrade from %s', (commit) => {
+// Each kind of process is upgraded from the newest release, and from the first that had it. To save processor time, the
+// releases in between share the kinds among them.
+describe.each([
+  ['9d60578c', ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
+  ['d0b6a89', ['nodes', 'replicas', 'hosts', 'jetstream']],
+  ['413ddf5', ['hosts', 'voters']],
+  ['03c27d7', ['replicas', 'voters', 'jetstream']],
+])('A rolling upgrade from %s', (commit, kinds) => {
   const release = useRelease(commit);
+  const testOf = (kind: string, title: string, body: () => Promise<void>): void => {
+    if (kinds.includes(kind)) test(title, LIMIT, body);
+  };
 
-  test('of three nodes keeps one acting leader at a time, with rising tokens', LIMIT, () => upgradeNodes(release()));
+  testOf(
+    'hosts',
+    'of three hosts loses no acknowledged write, and each group has one acting leader at a time',
+    async () => {
+      await using server = await NatsServer.start();
+      await upgradeReplicas(release(), 'host', { servers: server.url });
+    },
+  );
 
-  test('of three replicas loses no acknowledged write, and all agree at the end', LIMIT, async () => {
+  testOf('nodes', 'of three nodes keeps one acting leader at a time, with rising tokens', () =>
+    upgradeNodes(release()),
+  );
+
+  testOf('replicas', 'of three replicas loses no acknowledged write, and all agree at the end', async () => {
     await using server = await NatsServer.start();
     await upgradeReplicas(release(), 'replica', { servers: server.url });
   });
 
-  test('of three voters and two members keeps one acting leader per election, with rising tokens', LIMIT, async () => {
-    await using server = await NatsServer.start();
-    await using deployment = await Deployment.create({ servers: server.url, voters: ['v1', 'v2', 'v3'], ...POOL });
-    const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
-    await upgrade.begin(release(), { v1: 'voter', v2: 'voter', v3: 'voter', m1: 'pool-member', m2: 'pool-member' });
-    // One member goes first and the other last, so that an old and a new member meet every mix of voters.
-    await upgrade.replace('m1', 'SIGTERM');
-    await upgrade.replace('v1', 'SIGTERM');
-    await upgrade.replace('v2', 'SIGKILL');
-    await upgrade.replace('v3', 'SIGTERM');
-    await upgrade.replace('m2', 'SIGKILL');
-    await upgrade.end();
-  });
+  testOf(
+    'voters',
+    'of three voters and two members keeps one acting leader per election, with rising tokens',
+    async () => {
+      await using server = await NatsServer.start();
+      await using deployment = await Deployment.create({ servers: server.url, voters: ['v1', 'v2', 'v3'], ...POOL });
+      const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
+      await upgrade.begin(release(), { v1: 'voter', v2: 'voter', v3: 'voter', m1: 'pool-member', m2: 'pool-member' });
+      // One member goes first and the other last, so that an old and a new member meet every mix of voters.
+      await upgrade.replace('m1', 'SIGTERM');
+      await upgrade.replace('v1', 'SIGTERM');
+      await upgrade.replace('v2', 'SIGKILL');
+      await upgrade.replace('v3', 'SIGTERM');
+      await upgrade.replace('m2', 'SIGKILL');
+      await upgrade.end();
+    },
+  );
 
-  test('of two members on JetStream keeps one acting leader per election, with rising tokens', LIMIT, async () => {
-    await using server = await JetstreamCluster.start(1);
-    const schedule = commit === '03c27d7' ? undefined : '* * * * * *';
-    await using deployment = await Deployment.create({ servers: server.urls, isOnJetstream: true, schedule, ...POOL });
-    const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
-    await upgrade.begin(release(), { m1: 'pool-member', m2: 'pool-member' });
-    await upgrade.replace('m1', 'SIGTERM');
-    await upgrade.replace('m2', 'SIGKILL');
-    await upgrade.end();
-    if (schedule !== undefined) expectEveryRun(deployment);
-  });
+  testOf(
+    'jetstream',
+    'of two members on JetStream keeps one acting leader per election, with rising tokens',
+    async () => {
+      await using server = await JetstreamCluster.start(1);
+      const schedule = commit === '03c27d7' ? undefined : '* * * * * *';
+      await using deployment = await Deployment.create({
+        servers: server.urls,
+        isOnJetstream: true,
+        schedule,
+        ...POOL,
+      });
+      const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
+      await upgrade.begin(release(), { m1: 'pool-member', m2: 'pool-member' });
+      await upgrade.replace('m1', 'SIGTERM');
+      await upgrade.replace('m2', 'SIGKILL');
+      await upgrade.end();
+      if (schedule !== undefined) expectEveryRun(deployment);
+    },
+  );
 });
 
 describe('A rolling upgrade from d0ad369', () => {

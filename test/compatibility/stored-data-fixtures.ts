@@ -1,4 +1,4 @@
-// Access to test/fixtures/stored-03c27d7, stored-413ddf5 and stored-d0b6a89, whose READMEs describe the samples.
+// Access to the folders test/fixtures/stored-COMMIT of the releases, whose READMEs describe the samples.
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
@@ -56,6 +56,7 @@ export const SAMPLES: {
 
 export const SAMPLES_413DDF5 = readSamples('stored-413ddf5');
 export const SAMPLES_D0B6A89 = readSamples('stored-d0b6a89');
+export const SAMPLES_9D60578C = readSamples('stored-9d60578c');
 
 function readSamples(folder: string) {
   const samples = JSON.parse(readFixture(join(folder, 'expected.json')));

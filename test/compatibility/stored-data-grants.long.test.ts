@@ -3,7 +3,12 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { builtRelease } from '../../scripts/built-release.mjs';
 import { compiledLibrary } from '../../scripts/compiled-library.mjs';
-import { UnpackedSample } from './stored-data-fixtures.js';
+import { ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
+import { Node } from '../../src/index.js';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
+import { Running, SAMPLES_9D60578C, setWallClockBack, UnpackedSample } from './stored-data-fixtures.js';
+
+setWallClockBack();
 
 test.concurrent.each([
   { code: 'the current code', folder: () => compiledLibrary().folder, waitMs: 3_000 },
@@ -23,4 +28,36 @@ test.concurrent.each([
   expect(performance.now() - startMs).toBeGreaterThanOrEqual(waitMs);
   await node.untilLeader();
   expect([await map.get('key'), await (await host.open('tenant')).get('key')]).toEqual(['kept', 'kept']);
+});
+
+test('after a crash of release 0.5, nobody leads within the stored grant, and terms and values are kept', async () => {
+  const { grantMs, terms } = SAMPLES_9D60578C.grants;
+  await using files = await UnpackedSample.of(SAMPLES_9D60578C.grants);
+  await using running = new Running();
+  const [network, voters] = [new MemoryNetwork(), ['a', 'b']];
+  const startBoth = async (Class, name: string) => {
+    const members = voters.map(async (id) => {
+      const path = files.path(`${name}-${id}`);
+      const own = Class === Node ? { log: `${path}.json` } : { directory: path, timeoutMs: 40_000 };
+      return running.add(await Class.start({ id, cluster: { name, voters }, rpc: new MockRpcDriver(network), ...own }));
+    });
+    return (await Promise.all(members))[0];
+  };
+  const startMs = performance.now();
+  const expectLateLeader = async (name: string, election) => {
+    await election.untilLeader();
+    expect(performance.now() - startMs, name).toBeGreaterThanOrEqual(grantMs);
+    expect(election.term, name).toBeGreaterThan(terms[name]);
+  };
+
+  const node = await startBoth(Node, 'nodes');
+  const map = await startBoth(ReplicatedMap, 'maps');
+  const host = await startBoth(ReplicaHost, 'hosts');
+  await Promise.all([
+    expectLateLeader('nodes', node),
+    expectLateLeader('maps', map.replica.election),
+    expectLateLeader('hosts', host.election),
+    host.open('group').then((group) => expectLateLeader('group', group.replica.election)),
+  ]);
+  expect([await map.get('colour'), await (await host.open('group')).get('colour')]).toEqual(['blue', 'red']);
 });

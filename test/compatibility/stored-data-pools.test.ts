@@ -2,10 +2,12 @@
 //
 // The samples record a promise of three seconds, which has to run out before anybody leads. So the tests run
 // concurrently.
-import { describe, expect, test, vi } from 'vitest';
+import { once } from 'node:events';
+import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { type Leadership, Pool, type PoolOptions, Voter } from '../../src/pool/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
+import { graftHere } from '../cli/graft-here.js';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
 import { runsAll } from '../support/rounds.js';
 import {
@@ -14,6 +16,7 @@ import {
   Running,
   readFixture,
   SAMPLES,
+  SAMPLES_9D60578C,
   SAMPLES_413DDF5,
   SAMPLES_D0B6A89,
   setWallClock,
@@ -117,6 +120,52 @@ describe.each(withAll(SAMPLES_D0B6A89.retries))('The schedules in $file', (sampl
     await pool.trigger('retrying');
     await vi.waitFor(() => expect(retrying().error).toBe('still away'), EVENTUALLY);
     expect([runs, retrying().retryAtMs]).toEqual([sample.runs, undefined]);
+  });
+});
+
+describe.each(withAll(SAMPLES_9D60578C.crashes))('The crashing schedule in $file', (sample) => {
+  const stored = JSON.parse(readFixture(sample.file));
+  // The clock of `setWallClock` already runs during earlier suites, which would use up the backoff.
+  beforeAll(() => {
+    const realNow = Date.now;
+    const offsetMs = sample.clockMs - realNow();
+    Date.now = () => realNow() + offsetMs;
+    return () => {
+      Date.now = realNow;
+    };
+  });
+
+  async function joinStoredPool(server: JetstreamCluster): Promise<Pool> {
+    await createBucket(server, stored);
+    const pool = await Pool.join({ name: sample.pool, bucket: stored.bucket, jetstream: { servers: server.urls } });
+    return pool.on('asyncError', () => undefined);
+  }
+
+  test.concurrent('is reported as orphaned beside a member that leads other work', async () => {
+    await using server = await JetstreamCluster.start(1);
+    await using pool = await joinStoredPool(server);
+    void pool.lead('other', ({ signal }) => once(signal, 'abort'));
+    await vi.waitUntil(() => pool.isLeader('other'), EVENTUALLY);
+    const flags = ['--pool', sample.pool, '--jetstream', '--bucket', stored.bucket, '--server', server.urls.join()];
+    await vi.waitFor(async () => {
+      const { code, stdout } = await graftHere(['status', ...flags, '--json']);
+      expect([code, JSON.parse(stdout).orphaned]).toEqual([3, ['import']]);
+    }, EVENTUALLY);
+  });
+
+  test.concurrent('repeats its run after the stored backoff, beyond catchUpMs, and keeps its count of crashes', async () => {
+    await using server = await JetstreamCluster.start(1);
+    await using pool = await joinStoredPool(server);
+    const request = { last_by_subj: `$KV.${stored.bucket}.${sample.pool}.schedules.import` };
+    const runs = [];
+    const job = async ({ scheduledAt, attempt }) => {
+      const isEarly = Date.now() < sample.resumeAtMs;
+      const { message } = await server.ask(`$JS.API.STREAM.MSG.GET.${stored.stream.name}`, request);
+      runs.push({ atMs: scheduledAt.getTime(), attempt, isEarly, crashes: JSON.parse(atob(message.data)).crashes });
+    };
+    void pool.schedule('import', sample.pattern, job, sample.options);
+    await vi.waitUntil(() => runs.length > 0, EVENTUALLY);
+    expect(runs).toEqual([{ ...sample.run, isEarly: false, crashes: sample.crashes }]);
   });
 });
 

@@ -1,8 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { cp, mkdtemp } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
+import { ensureSqlite } from '../../../scripts/ensure-sqlite.mjs';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import type { ConsumerProject } from '../consumer-project.js';
 
@@ -25,7 +26,9 @@ export async function copyPrograms(project: ConsumerProject, release: string): P
 
 /** Runs a program in `folder` with a NATS server of its own, since all voters on a server belong together. */
 export async function expectToSucceed(project: ConsumerProject, folder: string, program: string): Promise<void> {
+  const sqlite = program.startsWith('sqlite') ? { NODE_PATH: dirname(await ensureSqlite()) } : {};
   await using nats = await NatsServer.start({ config: `jetstream { store_dir: ${JSON.stringify(folder)} }` });
-  const { exit, stderr } = await project.start('node', [program], { cwd: folder, env: { NATS_URL: nats.url } }).ended;
+  const env = { NATS_URL: nats.url, ...sqlite };
+  const { exit, stderr } = await project.start('node', [program], { cwd: folder, env }).ended;
   expect(exit, stderr).toBe(0);
 }
