@@ -65,7 +65,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   private constructor(store: MapStore<Value>, options: MapOptions) {
-    if (!(store instanceof MapStore)) throw notConstructible('ReplicatedMap');
+    if (store?.replica === undefined) throw notConstructible('ReplicatedMap');
     const { clock, rpc, rng, timeoutMs } = options;
     this.replica = store.replica;
     this.#store = store;
