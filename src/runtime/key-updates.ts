@@ -20,6 +20,8 @@ const MAX_QUEUED = 100_000;
 const PREEMPTION = { checkEveryMs: 50, factor: 2 } as const;
 /** The backoff is a multiple of the time that the conflicting write took, so it suits both fast and slow clusters. */
 const BACKOFF = { afterConflicts: 4, maxWrites: 32, maxMs: 1_000 } as const;
+/** How many more queued calls may retry without the lock for each call that has ended without needing it. */
+const WAKE_FACTOR = 8;
 
 interface KeyUpdatesOptions {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
@@ -56,6 +58,7 @@ export class KeyUpdates {
       signal: update.signal,
       startMs: this.#options.clock.nowMs(),
       callbackMs: 0,
+      hasWritten: false,
     };
     this.#queues.set(key, queue);
     queue.calls += 1;
@@ -69,7 +72,8 @@ export class KeyUpdates {
         const write = update.prepare(now, value);
         const hasLock = queue.tryLock(call) || (await queue.lock(call));
         if (!hasLock || queue.writes !== writesBefore) continue;
-        if (await queue.write(call, write)) return value;
+        call.hasWritten = await queue.write(call, write);
+        if (call.hasWritten) return value;
         // It goes to the back, since a callback that is always too slow for another process would block the queue.
         if (!queue.tryLock(call)) await queue.lock(call);
       }
@@ -89,6 +93,7 @@ interface UpdateCall extends Waiting {
   readonly startMs: number;
   /** How long its callback was last awaited. */
   callbackMs: number;
+  hasWritten: boolean;
 }
 
 interface QueuedCall {
@@ -109,6 +114,8 @@ class KeyQueue {
   readonly #options: KeyUpdatesOptions;
   /** In order of arrival. Empty while nobody holds the lock. */
   readonly #queued = new Set<QueuedCall>();
+  /** Waking the whole queue every time would take N² reads if only every other call changes something. */
+  #wakeLimit = Number.POSITIVE_INFINITY;
   #holder: UpdateCall | undefined;
   #conflictsInARow = 0;
   /** The time that holders have spent on failed requests since a write last got a response. */
@@ -160,10 +167,17 @@ class KeyQueue {
    * reached. The others will probably end the same way, and can find that out concurrently.
    */
   leave(call: UpdateCall): void {
-    if (this.#holder !== call) return;
+    if (this.#holder !== call) {
+      if (!call.hasWritten) this.#wakeLimit += WAKE_FACTOR;
+      return;
+    }
     if (call.signal?.aborted) this.#deadlineMs = this.#options.clock.nowMs() - call.startMs;
-    this.#holder = undefined;
-    for (const queued of this.#queued) queued.resume();
+    for (const queued of this.#queued) {
+      if (this.#wakeLimit-- === 0) break;
+      queued.resume();
+    }
+    this.#wakeLimit = 1;
+    this.#unlock();
   }
 
   /** Awaits an async callback. If the call holds the lock, it may lose it meanwhile. */

@@ -70,6 +70,14 @@ test('after every write, the calls that have nothing left to change end together
   expect(ms).toBeLessThan(50);
 });
 
+test('the work stays linear if every other call changes nothing', async () => {
+  const { state, update, settled } = register();
+  const add = vi.fn((items, item) => (items.includes(item) ? items : [...items, item]));
+  await settled(times(400, (at) => update((items) => add(items || [], Math.floor(at / 2)))));
+  expect([state.value.length, state.writes]).toEqual([200, 200]);
+  expect(add.mock.calls.length).toBeLessThan(4 * 400);
+});
+
 test('callbacks that throw fail alone, and the work stays linear', async () => {
   const { state, update, settled } = register();
   const change = vi.fn((count, at) => {
