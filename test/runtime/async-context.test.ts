@@ -64,13 +64,15 @@ test(
     void tenant.run('lead', () =>
       node.lead(({ lost }) => new Promise((resolve) => lost.addEventListener('abort', () => resolve(note('lost')())))),
     );
-    void tenant.run('schedule', () => node.schedule('job', every(1), note('job'), { store: new MemoryStore() }));
+    void tenant.run('schedule', () =>
+      node.schedule('job', every(1), work('job'), { store: new MemoryStore(), timeoutMs: 100 }),
+    );
     await clock.advance(5_000);
     await clock.settled(node.close());
     expect(seen).toEqual({
       ...{ log: ['start'], stateChange: ['start'], asyncError: ['start'], currentState: ['start'], logger: ['start'] },
       ...{ work: ['lead'], 'work: signal': ['lead'], 'work: end': ['lead'], lost: ['lead'] },
-      ...{ listener: ['on', 'once'], job: ['schedule'] },
+      ...{ listener: ['on', 'once'], job: ['schedule'], 'job: signal': ['schedule'], 'job: end': ['schedule'] },
     });
   }),
 );

@@ -1,5 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { RunStatus } from '../../base/schedule.js';
+import { bindContext } from '../async-context.js';
 import type { Timer, Timers } from '../clock.js';
 import { ChildSignal } from '../timeouts.js';
 import type { Leadership } from '../work/leader-task.js';
@@ -48,7 +49,7 @@ export async function attemptJob(
         signal.abort(reason);
         lost.abort(reason);
       };
-      if (timeoutMs !== undefined) timer = clock.setTimer(timeoutMs, expire);
+      if (timeoutMs !== undefined) timer = clock.setTimer(timeoutMs, bindContext(expire));
       Promise.resolve(job({ ...run, signal: signal.signal, lost: lost.signal })).then(resolve, reject);
     });
     return { state: 'finished', isLate: timeout !== undefined };
