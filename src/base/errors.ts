@@ -154,7 +154,7 @@ export function rawMessage(thrown: unknown): string {
 export const MAX_CAUSES = 8;
 
 /** The path of a web address, which is the secret of a webhook, without the punctuation of the sentence around it. */
-const WEB_PATH = /(https?:\/\/[^\s"/?#]+\/)[^\s"?#]*[^\s"?#'),.:>…]/gi;
+const WEB_PATH = /((?:http|ws)s?:\/\/[^\s"/?#]+\/)[^\s"?#]*[^\s"?#'),.:>…]/gi;
 const PLAIN_CODE = /^[\w.-]{1,64}$/;
 
 /**
@@ -199,7 +199,9 @@ function chainText(thrown: unknown, describeCause: (cause: unknown) => string): 
   try {
     if (thrown instanceof GraftError) return rawMessage(thrown);
     append(thrown, '');
-    return redacted(text) || 'an error without a message';
+    return (
+      redacted(text) || `an error without a message${causesOf(thrown).length > 0 ? '; its causes are in the log' : ''}`
+    );
   } catch {
     return redacted(text) || UNSHOWABLE;
   }

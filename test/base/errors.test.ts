@@ -87,7 +87,8 @@ test.each([
   ['outer: code 2', new Error('outer', { cause: withCode(2) })],
   ['outer: BUSY', new Error('outer', { cause: new GraftError('BUSY', 'secret') })],
   ['outer: EPIPE; EIO', new Error('outer', { cause: new AggregateError([withCode('EPIPE'), withCode('EIO')]) })],
-  ['an error without a message', new Error('', { cause: new Error('secret') })],
+  ['wss://feed.example/***', 'wss://feed.example/v3/secret'],
+  ['an error without a message; its causes are in the log', new Error('', { cause: new Error('secret') })],
   ['POST https://hooks.example/***: 500', new Error('POST https://hooks.example/T1/secret: 500')],
   ['(http://***@[::1]:80/***?a=***)', '(http://me:pw@[::1]:80/bot1:secret/send?a=b)'],
 ])('outside the process, an error is shown as %j, and the log has the rest', (text, cause) => {

@@ -1,4 +1,4 @@
-import { causeText, GraftError, isError } from '../../base/errors.js';
+import { fullCauseText, GraftError, isError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 
 /** An outage is reported after this long. A restart or a lost packet is over sooner. */
@@ -67,7 +67,7 @@ export class PeerHealth {
     const { id } = this.#destination;
     if (id !== undefined && !this.#observer.isExpected(id)) return;
     this.#reported = 'outage';
-    const text = `${destinationText(this.#destination)} has not answered for ${OUTAGE_MS} ms: ${withGrpcAdvice(causeText(cause))}`;
+    const text = `${destinationText(this.#destination)} has not answered for ${OUTAGE_MS} ms: ${withGrpcAdvice(fullCauseText(cause))}`;
     const mayBeRefused = this.#destination.base.protocol.endsWith('s:') && HUNG_UP.test(text);
     const advice = mayBeRefused ? ". If it refuses this node's certificate, its log says why" : '';
     this.#observer.report(new GraftError('DRIVER_DISCONNECTED', text + advice, { cause }));
@@ -91,7 +91,7 @@ export function isRefusedConnection(cause: unknown): boolean {
  * for each and no message, so the first is used.
  */
 export function reasonOf(cause: unknown): string {
-  if (!isError(cause)) return causeText(cause);
+  if (!isError(cause)) return fullCauseText(cause);
   if ('errors' in cause && Array.isArray(cause.errors) && cause.errors.length > 0) return reasonOf(cause.errors[0]);
   return withGrpcAdvice('reason' in cause && typeof cause.reason === 'string' ? cause.reason : cause.message);
 }
