@@ -86,6 +86,9 @@ spec:
               value: nats://nats:4222
             - name: LOG
               value: /var/lib/graft/graft.json
+            # The root file system is read-only, so SQLite would otherwise keep its temporary files in memory.
+            - name: SQLITE_TMPDIR
+              value: /var/lib/graft
             - name: PORT
               value: '8080'
             - name: HANDOVER_PORT

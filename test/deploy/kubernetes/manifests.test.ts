@@ -116,13 +116,16 @@ describe('the StatefulSet', () => {
       readOnlyRootFilesystem: true,
       capabilities: { drop: ['ALL'] },
     });
+    expect(container.env).toContainEqual({ name: 'SQLITE_TMPDIR', value: container.volumeMounts?.[0]?.mountPath });
     expect(container.resources?.limits).not.toHaveProperty('cpu');
   });
 
   test('gives the service every variable that it reads, and asks for the paths that it serves', async () => {
     const program = await readFile(new URL('../../../examples/kubernetes/service.mjs', import.meta.url), 'utf8');
     const read = /^const \{ (.*) \} = process\.env;$/m.exec(program)?.[1]?.split(', ') ?? [];
-    expect(read.map((each) => each.split(' ')[0]).sort()).toEqual(container.env?.map(({ name }) => name).sort());
+    expect([...read.map((each) => each.split(' ')[0]), 'SQLITE_TMPDIR'].sort()).toEqual(
+      container.env?.map(({ name }) => name).sort(),
+    );
     for (const probe of [container.readinessProbe, container.livenessProbe]) {
       expect(program).toContain(`'${probe?.httpGet?.path}'`);
     }
