@@ -4,6 +4,9 @@ export function ensureSqlite(options?: {
   readonly log?: (line: string) => void;
 }): Promise<string>;
 
+/** Finds or installs drizzle-orm, and resolves with its folder. */
+export function ensureDrizzle(): Promise<string>;
+
 /** Copies examples/sqlite into `folder`, and links the folders of the packages that it imports. */
 export function installSqliteExample(
   folder: string,

@@ -30,7 +30,7 @@ import type { PeerChannelDriver } from '../transport/peer-channel-driver.js';
 import type { RpcDriver } from '../transport/rpc-driver.js';
 import { checkedStorage } from './log/checked-storage.js';
 import { jsonCodec } from './machine/json-codec.js';
-import { managedDatabaseOf, withMigrations } from './machine/persistent/managed-database.js';
+import { managedCodec, managedDatabaseOf } from './machine/persistent/managed-database.js';
 import { isPersistent, type PersistentStateMachine } from './machine/persistent/persistent-state-machine.js';
 import { type CommandCodec, isMachineVersion, type StateMachine, tagOf } from './state-machine.js';
 
@@ -256,7 +256,7 @@ export function parseReplicaOptions<Command, Result>(
   const handler = withoutVoteHooks(options.handler);
   const shell = parseShellOptions({ ...election, id, rpc, drainTimeoutMs, handler, logger, signal, clock, rng });
   const settings = settle(id, election);
-  const isManaged = managedDatabaseOf(machine) !== undefined;
+  const database = managedDatabaseOf(machine);
   return {
     settings,
     voters,
@@ -264,13 +264,13 @@ export function parseReplicaOptions<Command, Result>(
     joinAddresses,
     initialClusterState: options.initialClusterState,
     machine,
-    codec: isManaged ? withMigrations(codec) : codec,
+    codec: database ? managedCodec(codec, database) : codec,
     storage,
     timeoutMs,
     snapshotAfterBytes,
     reads,
     forward: options.forward ?? true,
-    compareChecksums: options.compareChecksums ?? (isManaged ? true : undefined),
+    compareChecksums: options.compareChecksums ?? (database ? true : undefined),
     // The spread comes late. Otherwise V8 gives the settings of each replica a hidden class of their own.
     ...shell,
     rpc,

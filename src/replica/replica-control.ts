@@ -21,18 +21,21 @@ import type { MemberRequests } from './requests/members.js';
 interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {
   readonly group: RaftGroup;
   readonly parts: {
+    readonly hasOwnSql: boolean;
     readonly members: MemberRequests;
     readonly backups: Backups;
-    readonly proposals: { beforeHandOver(): void; finish(): Promise<void> };
+    readonly proposals: { finish(): Promise<void> };
     readonly queue: { readonly applied: LogIndex };
     readonly compactor: { readonly snapshots: { readonly savedCommandIndex: number } };
     readonly caches: { footprint(machineScale: number): Footprint };
+    beforeClose(): void;
   };
   readonly machineVersion: number;
   readonly hasJoined: boolean;
   readonly hasCallers: boolean;
   readonly failure: GraftError | undefined;
   release(): void;
+  finishApplying(): Promise<void>;
 }
 
 /** Reads as the public replica does, and so waits for this instance's migrations. */
@@ -277,7 +280,7 @@ export class ReplicaControl {
 
   async #stepDown(isReachable: (id: NodeId) => boolean): Promise<void> {
     const { elector, leadershipTransfer, term } = this.shell;
-    this.shell.parts.proposals.beforeHandOver();
+    this.shell.parts.beforeClose();
     if (!elector.heirs().some(isReachable)) return;
     await leadershipTransfer.stepDown(term, () => {
       this.setYielding(true);
@@ -285,9 +288,11 @@ export class ReplicaControl {
     });
   }
 
-  /** {@inheritDoc Proposals.finish} */
+  /** Waits for the outcomes of this replica's commands. A host calls it while its links can still deliver commits. */
   finishProposals(): Promise<void> {
-    return this.shell.parts.proposals.finish();
+    const { shell } = this;
+    const finished = shell.parts.proposals.finish();
+    return shell.parts.hasOwnSql ? finished.then(() => shell.finishApplying()) : finished;
   }
 
   /**

@@ -32,6 +32,7 @@ import { Proposals } from './requests/proposals.js';
 import { Reads } from './requests/reads.js';
 import { Compactor } from './snapshots/compactor.js';
 import { LogRepair } from './snapshots/log-repair.js';
+import { MigrationTrim } from './snapshots/migration-trim.js';
 import { SnapshotAlarm } from './snapshots/snapshot-alarm.js';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver.js';
 import { SnapshotSender } from './snapshots/snapshot-sender.js';
@@ -88,12 +89,15 @@ export class ReplicaParts<Command, Result> {
   readonly state: ReplicatedState<Command, Result>;
   readonly queue: ApplyQueue;
   readonly persistence: Persistence;
+  /** Whether the machine is SQLite with the user's own `execute`, which the next release may change. */
+  readonly hasOwnSql: boolean;
 
   readonly channel: ReplicaChannel;
   readonly peers: ReplicaPeers;
   readonly compared: ComparedMachine;
 
   readonly compactor: Compactor;
+  readonly migrationTrim: MigrationTrim | undefined;
   readonly snapshotSender: SnapshotSender;
   readonly snapshotReceiver: SnapshotReceiver;
   readonly snapshotAlarm: SnapshotAlarm;
@@ -142,6 +146,7 @@ export class ReplicaParts<Command, Result> {
         this.compared.applied(index);
         this.proposals.entryApplied(index, bytes);
         if (!this.#isClosed) limits.caches.applied(this.caches, bytes);
+        this.migrationTrim?.check();
         environment.applied();
       },
     });
@@ -180,6 +185,9 @@ export class ReplicaParts<Command, Result> {
       comparison: options.compareChecksums === false ? undefined : this.compared.comparison,
       ...deps,
     });
+    const hasOwnSql = state instanceof PersistentState && state.managed?.hasOwnCommands() === true;
+    this.hasOwnSql = hasOwnSql;
+    this.migrationTrim = hasOwnSql ? new MigrationTrim(deps, state, this.compactor) : undefined;
     this.space = environment.createSpace({
       compactor: this.compactor,
       snapshotAfterBytes: options.snapshotAfterBytes,
@@ -208,6 +216,13 @@ export class ReplicaParts<Command, Result> {
     });
     this.#id = id;
     this.#limits = limits;
+  }
+
+  /** Sends what is held back, before a closing leader hands over. */
+  beforeClose(): void {
+    this.proposals.beforeHandOver();
+    // Followers ignore this term's commit notices afterwards, and the successor may close before it has sent its own.
+    if (this.hasOwnSql) this.channel.flushNotices();
   }
 
   /** Rejects the pending calls, applies and sends nothing more, and closes the channel. */

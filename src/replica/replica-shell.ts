@@ -23,6 +23,9 @@ import type { ReplicaSettings } from './options.js';
 import { ReplicaControl } from './replica-control.js';
 import { createGroup, ReplicaParts } from './replica-parts.js';
 
+/** How often, and how long each time, a closing replica waits for entries to be applied. */
+const FINAL_APPLY = { rounds: 3, timeoutMs: 500 } as const;
+
 /**
  * The shell of a `Replica`: runs a {@link RaftGroup}, and performs its effects. The election's side of that is in
  * {@link Shell}, and {@link ReplicaParts} has the objects that do the work.
@@ -97,6 +100,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     }
     shell.#phase = 'running';
     shell.parts.space.start();
+    shell.parts.migrationTrim?.start();
     shell.#logIfVotersDiffer(options.voters);
     return shell;
   }
@@ -216,13 +220,30 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
 
   override close(): Promise<void> {
     this.parts.proposals.pacer.stopLingering();
-    this.parts.proposals.beforeHandOver();
+    this.parts.beforeClose();
     return super.close();
   }
 
   /** Commands that the window has held back might have had their outcome by now. */
   protected override finishCalls(): Promise<unknown> | undefined {
-    return this.#failure === undefined && this.parts.proposals.wasHeldBack ? this.parts.proposals.finish() : undefined;
+    if (this.#failure !== undefined) return undefined;
+    const calls = this.parts.proposals.wasHeldBack ? this.parts.proposals.finish() : undefined;
+    return this.parts.hasOwnSql ? Promise.resolve(calls).then(() => this.finishApplying()) : calls;
+  }
+
+  /**
+   * Applies what is committed, so that it is not left to the code of the next release. A follower also waits for the entries
+   * that it has acknowledged, whose commit it learns a round trip later. More may arrive meanwhile. Never rejects.
+   */
+  async finishApplying(): Promise<void> {
+    const limits = { timeoutMs: FINAL_APPLY.timeoutMs, signal: undefined };
+    for (let round = 0; round < FINAL_APPLY.rounds; round++) {
+      const { elector, replicator } = this.group;
+      const index = elector.leader === undefined ? replicator?.commitIndex : replicator?.position.index;
+      await this.parts.queue.until(index ?? 0, limits).catch(() => undefined);
+    }
+    // The followers may be closing too, and a host closes its links before this channel.
+    this.parts.channel.flushNotices();
   }
 
   /** See `Replica.leave`. */
@@ -417,6 +438,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     parts.proposals.pacer.afterStep();
     parts.reads.afterStep();
     parts.compactor.afterStep();
+    parts.migrationTrim?.check();
   }
 
   async #load(to: NodeId, from: LogIndex, maxBytes: number): Promise<void> {

@@ -150,6 +150,7 @@ export class Replica<
       this.#migrations = new MigrationGate({
         readMissing: () => this.#read(() => database.missingMigrations(), undefined),
         propose: (bytes) => this.#proposeLate(bytes, undefined),
+        report: shell.reporter.report,
       });
     }
     shell.control.reader = { migrations: this.#migrations, read: (options) => this.read(() => undefined, options) };

@@ -18,6 +18,7 @@ import {
 } from './database-copies.js';
 import type { NativeDatabase, SqliteDriver } from './driver.js';
 import { SqliteReaders } from './readers.js';
+import { IMPORT_GUIDE } from './sql-text.js';
 import { SqliteWriter } from './writer.js';
 
 const CHECKPOINT_PAGES = 1_000;
@@ -170,7 +171,7 @@ export class DatabaseFolder {
     try {
       const names = db.prepare('SELECT name FROM sqlite_schema').pluck().all();
       if (names.length > 0 && !names.includes('graft')) {
-        const text = `${this.#file} was not created by a replica: use an empty folder, and import it with commands`;
+        const text = `${this.#file} was not created by a replica: use an empty folder, and see ${IMPORT_GUIDE}`;
         throw new GraftError('STATE_MACHINE_FAILED', text);
       }
       // Commits need no fsync, since the log has their commands. Only macOS needs fullfsync.

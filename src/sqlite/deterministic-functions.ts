@@ -33,6 +33,8 @@ const MAX_RANDOM_BYTES = 64 * 1_048_576;
 export class DeterministicFunctions {
   /** The functions that indexes and generated columns call. */
   readonly inDerivedData = new Set<string>();
+  /** How often SQL has read the command's time. */
+  timeReads = 0;
   readonly #driver: SqliteDriver;
   /** An empty database, whose date functions are still the original ones. */
   #builtins: StatementCache | undefined;
@@ -90,6 +92,7 @@ export class DeterministicFunctions {
   }
 
   #now(): string {
+    this.timeReads += 1;
     const { timeMs } = this.#command;
     if (timeMs !== this.#time.ms) this.#time = { ms: timeMs, text: new Date(timeMs).toISOString().replace('T', ' ') };
     return this.#time.text;

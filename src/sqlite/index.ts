@@ -5,4 +5,5 @@
  */
 
 export { type SqliteOptions, SqliteStateMachine } from './sqlite-state-machine.js';
+export type { SqliteCommand } from './statement-list.js';
 export type { SqliteStatement } from './statements.js';

@@ -60,12 +60,17 @@ export class MigrationList {
   }
 }
 
+/** Returns the digests of the migrations that the database has, in order. */
+export function appliedDigests(db: NativeDatabase): readonly unknown[] {
+  const hasTable = db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'graft_migrations'").get() !== undefined;
+  return hasTable ? db.prepare('SELECT digest FROM graft_migrations ORDER BY position').pluck().all() : [];
+}
+
 /** Returns those that the database lacks. It may have later ones, from a newer instance. @throws GraftError `INVALID_OPTION`. */
 function missingMigrations(db: NativeDatabase, migrations: readonly Migration[]): readonly Migration[] {
-  const hasTable = db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'graft_migrations'").get() !== undefined;
-  const digests = hasTable ? db.prepare('SELECT digest FROM graft_migrations ORDER BY position').pluck().all() : [];
+  const digests = appliedDigests(db);
   const edited = migrations.find(
-    ({ position, sql }) => position < digests.length && digests[position] !== digestOf(sql),
+    ({ position, sql }) => position < digests.length && digests[position] !== scriptDigest(sql),
   );
   if (edited === undefined) return migrations.filter(({ position }) => position >= digests.length);
   const text = `migrations[${edited.position}] differs from the migration that the database has at that position`;
@@ -82,14 +87,17 @@ function applyMigration(writer: SqliteWriter, migration: Migration, entry: Entry
     runScript(writer, statements);
     if (suspendsForeignKeys) assertForeignKeys(db);
     db.exec('CREATE TABLE IF NOT EXISTS graft_migrations (position INTEGER PRIMARY KEY, digest TEXT NOT NULL)');
-    db.prepare('INSERT INTO graft_migrations VALUES (?, ?)').run(migration.position, digestOf(migration.sql));
+    db.prepare('INSERT INTO graft_migrations VALUES (?, ?)').run(migration.position, scriptDigest(migration.sql));
   };
   try {
     writer.command(migrate, entry, suspendsForeignKeys ? 'withoutForeignKeys' : 'ownTransaction');
   } catch (cause) {
     if (writer.hasLocalFailure) throw cause;
     const text = `migrations[${migration.position}] has failed, and changed nothing: ${causeText(cause)}`;
-    throw new GraftError('INVALID_OPTION', `${text}. Correct it or the data`, { cause });
+    const advice =
+      `To repair the data, start this database with the shorter list migrations.slice(0, ${migration.position}). ` +
+      'Change the script only if no other database or group has applied it';
+    throw new GraftError('INVALID_OPTION', `${text}. ${advice}`, { cause });
   }
 }
 
@@ -125,6 +133,6 @@ function assertForeignKeys(db: NativeDatabase): void {
 }
 
 /** Whitespace is left out, since a formatter or a checkout on Windows changes it. */
-function digestOf(sql: string): string {
+export function scriptDigest(sql: string): string {
   return createHash('sha256').update(sql.replace(/\s+/g, '')).digest('hex');
 }

@@ -45,7 +45,10 @@ const CONTENT_PRAGMAS =
 
 type Refusal = readonly [outline: RegExp, reason: string];
 
+export const IMPORT_GUIDE = 'docs/guide/sqlite.md#importing-an-existing-database';
+
 const ANYWHERE: readonly Refusal[] = [
+  [/^PRAGMA WRITABLE_SCHEMA /, `this PRAGMA is not replicated: if it is part of a dump, see ${IMPORT_GUIDE}`],
   [
     /^PRAGMA (\S+ \. )?"?(DEFER_)?FOREIGN_KEYS /,
     'foreign keys cannot be switched inside a command: put the statements into `migrations`',

@@ -1,6 +1,11 @@
 import { GraftError } from '../base/errors.js';
 import { checkOptions, checkValue, type OptionTable, ofType, required } from '../base/options.js';
-import { type DatabaseOwner, isMigration, manageDatabase } from '../replica/machine/persistent/managed-database.js';
+import {
+  type DatabaseOwner,
+  isDecodedList,
+  isMigration,
+  manageDatabase,
+} from '../replica/machine/persistent/managed-database.js';
 import {
   type PersistentSnapshot,
   PersistentStateMachine,
@@ -9,12 +14,16 @@ import { describeRefused, type Entry } from '../replica/state-machine.js';
 import { DatabaseFolder, databaseClosed } from './database-folder.js';
 import { loadSqliteDriver, type SqliteDriver } from './driver.js';
 import { createSchema, MigrationList, migrateWithoutLog } from './migrations.js';
+import { SchemaGuard } from './schema-guard.js';
+import { looksLikeList, runStoredList, type SqliteCommand, toStoredList } from './statement-list.js';
 import { type SqlExecutor, type SqliteStatement, StatementHandle } from './statements.js';
-import type { SqliteWriter } from './writer.js';
+import type { FailedStatement, SqliteWriter } from './writer.js';
 
 // Replicated SQLite (docs/internals/sqlite.md). Read on in this order:
 //
 //   writer.ts            runs commands, with deterministic-functions.ts, and migrations.ts
+//   statement-list.ts    the command that is a list of statements
+//   schema-guard.ts      stops a replica whose own `execute` does not fit the schema
 //   readers.ts           runs everything else
 //   statements.ts        what `sql()` returns; sql-text.ts has the statements that are refused
 //   database-folder.ts   opens, syncs and replaces the files, with database-copies.ts
@@ -47,8 +56,8 @@ const OPTIONS: OptionTable<SqliteOptions> = {
 };
 
 /**
- * A state machine whose state is an SQLite database. By default a command is a statement with its parameters. Override
- * {@link execute} for commands of your own.
+ * A state machine whose state is an SQLite database. By default a command is a statement with its parameters, or a list of
+ * statements ({@link SqliteCommand}). Override {@link execute} for commands of your own instead.
  *
  * @example
  * const machine = new SqliteStateMachine({ folderOf: () => './db', migrations: ['CREATE TABLE notes (text TEXT)'] });
@@ -56,13 +65,14 @@ const OPTIONS: OptionTable<SqliteOptions> = {
  * await replica.propose(['INSERT INTO notes VALUES (?)', 'hello']);
  * await replica.read((db) => db.sql('SELECT * FROM notes').all());
  */
-export class SqliteStateMachine<
-  Command = readonly [sql: string, ...params: unknown[]],
-  Result = unknown,
-> extends PersistentStateMachine<Command, Result> {
+export class SqliteStateMachine<Command = SqliteCommand, Result = unknown> extends PersistentStateMachine<
+  Command,
+  Result
+> {
   readonly #options: SqliteOptions;
   readonly #migrations: MigrationList;
   readonly #driver: SqliteDriver;
+  readonly #guard: SchemaGuard;
   #owner: DatabaseOwner | 'simulator' | undefined;
   #folder: DatabaseFolder | undefined;
   /** The error of the last command that was undone. */
@@ -77,9 +87,12 @@ export class SqliteStateMachine<
     const nowMs = (): number => (typeof this.#owner === 'object' ? this.#owner.clock.nowMs() : 0);
     this.#migrations = new MigrationList(options.migrations ?? [], nowMs);
     this.#driver = loadSqliteDriver(options.driver ?? 'better-sqlite3');
+    this.#guard = new SchemaGuard(this.#driver, options.schema ?? '', this.#migrations.all);
     manageDatabase(this, {
       engine: `SQLite ${this.#driver.sqliteVersion}`,
       hasMigrations: this.#migrations.all.length > 0,
+      hasOwnCommands: () => this.#hasOwnCommands,
+      toStoredList: (command) => (looksLikeList(command) && !this.#hasOwnCommands ? toStoredList(command) : undefined),
       attach: (owner) => {
         this.#owner = owner;
       },
@@ -92,10 +105,18 @@ export class SqliteStateMachine<
   /**
    * Applies a command with {@link sql}, synchronously and in the same way on every replica. If it throws, the command is
    * undone, and the proposer gets the error. The default returns the statement's rows, or else how many it has changed.
+   *
+   * A class that overrides it gets all the commands that it proposes, including arrays, so it has no built-in lists of
+   * statements. Before you change it or its tables, read docs/guide/sqlite.md#changing-execute.
    */
   execute(command: Command, _entry: Entry): Result {
     if (!Array.isArray(command)) {
       const text = `the command is ${describeRefused(command)}: give [sql, ...parameters], or override execute()`;
+      throw new GraftError('INVALID_VALUE', text);
+    }
+    // Release 0.5 rejects a list here. It may run on another member, or may have applied this very entry.
+    if (typeof command[0] === 'object') {
+      const text = 'execute() takes one statement: in a subclass, call super.execute() for each statement of a list';
       throw new GraftError('INVALID_VALUE', text);
     }
     const [statement, params] = [this.sql(command[0]), command.slice(1)];
@@ -132,7 +153,10 @@ export class SqliteStateMachine<
     const writer = this.#writer;
     try {
       if (isMigration(command)) return this.#migrations.apply(writer, command, entry) as Result;
-      return writer.command(() => this.execute(command, entry), entry);
+      if (isDecodedList(command))
+        return writer.command(() => runStoredList(writer, command.statements), entry) as Result;
+      const check = (failed: FailedStatement): void => this.#guard.check(writer.db, command, failed);
+      return writer.checkedCommand(() => this.execute(command, entry), entry, check);
     } catch (error) {
       this.#rejection = writer.hasLocalFailure ? undefined : { error };
       throw error;
@@ -159,6 +183,11 @@ export class SqliteStateMachine<
     const folder = this.#folder;
     this.#folder = undefined;
     await folder?.close();
+  }
+
+  get #hasOwnCommands(): boolean {
+    const { prototype } = SqliteStateMachine;
+    return this.execute !== prototype.execute || this.apply !== prototype.apply;
   }
 
   get #openFolder(): DatabaseFolder {

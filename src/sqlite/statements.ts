@@ -125,8 +125,11 @@ export class StatementCache {
   readonly db: NativeDatabase;
   readonly #place: 'command' | 'read';
   readonly #prepared = new Map<string, PreparedSql>();
+  readonly #functions: { readonly timeReads: number } | undefined;
 
-  constructor(db: NativeDatabase, place: 'command' | 'read') {
+  /** @param functions the date functions of the writing connection. */
+  constructor(db: NativeDatabase, place: 'command' | 'read', functions?: { readonly timeReads: number }) {
+    this.#functions = functions;
     this.db = db;
     this.#place = place;
   }
@@ -137,6 +140,7 @@ export class StatementCache {
     if (cached !== undefined) return cached;
     const outline = sqlOutline(text);
     assertReplicable(outline, this.#place);
+    const timeReads = this.#functions?.timeReads;
     const statement = this.db.prepare(text);
     if (rows !== undefined) statement[rows]();
     if (hasBigInts) statement.safeIntegers();
@@ -149,6 +153,9 @@ export class StatementCache {
       needsOwnTransaction: needsOwnTransaction(outline),
       readsChangeCount: /\bCHANGES \( \)/.test(outline),
     };
+    // After ANALYZE, the planner evaluates `unixepoch()` to choose an index. A replica that kept this plan would visit rows in
+    // another order than one that has restarted since.
+    if (this.#functions?.timeReads !== timeReads) return prepared;
     if (this.#prepared.size >= CACHED.statements) this.clear();
     if (text.length <= CACHED.textLength) this.#prepared.set(key, prepared);
     return prepared;

@@ -21,6 +21,13 @@ import {
 /** What a command needs beyond a savepoint in the transaction of its batch. */
 export type Isolation = 'ownTransaction' | 'withoutForeignKeys';
 
+export interface FailedStatement {
+  readonly text: string;
+  readonly error: unknown;
+  /** False if SQLite could not compile it. */
+  readonly wasPrepared: boolean;
+}
+
 /** Once a table has the largest rowid, SQLite draws the next ones at random, or reports a full disk. */
 const MAX_ROWID = 2n ** 63n - 2n ** 32n;
 
@@ -44,6 +51,7 @@ export class SqliteWriter implements SqlExecutor {
   #localFailure: unknown;
   /** An error after which the command cannot succeed, even if the user's code has caught it. */
   #commandFailure: unknown;
+  #checkFailure: ((failed: FailedStatement) => void) | undefined;
   #isIsolated = false;
   #hasChangedRows = false;
   #hasChangedSchema = false;
@@ -53,7 +61,7 @@ export class SqliteWriter implements SqlExecutor {
     this.db = db;
     this.#position = position;
     this.#functions = new DeterministicFunctions(driver, db);
-    this.#statements = new StatementCache(db, 'command');
+    this.#statements = new StatementCache(db, 'command', this.#functions);
     db.exec('PRAGMA foreign_keys = ON; CREATE TEMP TABLE graft_command (id INTEGER PRIMARY KEY)');
     this.#inspectSchema();
   }
@@ -94,6 +102,16 @@ export class SqliteWriter implements SqlExecutor {
     }
   }
 
+  /** Like {@link command}, and passes each statement that fails to `check`. An error of `check` is a local failure. */
+  checkedCommand<Result>(body: () => Result, entry: Entry, check: (failed: FailedStatement) => void): Result {
+    this.#checkFailure = check;
+    try {
+      return this.command(body, entry);
+    } finally {
+      this.#checkFailure = undefined;
+    }
+  }
+
   /** Creates the initial state. No log entry belongs to it, so its time is 0 on every replica. */
   initialize(body: () => void): void {
     this.#functions.setCommand({ index: 0, timeMs: 0 });
@@ -113,7 +131,7 @@ export class SqliteWriter implements SqlExecutor {
     try {
       return this.#statements.prepare(query);
     } catch (error) {
-      throw this.#noteFailure(error);
+      throw this.#statementFailed({ text: query.text, error, wasPrepared: false });
     }
   }
 
@@ -130,7 +148,7 @@ export class SqliteWriter implements SqlExecutor {
       if (method === 'all' || !Array.isArray(result)) return result;
       return method === 'get' ? result[0] : result.values();
     } catch (error) {
-      throw this.#noteFailure(error);
+      throw this.#statementFailed({ text: query.text, error, wasPrepared: true });
     }
   }
 
@@ -268,6 +286,12 @@ export class SqliteWriter implements SqlExecutor {
     this.#assertHealthy();
     this.#own('UPDATE graft SET bookmark = ?').run(bookmark);
     this.#own('COMMIT').run();
+  }
+
+  #statementFailed(failed: FailedStatement): unknown {
+    this.#noteFailure(failed.error);
+    this.#must(() => this.#checkFailure?.(failed));
+    return failed.error;
   }
 
   #noteFailure(error: unknown): unknown {

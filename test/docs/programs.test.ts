@@ -52,7 +52,9 @@ describe('the code of the pages for users', () => {
 
   test('compiles under strict options, against the types of this library', async () => {
     await using project = await UserProject.create();
-    expect(await project.complaints(asFiles(programs))).toBe('');
+    // The long tests of SQLite install drizzle, and compile its example.
+    const checked = programs.filter(({ code }) => !code.includes("from 'drizzle-orm/"));
+    expect(await project.complaints(asFiles(checked))).toBe('');
   });
 
   test('mutant: code that does not fit the library is complained about', async () => {

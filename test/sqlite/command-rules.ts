@@ -174,7 +174,7 @@ export const COMMAND_RULES: readonly Rule[] = [
     title: 'a migration is applied once and atomically, and another one cannot take its position',
     mutants: [
       ['missingMigrations(db, [migration]).length === 0', 'false'],
-      ['digests[position] !== digestOf(sql)', 'false'],
+      ['digests[position] !== scriptDigest(sql)', 'false'],
     ],
     async check({ filled }) {
       const machine = await filled('a', 1);
@@ -219,6 +219,36 @@ export const COMMAND_RULES: readonly Rule[] = [
       expect(machine.outcomes(['ANALYZE', 'reject'], plan)[1]).toBe(before);
       expect(machine.outcomes(['ANALYZE'], plan)[1]).not.toBe(before);
       expect(machine.outcomes(['DELETE FROM sqlite_stat1', 'DELETE FROM sqlite_stat4'], plan)[1]).toBe(before);
+    },
+  },
+  {
+    title: 'after ANALYZE, a plan that depends on the time or on a parameter is the same with and without a restart',
+    mutants: [['this.timeReads += 1;', '']],
+    async check({ filled }) {
+      const machine = await filled('a', 1);
+      const jobs = `CREATE TABLE jobs (id INTEGER PRIMARY KEY, priority, due INTEGER, body);
+        CREATE INDEX by_due ON jobs (due); CREATE INDEX by_priority ON jobs (priority);
+        WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000)
+        INSERT INTO jobs (priority, due) SELECT i % 3, unixepoch() + 6 + i * 7 % 5 FROM n; ANALYZE`;
+      const take = (limit, ...params) => [
+        [`SELECT * FROM jobs WHERE due <= ${limit} ORDER BY priority LIMIT 1`, ...params],
+      ];
+      const takeAll = () =>
+        machine.commit(
+          'next',
+          take('unixepoch()'),
+          take('unixepoch(?)', 'now'),
+          take("unixepoch('now', ?)", '+1 second'),
+          take('unixepoch(CURRENT_TIMESTAMP)'),
+          take('?', (Date.parse(NOW) + machine.nowMs) / 1_000),
+        );
+      machine.commit('next', migration(0, jobs));
+      expect(takeAll().flat()).toEqual([]);
+      machine.nowMs = 60_000;
+      const before = takeAll();
+      await machine.close();
+      await machine.open();
+      expect([before.flat().length, takeAll()]).toEqual([5, before]);
     },
   },
   {

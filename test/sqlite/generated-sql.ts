@@ -4,11 +4,11 @@ import { seededRng } from '../../src/testing/index.js';
 import { Database } from './example-copy.js';
 import type { Rule } from './machines.js';
 
-const SEEDS = Number(process.env['GRAFT_SQLITE_SEEDS'] ?? 2);
+export const SEEDS = Number(process.env['GRAFT_SQLITE_SEEDS'] ?? 2);
 const VALUES = [null, '', 'ada', 'ÄÖ', '{"a":1}', '2024-01-31', -1, 0.1, 1e300, true, {}, [], [1, 2]];
 
 /** Only the table `stamps` uses the time and random numbers, so plain SQLite is compared in all others. */
-const schemaOf = (isIsolated: boolean) => `
+export const schemaOf = (isIsolated: boolean) => `
   CREATE TABLE users (id INTEGER PRIMARY KEY, name UNIQUE, score CHECK (score >= 0));
   CREATE TABLE posts (id INTEGER PRIMARY KEY AUTOINCREMENT, body TEXT NOT NULL,
     author INTEGER REFERENCES users ON DELETE CASCADE ${isIsolated ? 'DEFERRABLE INITIALLY DEFERRED' : ''}) STRICT;
@@ -19,7 +19,7 @@ const schemaOf = (isIsolated: boolean) => `
     SELECT RAISE(${isIsolated ? 'ROLLBACK' : 'FAIL'}, 'empty post') WHERE new.body = '';
   END;`;
 
-function commandGenerator(seed: number) {
+export function commandGenerator(seed: number) {
   const rng = seededRng(seed);
   const below = (limit) => Math.floor(rng.next() * limit);
   const pick = (list) => list[below(list.length)];
@@ -29,7 +29,7 @@ function commandGenerator(seed: number) {
     pick([
       ...[`ALTER TABLE users ADD extra${n} DEFAULT ${n}`, `ALTER TABLE users DROP extra${n}`, `DROP INDEX by${n}`],
       ...[`CREATE UNIQUE INDEX by${n} ON posts (body, author)`, `CREATE TABLE copy${n} AS SELECT * FROM users`],
-      ...[`DROP TABLE copy${n}`, `SAVEPOINT s${n}`, `ROLLBACK TO s${n}`, 'SELEKT 1'],
+      ...[`DROP TABLE copy${n}`, `SAVEPOINT s${n}`, `ROLLBACK TO s${n}`, 'SELEKT 1', 'ANALYZE', 'ANALYZE users'],
     ]);
   const statement = () => {
     const text = pick([
@@ -54,20 +54,26 @@ function commandGenerator(seed: number) {
   return () => Array.from({ length: 1 + below(3) }, statement);
 }
 
-function runPlain(db, command) {
+/** Returns the result of each statement, or the text of the error. */
+export function runPlain(db, command) {
   const run = ([text, ...params]) => {
     const statement = db.prepare(text);
     return statement.reader ? statement.all(...params) : statement.run(...params).changes;
   };
   try {
-    return db.transaction(() => command.map(run).at(-1))();
+    return db.transaction(() => command.map(run))();
   } catch (error) {
     return String(error);
   }
 }
 
-function tablesOf(prepare) {
-  const names = prepare("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'graft*'").pluck().all();
+/** The statistics are left out, since they also describe the replica's own tables. */
+export function tablesOf(prepare) {
+  const names = prepare(
+    "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'graft*' AND name NOT GLOB 'sqlite_stat*'",
+  )
+    .pluck()
+    .all();
   return Object.fromEntries(names.map((name) => [name, prepare(`SELECT * FROM ${name}`).safeIntegers().all()]));
 }
 
@@ -88,7 +94,8 @@ export const GENERATED_SQL: readonly Rule[] = Array.from({ length: SEEDS }, (_, 
         const commands = Array.from({ length }, nextCommand);
         const found = await Promise.all(commands.map((command) => proposer.propose(command).catch(String)));
         for (const [at, command] of commands.entries()) {
-          expect(found[at], JSON.stringify(command)).toEqual(runPlain(plain, command));
+          const outcome = runPlain(plain, command);
+          expect(found[at], JSON.stringify(command)).toEqual(Array.isArray(outcome) ? outcome.at(-1) : outcome);
         }
         outcomes.push(...found);
       }

@@ -5,8 +5,8 @@ import { Replica } from '../../src/host/index.js';
 import { jsonCodec } from '../../src/replica/machine/json-codec.js';
 import {
   encodeMigration,
+  managedCodec,
   managedDatabaseOf,
-  withMigrations,
 } from '../../src/replica/machine/persistent/managed-database.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import { copyExample, type Edit } from './example-copy.js';
@@ -15,7 +15,7 @@ export const NUMBERS = 'CREATE TABLE numbers (value INTEGER PRIMARY KEY, padding
 export const NOW = '2024-02-29T12:34:56.789Z';
 export const insert = (value: number, bytes = 0) => `INSERT INTO numbers VALUES (${value}, zeroblob(${bytes}))`;
 export const migration = (position: number, sql: string) =>
-  withMigrations(jsonCodec()).decode(encodeMigration({ position, sql }));
+  managedCodec(jsonCodec()).decode(encodeMigration({ position, sql }));
 
 export interface Rule {
   readonly title: string;
@@ -50,7 +50,7 @@ export function loadMachine(...edits: Edit[]) {
       this.transaction(() => {
         for (const command of commands) {
           try {
-            outcomes.push(this.apply(command, { index: ++this.index, timeMs: Date.parse(NOW) }));
+            outcomes.push(this.apply(command, { index: ++this.index, timeMs: Date.parse(NOW) + this.nowMs }));
           } catch (error) {
             if (!this.isRejection(error)) throw error;
             outcomes.push(String(error));
@@ -76,8 +76,8 @@ export function loadMachine(...edits: Edit[]) {
   }
 
   const [machines, replicas, reports, timers, network] = [[], [], [], new Set(), new MemoryNetwork()];
-  const create = (name?: string, options = { schema: NUMBERS }) => {
-    const machine = new Numbers({ folderOf: (id: string) => join(folder, name ?? id), ...options });
+  const create = (name?: string, options = { schema: NUMBERS }, Machine = Numbers) => {
+    const machine = new Machine({ folderOf: (id: string) => join(folder, name ?? id), ...options });
     // A replica or the simulator replaces this owner.
     managedDatabaseOf(machine).attach({
       clock: {
@@ -93,6 +93,11 @@ export function loadMachine(...edits: Edit[]) {
   return {
     folder,
     create,
+    SqliteStateMachine,
+    /** Removes the database and the log of a closed replica. */
+    loseDisk(id: string): void {
+      for (const name of [id, `${id}-log`]) rmSync(join(folder, name), { recursive: true });
+    },
     reports,
     faults: load('./fault-points.mjs').faults,
     fireTimers() {

@@ -1,37 +1,53 @@
 // graft-election/sqlite and its example on real SQLite. It is one file, so that a fresh checkout compiles better-sqlite3 only once.
 // The variable GRAFT_SQLITE_KILLS sets how many processes are killed.
-import { writeFile } from 'node:fs/promises';
+import { stat, symlink, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { ensureDrizzle } from '../../scripts/ensure-sqlite.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { restoreSnapshot } from '../../src/host/index.js';
-import { simulateStateMachine } from '../../src/testing/index.js';
+import { Replica, ReplicaHost, restoreSnapshot } from '../../src/host/index.js';
+import { MemoryNetwork, MockRpcDriver, simulateStateMachine } from '../../src/testing/index.js';
 import { codeBlocks } from '../docs/code-blocks.js';
 import { runDeployedService } from '../docs/deployed-service.js';
 import { readPage } from '../docs/pages.js';
 import { RunningService } from '../docs/running-service.js';
+import { UserProject } from '../docs/user-project.js';
 import { BankCluster, IDS } from './bank-cluster.js';
 import { CLUSTER_RULES } from './cluster-rules.js';
 import { COMMAND_RULES } from './command-rules.js';
-import { packages } from './example-copy.js';
+import { DEPLOY_RULES } from './deploy-rules.js';
+import { Database, packages } from './example-copy.js';
 import { FILE_RULES } from './file-rules.js';
+import { GENERATED_DEPLOYS } from './generated-deploys.js';
 import { GENERATED_SQL } from './generated-sql.js';
+import { LIST_RULES } from './list-rules.js';
 import { insert, loadMachine, NUMBERS } from './machines.js';
 
-describe.each([...FILE_RULES, ...COMMAND_RULES, ...CLUSTER_RULES, ...GENERATED_SQL])(
-  'the state machine',
-  ({ title, check, mutants }) => {
-    test(title, async () => {
-      await using example = loadMachine();
-      await check(example);
-    });
+const guide = await readPage('docs/guide/sqlite.md');
+const shown = (mark: string) => codeBlocks(guide.path, guide.text).find((block) => block.mark === mark).code;
+const load = createRequire(import.meta.url);
+const ALONE = { voters: ['a'] };
 
-    test.each(mutants)('mutant: %j replaced by %j is caught', async (from, to) => {
-      await using example = loadMachine([from, to]);
-      await expect(check(example)).rejects.toMatchObject({ name: 'AssertionError' });
-    });
-  },
-);
+describe.each([
+  ...FILE_RULES,
+  ...COMMAND_RULES,
+  ...CLUSTER_RULES,
+  ...LIST_RULES,
+  ...DEPLOY_RULES,
+  ...GENERATED_SQL,
+  ...GENERATED_DEPLOYS,
+])('the state machine', ({ title, check, mutants }) => {
+  test(title, async () => {
+    await using example = loadMachine();
+    await check(example);
+  });
+
+  test.each(mutants)('mutant: %j replaced by %j is caught', async (from, to) => {
+    await using example = loadMachine([from, to]);
+    await expect(check(example)).rejects.toMatchObject({ name: 'AssertionError' });
+  });
+});
 
 test('the state machine passes simulateStateMachine', async () => {
   await using example = loadMachine();
@@ -48,8 +64,7 @@ test('the state machine passes simulateStateMachine', async () => {
 test("the guide's first program runs on three processes", async () => {
   await using example = loadMachine();
   const { folder } = example;
-  const { path, text } = await readPage('docs/guide/sqlite.md');
-  const { code } = codeBlocks(path, text).find(({ mark }) => mark === 'runs: three databases');
+  const code = shown('runs: three databases');
   await using server = await NatsServer.start();
   await writeFile(join(folder, 'todos.mjs'), code.replace('nats://127.0.0.1:4222', server.url));
   const run = (id) => new RunningService('todos.mjs', [id], folder, { NODE_PATH: join(packages.sqlite, '..') });
@@ -58,6 +73,98 @@ test("the guide's first program runs on three processes", async () => {
   await using c = run('c');
   await Promise.all([a, b, c].map((service, at) => service.prints(new RegExp(`hello from ${IDS[at]}`))));
   expect(await a.end('SIGTERM'), a.output).toBe(0);
+});
+
+test("the guide's lists check before they write", async () => {
+  await using example = loadMachine();
+  await using project = await UserProject.create();
+  const { migrations, order, transfer } = load(await project.program('shop', shown('runs: shop')));
+  const shop = await example.start('a', example.create('a', { migrations }, example.SqliteStateMachine), ALONE);
+  await shop.propose([["INSERT INTO stock VALUES ('tea', 1)"], ["INSERT INTO accounts VALUES ('ada', 5), ('bob', 0)"]]);
+  expect((await Promise.all([order(shop, 'tea'), order(shop, 'tea')])).map(String)).toEqual(['1,1', '0,0']);
+  await transfer(shop, '1', 'ada', 'bob', 3);
+  await expect(transfer(shop, '1', 'ada', 'bob', 1)).rejects.toThrow('UNIQUE');
+  await expect(transfer(shop, '2', 'eve', 'bob', 1)).rejects.toThrow('FOREIGN KEY');
+  await expect(transfer(shop, '2', 'ada', 'bob', 3)).rejects.toThrow('CHECK');
+  expect(await shop.read((db) => db.sql('SELECT balance FROM accounts').pluck().all())).toEqual([2, 3]);
+});
+
+test("the guide's drizzle example compiles, and gives three replicas the same ids, blobs and big integers", async () => {
+  await using example = loadMachine();
+  await using project = await UserProject.create();
+  await symlink(await ensureDrizzle(), join(project.folder, 'node_modules/drizzle-orm'));
+  expect(await project.complaints(new Map([['orm.ts', shown('runs: drizzle')]]))).toBe('');
+  const { connect, files, replaceFiles } = load(await project.program('orm', shown('runs: drizzle')));
+  const migrations = ['CREATE TABLE files (id TEXT PRIMARY KEY, content BLOB, hash BLOB)'];
+  const start = (id) => example.start(id, example.create(id, { migrations }, example.SqliteStateMachine));
+  const replicas = await Promise.all(IDS.map(start));
+  const [db, content, hash] = [connect(replicas[0]), Buffer.of(0, 255), 2n ** 64n + 1n];
+  expect(await db.select().from(files).get()).toBeUndefined();
+  expect(await db.insert(files).values({ hash }).returning().get()).toMatchObject({ content: null, hash });
+  expect(await replicas[1].propose([db.insert(files).values({ content }).toSQL()])).toEqual([1]);
+  const [, [file]] = await replaceFiles(db, content, hash);
+  expect(file).toEqual({ id: expect.stringMatching(/^[\w-]{36}$/), content, hash });
+  await expect(db.batch([db.delete(files), db.insert(files).values([file, file])])).rejects.toThrow('UNIQUE');
+  await expect(db.transaction((inner) => inner.delete(files))).rejects.toThrow('begin');
+  const twice = db.select({ one: files.id, other: files.id }).from(files);
+  expect(await db.batch([twice])).toEqual([[{ one: file.id, other: file.id }]]);
+  for (const replica of replicas) expect(await connect(replica).select().from(files)).toEqual([file]);
+});
+
+test("the guide's simulation catches an id that execute() generates", async () => {
+  await using project = await UserProject.create();
+  const program = await project.program('simulation', shown('runs: random id'));
+  await using run = new RunningService(program, [], project.folder, { NODE_PATH: join(packages.sqlite, '..') });
+  expect(await run.end()).toBe(1);
+  expect(run.output).toMatch(/replicas reach the same state.*id: '[\w-]{36}'.*id: '[\w-]{36}'/s);
+});
+
+/** The size of the imported database. */
+const IMPORT_MB = Number(process.env['GRAFT_SQLITE_IMPORT_MB'] ?? 1);
+
+test(`a file of ${IMPORT_MB} MB with a full-text index is imported into a cluster, and shrunk into a group`, async () => {
+  await using example = loadMachine();
+  const { create, folder, start, SqliteStateMachine } = example;
+  const tables = `CREATE TABLE notes (title, body); CREATE VIRTUAL TABLE words USING fts5(title, content=notes);
+    WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${IMPORT_MB * 100})
+    INSERT INTO notes (rowid, title, body) SELECT 2 * i, 'note' || i, randomblob(10000) FROM n;
+    INSERT INTO words (words) VALUES ('rebuild')`;
+  new Database(join(folder, 'app.db')).exec(tables).close();
+  const backupOf = async (file) => {
+    await using run = new RunningService('import.mjs', [file, `${file}.snapshot`, 'sql'], folder);
+    expect(await run.end(), run.output).toBe(0);
+    return join(folder, `${file}.snapshot`);
+  };
+  const machine = (name) => create(name, { migrations: ['ALTER TABLE notes ADD due'] }, SqliteStateMachine);
+  const search = (db) => db.sql("SELECT rowid, title, (SELECT count(*) FROM notes) FROM words('note7')").raw().all();
+
+  await restoreSnapshot({ file: await backupOf('app.db'), directory: join(folder, 'a-log'), id: 'a' });
+  const a = await start('a', machine('a'), ALONE);
+  const b = await start('b', machine('b'), { cluster: { name: 'sql' }, join: true });
+  for (const replica of [a, b]) expect(await replica.read(search)).toEqual([[14, 'note7', IMPORT_MB * 100]]);
+  await a.propose(['UPDATE notes SET body = NULL']);
+  await Promise.all([a.close(), b.close()]);
+
+  await using host = await ReplicaHost.start({
+    id: 'a',
+    cluster: { name: 'sql', ...ALONE },
+    rpc: new MockRpcDriver(new MemoryNetwork()),
+    directory: join(folder, 'host'),
+    timeoutMs: 30_000,
+    start: (options) => Replica.start({ ...options, machine: machine('tenant') }),
+  });
+  await host.restore('tenant', await backupOf('a/state.db'));
+  expect(await (await host.open('tenant')).read(search)).toEqual([[14, 'note7', IMPORT_MB * 100]]);
+  const [before, after] = await Promise.all(['a', 'tenant'].map((name) => stat(join(folder, name, 'state.db'))));
+  expect(after.size).toBeLessThan(before.size / 10);
+});
+
+test('a dump that is refused names the procedure for an import', async () => {
+  await using example = loadMachine();
+  const procedure = 'sqlite.md#importing-an-existing-database';
+  await expect(example.create('a', { schema: 'PRAGMA writable_schema=ON;' }).open()).rejects.toThrow(procedure);
+  new Database(join(example.folder, 'state.db')).exec(NUMBERS).close();
+  await expect(example.create('.').open()).rejects.toThrow(procedure);
 });
 
 test('the deployed SQLite service becomes ready, and exports its metrics', async () => {

@@ -123,6 +123,11 @@ export class ReplicaChannel {
     this.#sendRequests(requests);
   }
 
+  /** Sends the commit notices that are being held back. */
+  flushNotices(): void {
+    this.#notices.flush();
+  }
+
   async close(): Promise<void> {
     this.flush();
     this.#notices.flush();

@@ -2,7 +2,8 @@ import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
-import { managedDatabaseOf } from '../../replica/machine/persistent/managed-database.js';
+import { jsonCodec } from '../../replica/machine/json-codec.js';
+import { managedCodec, managedDatabaseOf } from '../../replica/machine/persistent/managed-database.js';
 import { isPersistent } from '../../replica/machine/persistent/persistent-state-machine.js';
 import type { ReplicationOptions } from '../../replica/options.js';
 import { Replica } from '../../replica/replica.js';
@@ -194,7 +195,8 @@ class StateMachineWorld<Command, Machine extends TestedMachine<Command>> extends
 
   async startReplica(options: ReplicationOptions): Promise<CheckedReplica<Command, Machine>> {
     const machine = this.#create(options.id);
-    const { codec } = this.#subject;
+    const database = managedDatabaseOf(machine.inner);
+    const codec = database ? managedCodec(this.#subject.codec ?? jsonCodec<Command>(), database) : this.#subject.codec;
     const replica =
       machine instanceof CheckedDatabase
         ? await Replica.start<Command, unknown, typeof machine>({ ...options, machine, codec })

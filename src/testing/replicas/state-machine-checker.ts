@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { causeText, rawMessage } from '../../base/errors.js';
 import type { Rng } from '../../base/random.js';
+import { isDecodedList } from '../../replica/machine/persistent/managed-database.js';
 import {
   isPersistent,
   type PersistentStateMachine,
@@ -253,6 +254,8 @@ export class StateMachineChecker<Command, Machine extends TestedMachine<Command>
   }
 
   #copy(command: Command): Command {
+    // Only the library's code gets a list of SQL statements, and does not modify it.
+    if (isDecodedList(command)) return command;
     const { codec } = this.#subject;
     return codec === undefined ? structuredClone(command) : codec.decode(Uint8Array.from(codec.encode(command)));
   }

@@ -14,7 +14,9 @@ const BY_ORIGIN = {
   Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
   'Go graft, croner and SQL': 'BIGINT Cron Cron() CurrentState GrantVote',
   SQLite: `ATTACH BEGIN COMMIT CURRENT_TIMESTAMP RAISE() REINDEX ROLLBACK SQLITE_TMPDIR VACUUM datetime() dbstat graft_migrations last_insert_rowid()
-    localtime now randomblob() sqlite_version() state.db unhex() unixepoch() utc`,
+    localtime now randomblob() sqlite_version() state.db unixepoch() utc INTEGER`,
+  'drizzle, and code in the SQLite guide':
+    'blob db.batch() migrations.slice() query.toSQL() randomUUID() select super.apply super.execute()',
   'units and time zones': 'UTC',
   'examples and placeholders': 'DIR.SUFFIX _ acme.com b c log.old orders.eu password url x x.b',
   'ours, but described as removed or internal': 'VoteRequest.leadershipTransfer d0ad369 d0b6a89 9d60578c',

@@ -7,7 +7,7 @@ import {
   encodeMigration,
   isMigration,
   manageDatabase,
-  withMigrations,
+  managedCodec,
 } from '../../../src/replica/machine/persistent/managed-database.js';
 import { MigrationGate } from '../../../src/replica/machine/persistent/migration-gate.js';
 import { SimulatedHostStorage, seededRng } from '../../../src/testing/index.js';
@@ -15,9 +15,17 @@ import { Hosts } from '../../host/hosts.js';
 import { Cluster, codeOf } from '../members/cluster.js';
 import { diskFull, fileIn, Ledger, memberWith } from './ledger.js';
 
+const MANAGED = {
+  attach: () => undefined,
+  hasOwnCommands: () => false,
+  toStoredList: () => undefined,
+  bytes: () => 1e9,
+  freeBytes: async () => Infinity,
+};
+
 function ledgerOfSize(bytes: number, file = undefined) {
   const ledger = new Ledger(file);
-  manageDatabase(ledger, { attach: () => undefined, bytes: () => bytes, freeBytes: async () => Infinity });
+  manageDatabase(ledger, { ...MANAGED, bytes: () => bytes });
   return ledger;
 }
 
@@ -78,7 +86,7 @@ test('the databases need their own size, and that of the largest again', async (
 });
 
 test("a user's command cannot pass for a migration", () => {
-  const codec = withMigrations({ encode: (bytes) => bytes, decode: (bytes) => JSON.parse(String(bytes)) });
+  const codec = managedCodec({ encode: (bytes) => bytes, decode: (bytes) => JSON.parse(String(bytes)) }, MANAGED);
   const bytes = encodeMigration({ position: 0, sql: 'DROP TABLE notes' });
   const asJson = Buffer.from(JSON.stringify(codec.decode(bytes)));
   expect([bytes, asJson].map((each) => isMigration(codec.decode(each)))).toEqual([true, false]);
@@ -88,6 +96,7 @@ test("a user's command cannot pass for a migration", () => {
 test('calls wait for the migrations in order and within a limit, and never end as unknown because of one', async () => {
   const [failures, calls] = [['OUTCOME_UNKNOWN', 'INVALID_OPTION'], []];
   const gate = new MigrationGate({
+    report: () => undefined,
     readMissing: async () => [{ position: 0, sql: '' }],
     propose: async () => failures.length > 0 && Promise.reject(new GraftError(failures.shift(), 'failed')),
   });
@@ -95,6 +104,18 @@ test('calls wait for the migrations in order and within a limit, and never end a
   expect([await call(0), await call(0)]).toEqual(['BUSY', 'INVALID_OPTION']);
   const outcomes = await Promise.all([call(1, new AbortController().signal), call(2 ** 25), call(3)]);
   expect([outcomes, calls, gate.isOpen]).toEqual([['done', 'done', 'BUSY'], [1, 2 ** 25], true]);
+});
+
+test('a migration that is too large is reported once, and names the procedure for an import', async () => {
+  const reported = [];
+  const gate = new MigrationGate({
+    report: ({ code }) => reported.push(code),
+    readMissing: async () => [{ position: 0, sql: '' }],
+    propose: () => Promise.reject(new GraftError('COMMAND_TOO_LARGE', 'too large')),
+  });
+  for (const bytes of [1, 2])
+    await expect(gate.pass(async () => 0, bytes)).rejects.toThrow(/migrations\[0\].*importing/);
+  expect(reported).toEqual(['COMMAND_TOO_LARGE']);
 });
 
 test("cleaning a host's log keeps the entries that an absent host needs of a large database", async () => {

@@ -86,7 +86,9 @@ export class Database {
     } catch (cause) {
       throw this.#fail('isRejection', cause);
     }
-    throw this.#fail('apply', error, APPLY_ADVICE);
+    // With this code the machine has stopped on purpose, and accepting the error would lose the command.
+    const isDeliberate = error instanceof GraftError && error.code === 'STATE_MACHINE_FAILED';
+    throw this.#fail('apply', error, isDeliberate ? RESTART_ADVICE : APPLY_ADVICE);
   }
 
   /** A database may have rolled back by itself after a failed read, so the transaction must not continue. */

@@ -8,8 +8,19 @@ import { type CommandCodec, toBytes } from '../../state-machine.js';
 /** The keys are registered, since a program may load both the ES modules and the CommonJS build. */
 const MANAGED = Symbol.for('graft-election.managed-database');
 const MIGRATION = Symbol.for('graft-election.migration');
+const LIST = Symbol.for('graft-election.statement-list');
 /** A stored format: a migration is a command that has this prefix and then JSON. No JSON begins like it. */
 const MIGRATION_PREFIX = '\0graft-migration\0';
+/**
+ * A stored format: a list of statements has this prefix and then JSON. Release 0.5 takes it for a migration that it cannot parse,
+ * and stops with `COMMAND_UNREADABLE`, whatever its codec. As plain JSON, it would reject the list while the others apply it.
+ */
+const LIST_PREFIX = `${MIGRATION_PREFIX}statements\0`;
+
+/** A decoded list of statements, in the form that {@link ManagedDatabase.toStoredList} has given it. */
+interface DecodedList {
+  readonly statements: readonly unknown[];
+}
 
 export interface Migration {
   /** Its index in the user's list. */
@@ -35,6 +46,10 @@ export interface ManagedDatabase extends SizedDatabase {
   /** Its name and version. Different engines may compute different values from the same command. */
   readonly engine: string;
   readonly hasMigrations: boolean;
+  /** Whether commands run through the user's code, which a deploy may change. */
+  hasOwnCommands(): boolean;
+  /** Returns a list of statements as JSON values, and undefined for any other command. @throws GraftError `INVALID_VALUE`. */
+  toStoredList(command: unknown): readonly unknown[] | undefined;
   /** Called before `open`. The simulator's log has only the user's commands, so its databases are created migrated. */
   attach(owner: DatabaseOwner | 'simulator'): void;
   /** @throws GraftError `INVALID_OPTION` if the database has had other migrations, or the next one has just failed. */
@@ -57,21 +72,36 @@ export function encodeMigration({ position, sql }: Migration): Uint8Array {
   return Buffer.from(MIGRATION_PREFIX + JSON.stringify({ position, sql }));
 }
 
-/** Migrations bypass the user's codec, so any codec works, and a request body that is proposed as it is cannot forge one. */
-export function withMigrations<Command>(codec: CommandCodec<Command>): CommandCodec<Command> {
-  const { length } = MIGRATION_PREFIX;
-  const hasPrefix = (bytes: Uint8Array | undefined): boolean =>
-    bytes?.[0] === 0 && String.fromCharCode(...bytes.subarray(0, length)) === MIGRATION_PREFIX;
+export function isEncodedMigration(bytes: Uint8Array): boolean {
+  return hasPrefix(bytes, MIGRATION_PREFIX) && !hasPrefix(bytes, LIST_PREFIX);
+}
+
+export function isDecodedList(command: unknown): command is DecodedList {
+  return typeof command === 'object' && command !== null && LIST in command;
+}
+
+/**
+ * Migrations and lists of statements bypass the user's codec, so any codec works, and a request body that is proposed as it
+ * is cannot forge a migration.
+ */
+export function managedCodec<Command>(codec: CommandCodec<Command>, database: ManagedDatabase): CommandCodec<Command> {
   return {
     readsInPlace: codec.readsInPlace,
     encode(command) {
+      const statements = database.toStoredList(command);
+      if (statements !== undefined) return Buffer.from(LIST_PREFIX + JSON.stringify({ statements }));
       const bytes = codec.encode(command);
-      if (!hasPrefix(toBytes(bytes))) return bytes;
+      if (!hasPrefix(toBytes(bytes), MIGRATION_PREFIX)) return bytes;
       throw new GraftError('INVALID_VALUE', 'the command begins like an encoded migration: give it another prefix');
     },
     decode(bytes) {
-      if (!hasPrefix(bytes)) return codec.decode(bytes);
-      return { ...JSON.parse(Buffer.from(bytes.subarray(length)).toString()), [MIGRATION]: true };
+      if (!hasPrefix(bytes, MIGRATION_PREFIX)) return codec.decode(bytes);
+      const [prefix, kind] = hasPrefix(bytes, LIST_PREFIX) ? [LIST_PREFIX, LIST] : [MIGRATION_PREFIX, MIGRATION];
+      return { ...JSON.parse(Buffer.from(bytes.subarray(prefix.length)).toString()), [kind]: true };
     },
   };
+}
+
+function hasPrefix(bytes: Uint8Array | undefined, prefix: string): boolean {
+  return bytes?.[0] === 0 && String.fromCharCode(...bytes.subarray(0, prefix.length)) === prefix;
 }

@@ -6,6 +6,7 @@ interface MigrationGateDeps {
   /** A linearizable read. */
   readMissing(): Promise<readonly Migration[]>;
   propose(command: Uint8Array): Promise<unknown>;
+  report(error: GraftError): void;
 }
 
 /** The limit for the calls that wait, and what each counts besides its command. */
@@ -20,6 +21,7 @@ export class MigrationGate {
   readonly #deps: MigrationGateDeps;
   readonly #waiting: { run(): void; reject(error: unknown): void }[] = [];
   #waitingBytes = 0;
+  #reportedMessage: string | undefined;
 
   constructor(deps: MigrationGateDeps) {
     this.#deps = deps;
@@ -36,9 +38,8 @@ export class MigrationGate {
   }
 
   async #migrate(): Promise<void> {
-    const { propose, readMissing } = this.#deps;
     try {
-      for (const migration of await readMissing()) await propose(encodeMigration(migration));
+      for (const migration of await this.#deps.readMissing()) await this.#propose(migration);
       this.isOpen = true;
       for (const { run } of this.#waiting.splice(0)) run();
     } catch (cause) {
@@ -46,8 +47,26 @@ export class MigrationGate {
       // Whatever has become of the migration, the commands that wait for it were not sent.
       const error = code === 'OUTCOME_UNKNOWN' || code === 'NO_ANSWER' ? stillMigrating(cause) : cause;
       for (const { reject } of this.#waiting.splice(0)) reject(error);
+      if (code === 'INVALID_OPTION' || code === 'COMMAND_TOO_LARGE') this.#report(cause as GraftError);
     }
     this.#waitingBytes = 0;
+  }
+
+  async #propose(migration: Migration): Promise<void> {
+    try {
+      await this.#deps.propose(encodeMigration(migration));
+    } catch (cause) {
+      if (!(cause instanceof GraftError) || cause.code !== 'COMMAND_TOO_LARGE') throw cause;
+      const advice = 'For a dump, see docs/guide/sqlite.md#importing-an-existing-database';
+      throw new GraftError(cause.code, `migrations[${migration.position}]: ${cause.message}. ${advice}`, { cause });
+    }
+  }
+
+  /** Only an operator can correct a migration, and on a host the caller may be a single tenant. The host adds the group's name. */
+  #report(error: GraftError): void {
+    if (error.message === this.#reportedMessage) return;
+    this.#reportedMessage = error.message;
+    this.#deps.report(error);
   }
 }
 

@@ -5,7 +5,12 @@ import { encodeBookmark } from '../../../wire/replica/persistent-formats.js';
 import type { CommandCodec } from '../../state-machine.js';
 import { type AppliedProposal, type CommandOutcome, ReplicatedState, readHeader } from '../replicated-state.js';
 import { Database, type DatabaseDeps } from './database.js';
-import { type CommandPosition, type ManagedDatabase, managedDatabaseOf } from './managed-database.js';
+import {
+  type CommandPosition,
+  isEncodedMigration,
+  type ManagedDatabase,
+  managedDatabaseOf,
+} from './managed-database.js';
 import type { PersistentStateMachine } from './persistent-state-machine.js';
 
 export interface PersistentStateDeps<Command, Result> extends DatabaseDeps {
@@ -28,6 +33,10 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
   readonly database: Database;
   readonly managed: ManagedDatabase | undefined;
   readonly logId: string;
+  /** The last entry that may have a command from before a migration; 0 if there is none. */
+  outdatedIndex: LogIndex = 0;
+  /** The last entry that may have a command other than a migration. */
+  #lastCommandEntry: LogIndex = 0;
   readonly #onApplied: (proposal: AppliedProposal<Result>) => void;
   /** The proposals that the open transaction has completed. */
   readonly #uncommitted: AppliedProposal<Result>[] = [];
@@ -76,6 +85,9 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
   adopt(header: StateHeader, { term, index }: LogPosition): void {
     this.restoreHeader(header, index);
     this.#position = { term, index };
+    this.#lastCommandEntry = index;
+    // A snapshot does not say where the last migration was.
+    if (this.managed?.hasMigrations) this.outdatedIndex = index;
   }
 
   /** Keeps everything up to the bookmark from the machine. No transaction is begun until {@link endSkipping}. */
@@ -123,13 +135,20 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
   protected override run(bytes: Uint8Array, entry: LogIndex): CommandOutcome<Result> {
     if (this.isStored(this.commandIndex + 1)) {
       this.advanceCommandIndex(entry);
+      this.#noteCommand(bytes, entry, { mayHaveSucceeded: true });
       return SKIPPED;
     }
     this.database.assertUsable();
     this.#previousCommandIndex = this.commandIndex;
     const outcome = super.run(bytes, entry);
     if (outcome.kind === 'threw') this.database.assertRejection(outcome.error);
+    this.#noteCommand(bytes, entry, { mayHaveSucceeded: outcome.kind === 'applied' });
     return outcome;
+  }
+
+  #noteCommand(bytes: Uint8Array, entry: LogIndex, { mayHaveSucceeded }: { readonly mayHaveSucceeded: boolean }): void {
+    if (!isEncodedMigration(bytes)) this.#lastCommandEntry = entry;
+    else if (mayHaveSucceeded) this.outdatedIndex = this.#lastCommandEntry;
   }
 
   /** The bookmark's checksum includes the resets up to its entry. */

@@ -1,0 +1,68 @@
+import { removableUpTo } from '../../core/replication/compaction.js';
+import type { LogIndex } from '../../core/replication/log.js';
+import type { Compactor } from './compactor.js';
+import type { SnapshotDeps } from './snapshots.js';
+
+interface MigratedState {
+  /** The last entry that may have a command from before a migration; 0 if there is none. */
+  readonly outdatedIndex: LogIndex;
+}
+
+/**
+ * Makes a follower get a snapshot instead of the commands from before a migration, which today's `execute` may not be able
+ * to apply (docs/internals/sqlite.md, deploys).
+ *
+ * It trims only the core's view of the log, and leaves the disk to ordinary compactions. A log removes whole segments, so the
+ * entries would be back after a restart in any case. Every start therefore trims again, which also covers a crash right after
+ * the migration, and a migration that release 0.5 has applied.
+ */
+export class MigrationTrim {
+  readonly #deps: SnapshotDeps;
+  readonly #state: MigratedState;
+  readonly #compactor: Compactor;
+  #phase: 'new' | 'idle' | 'trimming' = 'new';
+
+  constructor(deps: SnapshotDeps, state: MigratedState, compactor: Compactor) {
+    this.#deps = deps;
+    this.#state = state;
+    this.#compactor = compactor;
+  }
+
+  /** Call it once the core has started. */
+  start(): void {
+    this.#phase = 'idle';
+    this.check();
+  }
+
+  /** Called after each input and each applied entry, so an attempt that has failed or was too early is repeated. */
+  check(): void {
+    const index = this.#state.outdatedIndex;
+    if (this.#phase !== 'idle' || !this.#isInLog(index)) return;
+    this.#phase = 'trimming';
+    void this.#trim(index).then(() => {
+      this.#phase = 'idle';
+      if (this.#state.outdatedIndex > index) this.check();
+    });
+  }
+
+  async #trim(index: LogIndex): Promise<void> {
+    const { group, log, loop, queue } = this.#deps;
+    // This also waits for the end of the caller's step or database transaction.
+    await this.#compactor.snapshots.settled();
+    if ((log.snapshot?.index ?? 0) < index) await this.#compactor.request('logGrown');
+    // After a restart, a database is ahead of what the core knows to be committed.
+    const commitIndex = group.replicator?.commitIndex ?? 0;
+    const upTo = removableUpTo(Math.min(index, commitIndex), {
+      snapshot: log.snapshot?.index ?? 0,
+      applied: queue.applied,
+      commitIndex,
+      isTruncating: log.isTruncating,
+    });
+    if (this.#isInLog(upTo)) loop.post({ kind: 'compact', upTo });
+  }
+
+  /** The term of the last trimmed entry is still known, but not that of its predecessor. */
+  #isInLog(index: LogIndex): boolean {
+    return this.#deps.group.replicator?.termOf(index - 1) !== undefined;
+  }
+}

@@ -1,0 +1,113 @@
+// What SqliteStateMachine promises about lists of statements.
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { expect, vi } from 'vitest';
+import { builtRelease } from '../../scripts/built-release.mjs';
+import { jsonCodec } from '../../src/replica/machine/json-codec.js';
+import { managedCodec, managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.js';
+import { simulateStateMachine } from '../../src/testing/index.js';
+import { packages } from './example-copy.js';
+import { insert, NUMBERS, type Rule } from './machines.js';
+
+const ALONE = { voters: ['a'] };
+const WAIT = { timeout: 30_000 };
+const OPTIONS = { migrations: [NUMBERS], driver: packages.sqlite };
+/** The bytes that release 0.6 writes to the log. Never edit them. */
+const STORED_LIST =
+  '\0graft-migration\0statements\0{"statements":[{"sql":"SELECT ?, ?, ?, ?, ?, :a","params":' +
+  '[["blob","AP8="],["integer","9223372036854775807"],["real","-Infinity"],null,"ä",{"a":0.5}],"raw":true}]}';
+
+const valuesOn = (replica) => replica.read((db) => db.sql('SELECT value FROM numbers').pluck().all());
+
+function loadRelease05() {
+  const load = createRequire(join(builtRelease('9d60578c'), 'package.json'));
+  return { release: load('graft-election/replica').Replica, Old: load('graft-election/sqlite').SqliteStateMachine };
+}
+
+export const LIST_RULES: readonly Rule[] = [
+  {
+    title: 'a list is one transaction with a result for each statement, and a malformed one never reaches the log',
+    mutants: [],
+    async check({ create, start, SqliteStateMachine }) {
+      const replica = await start('a', create('a', OPTIONS, SqliteStateMachine), ALONE);
+      const returning = { sql: 'INSERT INTO numbers VALUES (?, ?) RETURNING *', params: [2n ** 60n, new Date(0)] };
+      const list = [[insert(1)], returning, ['SELECT ? AS a, ? AS b, ? AS c', [7n, undefined], Number.NaN]];
+      expect(await replica.propose(list)).toEqual([
+        1,
+        [{ value: 2n ** 60n, padding: '1970-01-01T00:00:00.000Z' }],
+        [{ a: 7, b: null, c: null }],
+      ]);
+      expect(await replica.propose([])).toEqual([]);
+      for (const wrong of [[insert(1)], ['COMMIT'], ['SELECT ?', 2n ** 64n], ['SELECT ?']]) {
+        await expect(replica.propose([[insert(2)], wrong])).rejects.toThrow(/UNIQUE|rejected|too big|Too few/);
+      }
+      const { lastIndex } = replica.status().replica;
+      const values = [true, new Map(), { a: [1] }, () => 1].map((value) => ['SELECT ?', value]);
+      for (const malformed of [null, 'SELECT 1', [], { sql: 'SELECT ?', params: 1 }, ...values]) {
+        const error = { code: 'INVALID_VALUE', message: expect.stringContaining('command[1]') };
+        await expect(replica.propose([[insert(2)], malformed])).rejects.toMatchObject(error);
+      }
+      expect([replica.status().replica.lastIndex, await valuesOn(replica)]).toEqual([lastIndex, [1, 2 ** 60]]);
+    },
+  },
+  {
+    title: 'a list keeps its stored form, and a later release with its own execute() still applies it',
+    mutants: [],
+    async check({ create, filled, SqliteStateMachine }) {
+      const codec = managedCodec(jsonCodec(), managedDatabaseOf(create('b', OPTIONS, SqliteStateMachine)));
+      const values = [Buffer.of(0, 255), 2n ** 63n - 1n, -Infinity, null, 'ä'];
+      const list = [{ sql: 'SELECT ?, ?, ?, ?, ?, :a', params: [...values, { a: 0.5 }], raw: true }];
+      expect(String(codec.encode(list))).toBe(STORED_LIST);
+      const [results] = (await filled('a', 1)).outcomes(codec.decode(Buffer.from(STORED_LIST)));
+      expect(results).toEqual([[[...values, 0.5]]]);
+    },
+  },
+  {
+    title: 'a subclass whose own commands look like lists still gets them',
+    mutants: [[' && !this.#hasOwnCommands', '']],
+    async check({ create, start }) {
+      const replica = await start('a', create('a'), ALONE);
+      expect(await replica.propose([[insert(1)], ['SELECT 7 AS last']])).toEqual([{ last: 7 }]);
+    },
+  },
+  {
+    title:
+      'a member of 0.5 stops before a list and continues after its upgrade, and all reject a list that it proposes',
+    mutants: [],
+    async check({ create, start, reports, SqliteStateMachine }) {
+      const { release, Old } = loadRelease05();
+      const upgraded = (id) => start(id, create(id, OPTIONS, SqliteStateMachine));
+      const [a, b, old] = await Promise.all([
+        upgraded('a'),
+        upgraded('b'),
+        start('c', create('c', OPTIONS, Old), { release }),
+      ]);
+      await a.propose([insert(1)]);
+      await expect(old.propose([[insert(2)]])).rejects.toMatchObject({ code: 'INVALID_VALUE' });
+      expect(await Promise.all([a, b, old].map(valuesOn))).toEqual([[1], [1], [1]]);
+      await a.propose([[insert(3)], [insert(4)]]);
+      await vi.waitFor(() => expect(reports).toContain('c: COMMAND_UNREADABLE'), WAIT);
+      await old.close();
+      const c = await upgraded('c');
+      for (const replica of [a, b, c]) expect(await valuesOn(replica)).toEqual([1, 3, 4]);
+      const { appliedIndex } = c.status().replica;
+      await vi.waitFor(() => expect(c.status().replica.verifiedIndex).toBeGreaterThanOrEqual(appliedIndex), WAIT);
+    },
+  },
+  {
+    title: 'simulateStateMachine applies lists, with their blobs',
+    mutants: [],
+    async check({ create, SqliteStateMachine }) {
+      const seen = new Set();
+      const paddings = (machine) => machine.sql('SELECT hex(padding) FROM numbers').pluck().all();
+      await simulateStateMachine({
+        machine: () => create(undefined, OPTIONS, SqliteStateMachine),
+        command: (random) => [['REPLACE INTO numbers VALUES (?, ?)', 1n, Buffer.of(random.next() * 2)]],
+        state: paddings,
+        check: (machine) => void seen.add(paddings(machine)[0]),
+        seeds: 1,
+      });
+      expect([...seen]).toEqual(expect.arrayContaining(['00', '01']));
+    },
+  },
+];
