@@ -61,7 +61,13 @@ test('a host whose migration fails is passed over, and the error names the failu
       if (broken.has(options.id)) throw new Error('migrations[0] has failed');
       return [];
     };
-    manageDatabase(machine, { hasMigrations: true, missingMigrations, bytes: () => 0, freeBytes: async () => 2 ** 40 });
+    manageDatabase(machine, {
+      hasMigrations: true,
+      missingMigrations,
+      toStoredList: () => undefined,
+      bytes: () => 0,
+      freeBytes: async () => 2 ** 40,
+    });
     return Replica.start({ ...options, machine });
   };
   const serve = (replica) => replica.propose(1).then(() => replica.id);
