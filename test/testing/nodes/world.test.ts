@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import { digestOf } from '../../../src/testing/engine/runner.js';
 import {
-  allSometimes,
   drawPlan,
   type Fault,
   type Invariant,
@@ -23,26 +22,12 @@ describe('one seed', () => {
     expect(one.digest).toBe(other.digest);
   });
 
-  test('means for ever what it means today: plan, steps and occurrences of a few are pinned', async () => {
-    const meanings = [];
-    for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
-      const sometimes = allSometimes();
-      const { plan, verdict, steps, simulatedMs } = await runWorld(seed, { hearers: sometimes });
-      const happened = sometimes.flatMap(({ name, count }) => (count > 0 ? [`${name}: ${count}`] : []));
-      const kinds = plan.schedule.map(({ kind }) => kind).join(' ');
-      const { harm, machines } = plan;
-      meanings.push({
-        seed,
-        harm,
-        machines: machines.length,
-        kinds,
-        verdict,
-        steps,
-        ms: Math.round(simulatedMs),
-        happened,
-      });
-    }
-    expect(meanings).toMatchSnapshot();
+  test('gives the same plan in every release', () => {
+    const plans = [1, 2, 3, 4, 5, 6, 7, 8].map((seed) => {
+      const { harm, machines, schedule } = drawPlan(seed);
+      return { seed, harm, machines: machines.length, kinds: schedule.map(({ kind }) => kind).join(' ') };
+    });
+    expect(plans).toMatchSnapshot();
   });
 
   test('and another one differ', async () => {

@@ -85,17 +85,27 @@ describe('a world of a pool', () => {
     await world.close();
   });
 
-  test('leads on through lost messages, cuts of single links and a voter that is away', async () => {
-    // No voter is spare here, so with some seeds the loss adds enough to the cut to end the lease (rule P5).
-    const world = await PoolWorld.start({ seed: 1, weather: { loss: 0.1 }, service: serviceListedIn([]) });
-    const leader = await world.untilLeader(NIGHTLY);
-    world.strike({ kind: 'isolate', whom: 'v1', ways: 'both', forMs: Number.POSITIVE_INFINITY });
-    world.strike({ kind: 'cut', from: leader.member, to: 'v2', ways: 'one', forMs: 200 });
-    await world.run(3_000);
-    expect(world.leaderOf(NIGHTLY)).toBe(leader);
-    world.heal();
-    await world.close();
-  });
+  // No voter is spare here, so in up to a tenth of the seeds the loss adds enough to the cut to end the lease (rule P5).
+  test.each([
+    { loss: 0, seeds: 5, minKept: 5 },
+    { loss: 0.1, seeds: 40, minKept: 30 },
+  ])(
+    'leads on through a cut link and a voter that is away, at a loss of $loss, in $minKept of $seeds seeds or more',
+    async ({ loss, seeds, minKept }) => {
+      let kept = 0;
+      for (let seed = 1; seed <= seeds; seed++) {
+        const world = await PoolWorld.start({ seed, weather: { loss }, service: serviceListedIn([]) });
+        const leader = await world.untilLeader(NIGHTLY);
+        world.strike({ kind: 'isolate', whom: 'v1', ways: 'both', forMs: Number.POSITIVE_INFINITY });
+        world.strike({ kind: 'cut', from: leader.member, to: 'v2', ways: 'one', forMs: 200 });
+        await world.run(3_000);
+        if (world.leaderOf(NIGHTLY) === leader) kept += 1;
+        world.heal();
+        await world.close();
+      }
+      expect(kept).toBeGreaterThanOrEqual(minKept);
+    },
+  );
 
   test('has an election for each thing that is to be led, and step-downs of one of them', async () => {
     const service: PoolServiceFactory = () => ({

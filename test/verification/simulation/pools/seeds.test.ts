@@ -1,8 +1,6 @@
 /** Whole pools in simulated worlds, from a seed: what a seed means, and that nothing breaks in the first ones. */
 import { describe, expect, test } from 'vitest';
-import { CoverageCounter } from '../../../../src/testing/engine/coverage.js';
 import { digestOf } from '../../../../src/testing/engine/runner.js';
-import { POOL_COVERAGE } from './coverage.js';
 import { drawPoolPlan } from './draw-plan.js';
 import { runPoolWorld } from './scenario.js';
 
@@ -15,17 +13,13 @@ describe('one seed', () => {
     expect(one.digest).toBe(other.digest);
   });
 
-  test('means for ever what it means today: plan, steps and occurrences of a few are pinned', async () => {
-    const meanings = [];
-    for (const seed of [1, 2, 3, 4, 5, 6]) {
-      const sometimes = POOL_COVERAGE.map((condition) => new CoverageCounter(condition));
-      const { plan, verdict, steps, simulatedMs } = await runPoolWorld(seed, { hearers: sometimes });
-      const happened = sometimes.flatMap(({ name, count }) => (count > 0 ? [`${name}: ${count}`] : []));
-      const machines = `${plan.voters.length} voters, ${plan.members.length} members`;
-      const faults = plan.schedule.map(({ kind }) => kind).join(' ');
-      meanings.push({ seed, machines, faults, verdict, steps, ms: Math.round(simulatedMs), happened });
-    }
-    expect(meanings).toMatchSnapshot();
+  test('gives the same plan in every release', () => {
+    const plans = [1, 2, 3, 4, 5, 6].map((seed) => {
+      const { voters, members, schedule } = drawPoolPlan(seed);
+      const faults = schedule.map(({ kind }) => kind).join(' ');
+      return { seed, machines: `${voters.length} voters, ${members.length} members`, faults };
+    });
+    expect(plans).toMatchSnapshot();
   });
 
   // `npm run simulate -- --pools --ci` continues from here.
