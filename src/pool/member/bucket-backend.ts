@@ -233,8 +233,8 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     if (this.#isSilenceReported || silentMs < SILENCE_MS) return;
     this.#isSilenceReported = true;
     const text =
-      `bucket ${this.#bucketSettings.bucket} has not answered for ${Math.round(silentMs / 1_000)} s, so nobody leads ` +
-      "or is elected: check that a majority of its stream's servers is running";
+      `bucket ${this.#bucketSettings.bucket} has not answered for ${Math.round(silentMs / 1_000)} s, so no lease is ` +
+      "granted or renewed: check that a majority of its stream's servers is running";
     this.#listener?.report(new GraftError('BUCKET_SILENT', text));
   }
 }

@@ -9,11 +9,13 @@ import { BucketIdentity, type BucketIdentityDeps, describeBucket, OtherBuckets }
 import type { BucketDeps, BucketMemberInput, BucketMemberOutcome, BucketMemberSettings } from './bucket-member-io.js';
 import { type BucketOutbox, BucketRequests, NextDeadline } from './bucket-member-io.js';
 import { OtherSessions } from './other-sessions.js';
-import { OwnSession, renewEveryMs } from './own-session.js';
+import { OwnSession } from './own-session.js';
 import type { BucketNotice, KnownBucket, Notice, ObservedWrite } from './records.js';
 
 /** The request timeout is a third of `promiseMs`, up to this. */
 const MAX_REQUEST_TIMEOUT_MS = 1_000;
+/** The fraction of `promiseMs` between a member's presence notices in a small pool. */
+const PRESENT_AFTER = 0.6;
 /** The interval of presence notices from all members combined, so that a pool of hundreds is not flooded. */
 const PRESENT_EVERY_MS = 100;
 /** The fraction of a member's interval after which a change of its groups may be announced. */
@@ -69,7 +71,7 @@ export class BucketMemberRules {
     this.#others = this.createOtherSessions(deps);
     this.#identity = this.createIdentity({ ...deps, rng, replaced: () => this.#restart() });
     this.#otherBuckets = this.createOtherBuckets();
-    this.#everyMs = renewEveryMs(settings.promiseMs);
+    this.#everyMs = settings.promiseMs * PRESENT_AFTER;
     this.#elections = this.createElections({
       ...deps,
       outbox: this.#outbox,
@@ -360,7 +362,7 @@ export class BucketMemberRules {
   #announcePresence({ nowMs }: Instant, { mustSend }: { readonly mustSend: boolean }): void {
     const { name: member, promiseMs } = this.#settings;
     this.#others.forgetAbsent(nowMs, this.#elections.holders);
-    const everyMs = Math.max(renewEveryMs(promiseMs), (this.#others.countPresent(nowMs) + 1) * PRESENT_EVERY_MS);
+    const everyMs = Math.max(promiseMs * PRESENT_AFTER, (this.#others.countPresent(nowMs) + 1) * PRESENT_EVERY_MS);
     this.#presentMs = nowMs + everyMs;
     this.#everyMs = everyMs;
     this.#announced = undefined;

@@ -112,8 +112,8 @@ export class OtherSessions {
   }
 }
 
-/** More than the number of renewals within one `promiseMs`. */
-const RENEWALS_KEPT = 16;
+/** More than the number of renewals within the longest `promiseMs`, with a retry every second. */
+const RENEWALS_KEPT = 1_000;
 /** The fraction of `promiseMs` after which a silent session's key is read. Its next renewal is overdue by then. */
 const CHECKED_AFTER = 0.85;
 /** The minimum interval between two reads, as a fraction of `promiseMs`. The first may have been stale. */
@@ -183,7 +183,8 @@ export class OtherSession {
     this.member = member;
     this.promiseMs = promiseMs;
     this.presentUntilMs = nowMs + promiseMs;
-    this.#seen = [...this.#seen.slice(1 - RENEWALS_KEPT), { renewal, atMs: nowMs }];
+    const recent = this.#seen.filter(({ atMs }) => nowMs < atMs + 2 * promiseMs);
+    this.#seen = [...recent.slice(1 - RENEWALS_KEPT), { renewal, atMs: nowMs }];
     this.confirm(confirmed, nowMs);
   }
 

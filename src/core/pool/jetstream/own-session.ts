@@ -8,11 +8,11 @@ import type { BucketAnswer, ReadValue, Revision } from './records.js';
 const OVER: LeaseEnd = Object.freeze({ endMs: Number.NEGATIVE_INFINITY, endWallMs: Number.NEGATIVE_INFINITY });
 
 /**
- * After a crash the others wait out the rest of `promiseMs`, so rare renewals mean faster failover. This interval still
- * leaves time for two retries before the lease expires.
+ * After a crash the others wait out the rest of `promiseMs`, so rare renewals mean faster failover. A `promiseMs` above
+ * the default is meant to ride out outages, which can begin just before a renewal, so it gets the default's interval.
  */
 export function renewEveryMs(promiseMs: number): number {
-  return promiseMs * 0.6;
+  return Math.min(promiseMs * 0.6, 1_800);
 }
 
 /** How long to wait for the confirmation of a renewal before sending another. */
