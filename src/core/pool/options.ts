@@ -105,6 +105,8 @@ export interface MemberSettings {
 
 /** The intervals that derive from `promiseMs`. */
 export interface PoolIntervals {
+  /** The duration of a voter's grant (rule P4, promise). */
+  readonly promiseMs: number;
   /** Between heartbeats of a candidate or leader. */
   readonly heartbeatMs: number;
   /** Between resends of unacknowledged claims. */
@@ -118,6 +120,7 @@ export interface PoolIntervals {
 export function intervalsOf(promiseMs: number): PoolIntervals {
   const heartbeatMs = promiseMs / 5;
   return Object.freeze({
+    promiseMs,
     heartbeatMs,
     repeatMs: heartbeatMs * 0.3,
     idleMs: heartbeatMs * 3,

@@ -26,7 +26,6 @@ function restFields(fields: Fields): void {
     // An election: here any member may be invited at any time, so the order makes no difference.
     if (key === 'inviteMs') {
       fields['inviteMs'] = 0;
-      fields['retries'] = undefined;
       // The leader's token is only displayed.
       fields['token'] = 0;
       if (fields['turn'] === 'waits') fields['turn'] = 'due';
@@ -78,6 +77,8 @@ function restFreeElections(free: Fields): void {
     $due: due.size,
     $waitMs: Number.POSITIVE_INFINITY,
     $roundMs: 0,
+    $slowUntilMs: 0,
+    $window: free['$maxInvited'],
   });
 }
 

@@ -66,6 +66,11 @@ export class HeartbeatSchedule {
     return dueMs < this.#heartbeatMs && this.#isWindowFull ? this.#heartbeatMs : dueMs;
   }
 
+  /** The longest that a new claim waits to be sent. On a long round trip, a candidacy cannot spare that time. */
+  delayMs(nowMs: number): number {
+    return this.#isWindowFull ? Math.max(0, this.#heartbeatMs - nowMs) : 0;
+  }
+
   /**
    * If responses are late because the voters or this member are overloaded, early heartbeats would delay them further.
    * Candidacies would then time out, and cause yet more heartbeats (rule P11, limits).

@@ -495,7 +495,7 @@ export class MemberRules {
       participation.newestTerm = newestTerm;
       participation.isFailingElsewhere = invited.isFailing === true;
       // Candidacies that start together expire together. Otherwise each expiry would cost a heartbeat.
-      lastsMs ??= this.candidacyMs();
+      lastsMs ??= this.#schedule.delayMs(nowMs) + this.candidacyMs();
       participation.campaign(voters.nextFrame, { endMs: nowMs + lastsMs, endWallMs: wallMs + lastsMs });
       this.#queueClaim(participation);
       this.#schedule.hurry(nowMs);

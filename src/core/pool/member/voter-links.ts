@@ -41,15 +41,13 @@ export type AnswerOutcome = 'none' | 'late' | 'renewed' | 'newEpoch';
 
 /** A member's intervals, derived from the voters' responses. */
 export interface Pace extends PoolIntervals {
-  /** The duration of a voter's grant (rule P4, promise). */
-  readonly promiseMs: number;
   /** The duration of a lease, and the maximum candidacy timeout (rule P5, lease; rule P6, both sides know the same). */
   readonly leaseMs: number;
 }
 
 function paceOf({ promiseMs, idleMs }: Pick<Answer, 'promiseMs' | 'idleMs'>, maxClockDrift: number): Pace {
   const leaseMs = leaseDurationMs(promiseMs, maxClockDrift);
-  return Object.freeze({ ...intervalsOf(promiseMs), promiseMs, leaseMs, idleMs });
+  return Object.freeze({ ...intervalsOf(promiseMs), leaseMs, idleMs });
 }
 
 /** What a member knows about the voters, all of it learned from their responses. */

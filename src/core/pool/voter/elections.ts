@@ -15,9 +15,6 @@ import type { KnownSession, Sessions } from './sessions.js';
 /** Per response, which must fit into one message. The rest are named once these have moved. */
 const MAX_MOVABLE = 500;
 
-/** The fewest invitations per backoff step, so that a lost message does not slow down a pool of one or two members. */
-const MIN_RETRIES_PER_STEP = 4;
-
 /** The groups of a heartbeat that a voter could not adopt. */
 export interface UnmetGroups {
   /** Those for which it has no room. */
@@ -36,7 +33,6 @@ export interface InvitedSession {
 export interface InvitationLimits {
   readonly settleMs: number;
   readonly maxInvited: number;
-  readonly maxBackoff: number;
 }
 
 /** One pool's active elections on a voter: their sessions, who holds each grant, and whom to invite next. */
@@ -45,7 +41,6 @@ export class Elections {
   readonly #intervals: PoolIntervals;
   readonly #timings: LedgerTimings;
   readonly #maxElections: number;
-  readonly #maxBackoff: number;
   readonly #known = new Map<ElectionName, KnownElection>();
   readonly #free: FreeElections;
   readonly #groups = new Map<ElectionName, GroupLedger>();
@@ -63,14 +58,13 @@ export class Elections {
   constructor(
     sessions: Sessions,
     { promiseMs, maxElections }: VoterSettings,
-    { settleMs, maxInvited, maxBackoff }: InvitationLimits,
+    { settleMs, maxInvited }: InvitationLimits,
   ) {
     this.#sessions = sessions;
     this.#intervals = intervalsOf(promiseMs);
     this.#free = new FreeElections(this.#intervals, maxInvited);
     this.#timings = { promiseMs, settleMs };
     this.#maxElections = maxElections;
-    this.#maxBackoff = maxBackoff;
   }
 
   get size(): number {
@@ -100,7 +94,7 @@ export class Elections {
       isLed: false,
       token: 0,
       invited: new Set(),
-      retries: undefined,
+      grantedMs: 0,
       turn: 'taken',
       inviteMs: 0,
       group: undefined,
@@ -252,10 +246,10 @@ export class Elections {
 
   // ------------------------------------------------------------ grants
 
-  grant(session: KnownSession, known: KnownElection, isLed: boolean): void {
+  grant(session: KnownSession, known: KnownElection, isLed: boolean, nowMs: number): void {
+    if (known.standsBy === 0) known.grantedMs = nowMs;
     known.standsBy = session.session;
     known.isLed = isLed;
-    known.retries = isLed ? undefined : (known.retries ?? 0);
     this.#free.delete(known);
     known.group?.hold(known.key, session.session);
     session.granted.add(known.election);
@@ -272,6 +266,13 @@ export class Elections {
     this.#free.add(known);
     known.group?.hold(known.key, 0);
     session.granted.delete(known.election);
+  }
+
+  /** A candidate that withdraws this late has timed out. An earlier one may have won, and its work failed at once. */
+  noteWithdrawal({ session }: KnownSession, election: ElectionName, nowMs: number): void {
+    const known = this.#known.get(election);
+    if (known?.standsBy !== session || known.isLed) return;
+    if (nowMs >= known.grantedMs + 2 * this.#intervals.heartbeatMs) this.#free.slowDown(nowMs);
   }
 
   /** Delays the next invitation: a leader exists and will request this voter's grant again. */
@@ -314,23 +315,9 @@ export class Elections {
       // Even if it is 0, so that a shard that nobody can take does not stay at the head of the queue.
       known.invited.add(session);
       if (session === 0) continue;
-      this.#backOff(known, nowMs);
       round?.assign(key, session);
       yield { election, session, isFailing: group?.isRefusedElsewhere(key, session) === true };
     }
-  }
-
-  /**
-   * Doubles the wait for the next invitation whenever every member could have had a turn. Invitations that come faster
-   * than an overloaded pool can vote only add rival candidates. The first pass is not slowed, since it skips dead members.
-   */
-  #backOff(known: KnownElection, nowMs: number): void {
-    // Without a failed candidacy, this is an outage rather than overload, and a backoff would only prolong it.
-    if (known.retries === undefined) return;
-    known.retries += 1;
-    const steps = Math.floor(known.retries / Math.max(MIN_RETRIES_PER_STEP, this.#sessions.size));
-    const untilMs = nowMs + this.#intervals.heartbeatMs * Math.min(2 ** steps, this.#maxBackoff);
-    if (untilMs > known.inviteMs) this.#free.delay(known, untilMs);
   }
 
   /** Returns 0 if no member can take this shard. */

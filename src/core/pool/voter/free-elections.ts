@@ -10,6 +10,12 @@ const MANY_INVITED = 100;
 /** Above this many due elections, the queue is not sorted after every change (rule P11). */
 const LONG_QUEUE = 5_000;
 
+/** The largest factor by which invitations slow down, and the number of timed-out candidacies that reach it. */
+const MAX_SLOWDOWN = 20;
+
+/** The longest that an invitation stays open, in heartbeat intervals. It outlasts a candidacy that starts late. */
+const MAX_OPEN_INTERVALS = 10;
+
 /** A voter's in-memory state of an active election (rule P2, memory). The vote is in the journal. */
 export interface KnownElection {
   readonly election: ElectionName;
@@ -22,8 +28,8 @@ export interface KnownElection {
   token: Term;
   /** The sessions invited since the election became free; `0` marks a shard that nobody can take. */
   readonly invited: Set<Session>;
-  /** The invitations since this voter voted for a candidate; `undefined` before that, and once somebody leads. */
-  retries: number | undefined;
+  /** When the current grant began. */
+  grantedMs: number;
   /** `due`: free, and ready for an invitation. `waits`: free, and delayed until {@link inviteMs}. `taken`: not free. */
   turn: 'due' | 'waits' | 'taken';
   inviteMs: number;
@@ -50,10 +56,15 @@ export class FreeElections {
   #waitMs = Number.POSITIVE_INFINITY;
   /** The earliest time of the next invitations, while many are open or after {@link pause}. */
   #roundMs = 0;
+  /** When the effect of {@link slowDown} has worn off. */
+  #slowUntilMs = 0;
+  /** How many invitations may be open at present. */
+  #window: number;
 
   constructor(intervals: PoolIntervals, maxInvited: number) {
     this.#intervals = intervals;
     this.#maxInvited = maxInvited;
+    this.#window = maxInvited;
   }
 
   get size(): number {
@@ -79,6 +90,12 @@ export class FreeElections {
 
   pause(untilMs: number): void {
     this.#roundMs = Math.max(this.#roundMs, untilMs);
+  }
+
+  /** Makes invitations fewer and rarer by one step. One step wears off in each `promiseMs` (rule P11). */
+  slowDown(nowMs: number): void {
+    const { promiseMs } = this.#intervals;
+    this.#slowUntilMs = Math.min(Math.max(this.#slowUntilMs, nowMs) + promiseMs, nowMs + MAX_SLOWDOWN * promiseMs);
   }
 
   delete(known: KnownElection): void {
@@ -117,9 +134,12 @@ export class FreeElections {
 
   /** Takes the elections for the next round of invitations, and delays them while the invitations are open. */
   take(nowMs: number): readonly KnownElection[] {
+    const steps = Math.max(0, this.#slowUntilMs - nowMs) / this.#intervals.promiseMs;
+    const slowdown = MAX_SLOWDOWN ** (steps / MAX_SLOWDOWN);
+    this.#window = Math.round(this.#maxInvited / slowdown);
     if (!this.#hasRoom || nowMs < this.#roundMs) return [];
     this.#sort();
-    const room = this.#maxInvited - this.#waiting.size;
+    const room = this.#window - this.#waiting.size;
     const taken: KnownElection[] = [];
     let passed = 0;
     for (const known of this.#queue) {
@@ -132,7 +152,8 @@ export class FreeElections {
     }
     this.#queue.splice(0, passed);
     // Thousands of candidacies take longer than one. Further candidates would only compete with the first ones.
-    const untilMs = nowMs + this.#intervals.heartbeatMs * Math.ceil(this.#waiting.size / 500);
+    const intervals = Math.ceil(this.#waiting.size / 500) * Math.min(Math.floor(slowdown), MAX_OPEN_INTERVALS);
+    const untilMs = nowMs + this.#intervals.heartbeatMs * intervals;
     for (const known of taken) this.delay(known, untilMs);
     if (this.#waiting.size > MANY_INVITED) this.#roundMs = nowMs + this.#intervals.repeatMs / 10;
     return taken;
@@ -145,7 +166,7 @@ export class FreeElections {
 
   /** Waits for room for a sizeable batch. Inviting a few at a time would cost more heartbeats. */
   get #hasRoom(): boolean {
-    return this.#due > 0 && this.#maxInvited - this.#waiting.size >= Math.min(this.#due, this.#maxInvited / 2);
+    return this.#due > 0 && this.#window - this.#waiting.size >= Math.min(this.#due, this.#window / 2);
   }
 
   /**

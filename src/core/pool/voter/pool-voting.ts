@@ -56,7 +56,6 @@ export class PoolVoting {
     this.#elections = new Elections(this.#sessions, context.settings, {
       settleMs: this.settleMs(),
       maxInvited: this.maxInvited(),
-      maxBackoff: this.maxBackoff(),
     });
   }
 
@@ -252,9 +251,9 @@ export class PoolVoting {
     return 1_000;
   }
 
-  /** The longest backoff between two invitations to one election, in heartbeat intervals (rule P7, invitations). */
-  protected maxBackoff(): number {
-    return 8;
+  /** Candidacies time out in an overloaded pool, and inviting at full speed would keep it overloaded (rule P11). */
+  protected noteWithdrawal(session: KnownSession, election: ElectionName, nowMs: number): void {
+    this.#elections.noteWithdrawal(session, election, nowMs);
   }
 
   /**
@@ -296,6 +295,7 @@ export class PoolVoting {
 
   #onClaim({ election, kind, term }: Claim, session: KnownSession, nowMs: number): Stance {
     const respond = (stance: StanceKind) => ({ election, kind: stance, term: this.#newestTerm(election) });
+    if (kind === 'leaves' || kind === 'waits') this.noteWithdrawal(session, election, nowMs);
     if (kind === 'leaves') {
       this.leave(session, election, nowMs);
       return respond('noted');
@@ -307,7 +307,7 @@ export class PoolVoting {
     const stance = kind === 'waits' ? 'noted' : this.#decide(kind, term, session, known, nowMs);
     if (stance === 'standsBy') {
       this.#rememberPromise();
-      this.#elections.grant(session, known, kind === 'leads');
+      this.#elections.grant(session, known, kind === 'leads', nowMs);
       known.token = term;
     }
     // This claim replaces whatever the session requested before.

@@ -1,4 +1,4 @@
-// Rules P7 and P11: a pool with little CPU to spare recovers from the loss of all its leases.
+// Rule P11 (limits): a pool with little CPU to spare recovers from the loss of all its leases.
 import { describe, expect, test } from 'vitest';
 import { parseElectionName } from '../../../../src/core/pool/ids.js';
 import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
@@ -12,16 +12,21 @@ const GROUP = { group: parseElectionName('shard'), shards: 200 };
 const TOTAL = 1 + ELECTIONS.length + GROUP.shards;
 
 /** Slows some processes down, pauses the members for a second, and counts the leaders ten seconds later. */
-function ledAfterPause(slow: readonly string[], messageMs: number, options: StageOptions = {}): number {
+function ledAfterPause(
+  slow: readonly string[],
+  messageMs: number,
+  options: StageOptions = {},
+  shards = GROUP.shards,
+): number {
   const stage = new Stage({ voters: VOTERS, ...options }).startVoters().startMembers(...MEMBERS);
   const countLed = () => MEMBERS.flatMap((name) => stage.ledBy(name)).length;
   for (const name of MEMBERS) {
     for (const election of ELECTIONS) stage.tell(name, { kind: 'join', election });
-    stage.tell(name, { kind: 'joinGroup', group: GROUP });
+    stage.tell(name, { kind: 'joinGroup', group: { ...GROUP, shards } });
   }
   stage.run(2_000);
   for (const name of slow) stage.slowDown(name, { messageMs, effortMs: messageMs / 50 });
-  expect(stage.run(2_000).events).toHaveLength(TOTAL);
+  expect(stage.run(2_000).events).toHaveLength(1 + ELECTIONS.length + shards);
   for (const [index, name] of MEMBERS.entries()) stage.pause(name, 1_000 + 70 * index);
   stage.run(900);
   expect(countLed()).toBe(0);
@@ -40,11 +45,16 @@ describe('after a pause of all members', () => {
     expect(ledAfterPause(slow, messageMs)).toBe(TOTAL);
   });
 
-  test.each([
-    ['members send early heartbeats without limit', { makeMember: (start) => new WithoutHeartbeatWindow(start) }],
-    ['voters invite without backoff', { makeVoter: (start) => new WithoutInvitationBackoff(start) }],
-  ] satisfies [string, StageOptions][])('mutant: none is led if %s', (_, options) => {
-    expect(ledAfterPause(all, 5, options)).toBe(0);
+  test('so are 1,000 shards, which are too many for one round of votes', () => {
+    expect(ledAfterPause(all, 4, {}, 1_000)).toBe(1 + ELECTIONS.length + 1_000);
+  });
+
+  test('mutant: none of those is led if voters invite without backoff', () => {
+    expect(ledAfterPause(all, 4, { makeVoter: (start) => new WithoutInvitationBackoff(start) }, 1_000)).toBe(0);
+  });
+
+  test('mutant: none is led if members send early heartbeats without limit', () => {
+    expect(ledAfterPause(all, 5, { makeMember: (start) => new WithoutHeartbeatWindow(start) })).toBe(0);
   });
 });
 
@@ -56,4 +66,14 @@ test('candidacies that start together draw one timeout', () => {
   for (const election of ELECTIONS) stage.tell('m1', { kind: 'join', election });
   expect(stage.run(1_000).ledBy('m1')).toHaveLength(1 + ELECTIONS.length);
   expect(draws).toBe(1);
+});
+
+test('the wait for room in the heartbeat window does not count toward the candidacy timeout', () => {
+  const stage = new Stage({ voters: ['v1'] }).startVoters().startMembers('m1').run(1_000);
+  const [job] = ELECTIONS;
+  // The voter invites 30 ms after the first claim. The next three heartbeats fill the window.
+  stage.tell('m1', { kind: 'join', election: job }).run(25).hold('m1', 'v1');
+  for (const election of ELECTIONS.slice(1, 4)) stage.tell('m1', { kind: 'join', election });
+  // The timeout is 226 ms here.
+  expect(stage.run(290).release('m1', 'v1').run(1).ledBy('m1')).toContain(job);
 });

@@ -485,12 +485,10 @@ export class WithoutHeartbeatWindow extends MemberRules {
   }
 }
 
-/** Without rule P7 (invitations): an election that stays leaderless gets an invitation in every heartbeat interval. */
+/** Without rule P11 (limits): voters invite at full speed, however many candidacies time out. */
 export const WithoutInvitationBackoff = votingAs(
   class extends PoolVoting {
-    protected override maxBackoff(): number {
-      return 1;
-    }
+    protected override noteWithdrawal(): void {}
   },
 );
 

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../../../src/base/names.js';
 import { parsePoolName, placeInOrder } from '../../../../src/core/pool/ids.js';
+import type { ClaimKind } from '../../../../src/core/pool/messages.js';
 import {
   answers,
   BEGIN,
@@ -41,39 +42,6 @@ describe('rule P7: a voter invites one member at a time to a free election', () 
     const [first = 0] = ORDER;
     expect(wantedByFour().wakesUntil(930).at(-1)).toEqual(invites(first, OF_REPORT));
   });
-
-  test.each([
-    [1, 4],
-    [10, 10],
-  ])(
-    'with %i members, the wait doubles every %i invitations, from a failed candidacy until a leadership',
-    (members, step) => {
-      const subject = new VoterSubject().at(500);
-      const sessions = Array.from({ length: members }, (_, index) => index + 1);
-      let number = 1;
-      let nowMs = 500;
-      const gapsMs = (count: number) => {
-        const times: number[] = [];
-        for (; times.length <= count; nowMs += 100) {
-          number += 1;
-          const effects = sessions.flatMap((each) =>
-            subject.at(nowMs).hears(frame(each, number, [claim('waits')], each)),
-          );
-          if (effects.some(({ kind }) => kind === 'invite')) times.push(nowMs);
-        }
-        return times.slice(1).map((atMs, index) => atMs - (times[index] ?? 0));
-      };
-      for (const session of sessions) subject.hears(frame(session, number));
-      expect(gapsMs(30)).toEqual(Array(30).fill(100));
-      number += 1;
-      subject.hears(frame(1, number, [claim('stands', 1_001)], 1));
-      const expected = [100, 200, 400, 800, 800].flatMap((gapMs) => Array(step).fill(gapMs)).slice(1);
-      expect(gapsMs(expected.length)).toEqual(expected);
-      number += 1;
-      subject.hears(frame(1, number, [claim('leads', 1_001)], 1));
-      expect(gapsMs(2)).toEqual([100, 100]);
-    },
-  );
 
   test('a member that has just led is invited last', () => {
     const [first = 0, second = 0] = ORDER;
@@ -187,4 +155,35 @@ test('a heartbeat counts for the pool on whose subject it arrived', () => {
     ['orders', 1],
     ['billing', 0],
   ]);
+});
+
+describe('rule P11: invitations to 400 elections', () => {
+  const jobs = Array.from({ length: 400 }, (_, index) => election(`job-${index}`));
+
+  /** The member withdraws `count` claims, and then ignores all invitations. Returns how many each heartbeat interval brings. */
+  function invitedAfter({ count = 20, kind = 'stands' as ClaimKind, heldMs = 300 }): readonly number[] {
+    const subject = new VoterSubject().at(500);
+    const claims = jobs.slice(0, count).map((job) => claim(kind, BEGIN + 1, job));
+    const waits = jobs.map((job) => claim('waits', 0, job));
+    subject.hears(frame(1, 1));
+    subject.hears(frame(1, 2, [...claims, ...waits.slice(count)], 1));
+    return Array.from({ length: 105 }, (_, index) => {
+      const effects = subject.at(500 + heldMs + 100 * index).hears(frame(1, 3 + index, index === 0 ? waits : [], 1));
+      return effects.flatMap((effect) => (effect.kind === 'invite' ? effect.invitation.elections : [])).length;
+    });
+  }
+
+  test('slow down after many candidacies have timed out, and regain their speed within 20 times promiseMs', () => {
+    const invited = invitedAfter({ count: 400 });
+    expect(invited.slice(0, 11)).toEqual([50, 0, 0, 0, 0, 0, 0, 0, 0, 0, 67]);
+    expect(invited.slice(100)).toEqual(Array(5).fill(400));
+  });
+
+  test.each([
+    ['a single candidacy has timed out', { count: 1 }],
+    ['leaders have stepped down', { kind: 'leads' }],
+    ['candidates have withdrawn before their timeout', { heldMs: 100 }],
+  ] as const)('keep their speed after %s', (_, withdrawal) => {
+    expect(invitedAfter(withdrawal)).toEqual(Array(105).fill(400));
+  });
 });
