@@ -5,7 +5,11 @@ const codec = new CallCodec({ maxPayloadBytes: 65_536 });
 const message = 'https://rates.example/?key=hunter2 failed';
 
 test.each([
-  ['with', codec.encodeError(new Error(message, { cause: 'refused' }), { hasReturned: false }), 'failed: refused'],
+  [
+    'with',
+    codec.encodeError(new Error(message, { cause: { code: 'EPIPE' } }), { hasReturned: false }),
+    'failed: EPIPE',
+  ],
   ['without', Buffer.from(JSON.stringify({ error: { name: 'Error', message }, hasReturned: false })), 'failed'],
 ])('an error of serve %s a reason is redacted in CALL_FAILED, and unchanged in its cause', (_, payload, end) => {
   expect(() => codec.decodeResponse(payload, { name: 'g', host: 'b' })).toThrow(

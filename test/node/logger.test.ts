@@ -110,25 +110,29 @@ describe('what is logged', () => {
         return { debug: write, info: write, warn: write, error: write };
       },
     ],
-  ])('%s and the record get the cause of a job’s error, without its key and its bulk', async (_, loggerOf) => {
-    const { stream, text } = sink();
-    const [sim, store, errors] = [new Sim(['a']), new MemoryStore(), []];
-    const { node } = await sim.start('a', { logger: loggerOf(stream) });
-    const cause = new Error(`refused ${'x'.repeat(100_000)}`, {
-      cause: new AggregateError([new Error('db://a:hunter2/@b')], '', { cause: () => new Error('/?key=hunter2') }),
-    });
-    const thrown = new Error('https://rates.example/?key=hunter2', { cause });
-    node.on('asyncError', (error) => errors.push(error));
-    void node.schedule('rates', every(5), () => Promise.reject(thrown), { store });
-    await sim.clock.advanceUntil(() => errors.length > 0 && store.record?.error !== undefined, 20_000);
-    for (const shown of [text(), store.text]) {
-      expect(shown).toContain('https://rates.example/?key=***: refused');
-      expect(shown).not.toContain('hunter2');
-      expect(shown.length).toBeLessThan(30_000);
-    }
-    expect(text()).toMatch(/at .*logger\.test/);
-    expect(errors[0].cause).toBe(thrown);
-  });
+  ])(
+    '%s gets the cause of a job’s error without its key and its bulk, and the record no cause',
+    async (_, loggerOf) => {
+      const { stream, text } = sink();
+      const [sim, store, errors] = [new Sim(['a']), new MemoryStore(), []];
+      const { node } = await sim.start('a', { logger: loggerOf(stream) });
+      const cause = new Error(`refused ${'x'.repeat(100_000)}`, {
+        cause: new AggregateError([new Error('db://a:hunter2/@b')], '', { cause: () => new Error('/?key=hunter2') }),
+      });
+      const thrown = new Error('https://rates.example/?key=hunter2', { cause });
+      node.on('asyncError', (error) => errors.push(error));
+      void node.schedule('rates', every(5), () => Promise.reject(thrown), { store });
+      await sim.clock.advanceUntil(() => errors.length > 0 && store.record?.error !== undefined, 20_000);
+      expect(text()).toContain('https://rates.example/?key=***: refused');
+      expect(store.record.error).toBe('https://rates.example/?key=***');
+      for (const shown of [text(), store.text]) {
+        expect(shown).not.toContain('hunter2');
+        expect(shown.length).toBeLessThan(30_000);
+      }
+      expect(text()).toMatch(/at .*logger\.test/);
+      expect(errors[0].cause).toBe(thrown);
+    },
+  );
 
   test('a leadership that is lost against the will of its node is a warning', async () => {
     const { stream, text } = sink();
