@@ -6,6 +6,7 @@ import type { SnapshotDeps } from './snapshots.js';
 interface MigratedState {
   /** The last entry that may have a command from before a migration; 0 if there is none. */
   readonly outdatedIndex: LogIndex;
+  notePendingMigrations(): void;
 }
 
 /**
@@ -30,6 +31,8 @@ export class MigrationTrim {
 
   /** Call it once the core has started. */
   start(): void {
+    // A group migrates at its first use, and may be moved or refilled long before that.
+    this.#state.notePendingMigrations();
     this.#phase = 'idle';
     this.check();
   }

@@ -89,6 +89,16 @@ test.each([0, 300])(
   },
 );
 
+test('a join gets a snapshot while the migration is still pending, as in a group that nobody has used', async () => {
+  const cluster = new Cluster();
+  const founders = await cluster.found('abc', () => memberWith(release(1)));
+  await cluster.run(200);
+  await cluster.elect((await restartAll(cluster, founders))[0]);
+  const machine = machineOf(await cluster.join('d', memberWith(release(2))));
+  expect(machine.commands).toContain('first');
+  expect(machine.applied).not.toContain('first');
+});
+
 test('a failed sync for the trim closes the replica, like any other', async () => {
   const cluster = new Cluster();
   const [a, , c] = await cluster.found('abc', () => memberWith(release(1)));

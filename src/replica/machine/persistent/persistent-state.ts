@@ -90,6 +90,15 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
     if (this.managed?.hasMigrations) this.outdatedIndex = index;
   }
 
+  /** Counts all commands so far as outdated if this instance has a migration that the database lacks. */
+  notePendingMigrations(): void {
+    try {
+      if (this.managed?.missingMigrations().length) this.outdatedIndex = this.#lastCommandEntry;
+    } catch {
+      // An edited migration must not fail the start. The first call gets this error, and reports it.
+    }
+  }
+
   /** Keeps everything up to the bookmark from the machine. No transaction is begun until {@link endSkipping}. */
   skipUpTo(bookmark: Bookmark): void {
     this.#stored = bookmark;
