@@ -26,6 +26,7 @@ export interface NativeDatabase {
   pragma(text: string, options?: { readonly simple: true }): unknown;
   function(name: string, options: object, body: (...args: unknown[]) => unknown): this;
   backup(path: string, options: { progress(): number }): Promise<unknown>;
+  serialize(): Buffer;
   close(): void;
 }
 
@@ -34,7 +35,10 @@ export interface SqliteDriver {
   readonly path: string;
   readonly worker: URL;
   readonly sqliteVersion: string;
-  readonly Database: new (file: string, options?: { readonly: boolean; fileMustExist?: boolean }) => NativeDatabase;
+  readonly Database: new (
+    source: string | Buffer,
+    options?: { readonly: boolean; fileMustExist?: boolean },
+  ) => NativeDatabase;
 }
 
 /** Earlier versions can corrupt a database whose WAL is reset while another connection checkpoints it, as ours does. */

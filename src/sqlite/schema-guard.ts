@@ -24,8 +24,8 @@ export class SchemaGuard {
   readonly #schema: string;
   readonly #migrations: readonly Migration[];
   #digests: readonly string[] | undefined;
-  /** The definitions in `schema` and all migrations. A `schema` may be a large dump, so they are extracted only once. */
-  #definitions: readonly string[] | undefined;
+  /** An empty database with `schema` and all migrations. A rollback can last for days, so they are run only once. */
+  #ownImage: Buffer | undefined;
 
   constructor(driver: SqliteDriver, schema: string, migrations: readonly Migration[]) {
     this.#driver = driver;
@@ -44,7 +44,7 @@ export class SchemaGuard {
     if (isPrefix && applied.length === this.#migrations.length) return;
     // SQL that is in the log is the same for every release.
     if (containsText(command, text)) return;
-    const own = this.#createEmpty(isPrefix ? this.#definitionsAfter(db, applied.length) : this.#ownDefinitions());
+    const own = isPrefix ? this.#createEmpty(this.#definitionsAfter(db, applied.length)) : this.#openOwn();
     try {
       if (own !== undefined && failsAlike(failed, { own, actual: db })) return;
     } finally {
@@ -60,16 +60,19 @@ export class SchemaGuard {
   }
 
   /** Later migrations cannot be undone, so this begins with nothing, and lacks tables that were imported or created by commands. */
-  #ownDefinitions(): readonly string[] {
-    this.#definitions ??= [this.#schema, ...this.#migrations.map(({ sql }) => sql)].flatMap(definitionsIn);
-    return this.#definitions;
+  #openOwn(): NativeDatabase | undefined {
+    if (this.#ownImage !== undefined) return new this.#driver.Database(this.#ownImage).exec('PRAGMA foreign_keys = ON');
+    const db = this.#createEmpty([this.#schema, ...this.#migrations.map(({ sql }) => sql)].flatMap(definitionsIn));
+    this.#ownImage = db?.serialize();
+    return db;
   }
 
   /** Undefined if a definition fails. Nothing is known then about the schema that the code expects. */
   #createEmpty(definitions: readonly string[]): NativeDatabase | undefined {
     const db = new this.#driver.Database(':memory:');
     try {
-      db.exec('PRAGMA foreign_keys = OFF');
+      // Each table and index takes a page of the image.
+      db.exec('PRAGMA page_size = 512; PRAGMA foreign_keys = OFF');
       for (const text of definitions) {
         assertReplicable(sqlOutline(text), 'command');
         db.exec(text);

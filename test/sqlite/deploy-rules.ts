@@ -1,8 +1,9 @@
 // What SqliteStateMachine promises when the code and the schema are of different releases.
 import { join } from 'node:path';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import { Replica, ReplicaHost } from '../../src/host/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
+import { Database } from './example-copy.js';
 import { migration, type Rule } from './machines.js';
 
 const TODOS = 'CREATE TABLE todos (title TEXT NOT NULL, legacy NOT NULL)';
@@ -76,6 +77,18 @@ export const DEPLOY_RULES: readonly Rule[] = [
       expect(deploying.machine.outcomes([NEW_INSERT])).toEqual(rejected('no column named'));
       deploying.run('CREATE TABLE unlisted (a NOT NULL)');
       expect(deploying.run('INSERT INTO unlisted VALUES (NULL)')).toEqual(rejected('NOT NULL'));
+    },
+  },
+  {
+    title: 'after a rollback, only the first wrong command runs the migrations again',
+    mutants: [],
+    async check({ create }) {
+      const { run } = await openBetween(create, { own: [TODOS], applied: [TODOS, ADD_COLUMN] });
+      using exec = vi.spyOn(Database.prototype, 'exec');
+      for (const values of ['NULL, 0', "'x', NULL"]) {
+        expect(run(`INSERT INTO todos (title, legacy) VALUES (${values})`)).toEqual(rejected('NOT NULL'));
+      }
+      expect(exec.mock.calls.filter(([text]) => text === TODOS)).toHaveLength(1);
     },
   },
   {
