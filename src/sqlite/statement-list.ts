@@ -1,4 +1,5 @@
 import { GraftError } from '../base/errors.js';
+import { asListResults } from '../replica/machine/persistent/managed-database.js';
 import { describeRefused, isUint8Array, tagOf } from '../replica/state-machine.js';
 import type { SqlExecutor } from './statements.js';
 
@@ -50,13 +51,14 @@ export function toStoredList(list: readonly unknown[]): readonly StoredStatement
 
 /** Runs the result of {@link toStoredList}. Returns for each statement its rows, or else how many it has changed. */
 export function runStoredList(writer: SqlExecutor, list: readonly unknown[]): unknown[] {
-  return (list as readonly StoredStatement[]).map(({ sql: text, params, raw }) => {
+  const results = (list as readonly StoredStatement[]).map(({ sql: text, params, raw }) => {
     const query = { text, hasBigInts: true };
     const values = params.map(fromStoredParam);
     if (!writer.prepare(query).statement.reader) return Object(writer.execute(query, 'run', values)).changes;
     const rows = writer.execute({ ...query, rows: raw && 'raw' }, 'all', values) as Record<string, unknown>[];
     return rows.map((row) => (Array.isArray(row) ? row.map(narrowInteger) : mapValues(row, narrowInteger)));
   });
+  return asListResults(results);
 }
 
 function toStoredParam(param: unknown, at: number): StoredStatement['params'][number] {

@@ -1,10 +1,12 @@
-// The SQLite database, log and backup of release 0.5 give the same rows, with their times and random values.
+// The SQLite databases, logs and backups of releases give the same rows, with their times and random values.
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ensureSqlite } from '../../scripts/ensure-sqlite.mjs';
 import { Replica, restoreSnapshot } from '../../src/host/index.js';
 import { SqliteStateMachine } from '../../src/sqlite/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
-import { SAMPLES_9D60578C, setWallClockBack, UnpackedSample } from './stored-data-fixtures.js';
+import { FIXTURES, SAMPLES_9D60578C, setWallClockBack, UnpackedSample } from './stored-data-fixtures.js';
 
 const driver = await ensureSqlite();
 const sample = SAMPLES_9D60578C.sqlite;
@@ -12,8 +14,8 @@ const [first, second] = sample.migrations;
 
 setWallClockBack();
 
-async function readTables(files: UnpackedSample, migrations: readonly string[]) {
-  await using replica = await Replica.start({
+function start(files: UnpackedSample, migrations: readonly string[]) {
+  return Replica.start({
     id: 'a',
     cluster: { name: 'notes', voters: ['a'] },
     rpc: new MockRpcDriver(new MemoryNetwork()),
@@ -21,6 +23,10 @@ async function readTables(files: UnpackedSample, migrations: readonly string[]) 
     machine: new SqliteStateMachine({ driver, folderOf: () => files.path('a-db'), migrations }),
     timeoutMs: 40_000,
   });
+}
+
+async function readTables(files: UnpackedSample, migrations: readonly string[]) {
+  await using replica = await start(files, migrations);
   return await replica.read((db) => {
     const names = db
       .sql("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'graft%'")
@@ -47,4 +53,14 @@ test.concurrent('the backup restores to the same rows', async () => {
   await Promise.all([files.empty('a'), files.empty('a-db')]);
   await restoreSnapshot({ file: files.path('backup.snapshot'), directory: files.path('a'), id: 'a' });
   expect(await readTables(files, [first])).toEqual(sample.tables);
+});
+
+test.concurrent('a log with lists of statements replays to the same values and checksum', async () => {
+  const expected = JSON.parse(await readFile(join(FIXTURES, 'stored-sqlite-lists/expected.json'), 'utf8'));
+  await using files = await UnpackedSample.of({ file: 'stored-sqlite-lists/log.tar.gz' });
+  await using replica = await start(files, expected.migrations);
+  const column = (text: string) => replica.read((db) => db.sql<string>(text).pluck().all());
+  expect(await column('SELECT quote(value) FROM items ORDER BY id')).toEqual(expected.values);
+  const [bookmark] = await column('SELECT bookmark FROM graft');
+  expect(bookmark.split(':')[6]).toBe(expected.outcomes);
 });

@@ -63,6 +63,17 @@ export const LIST_RULES: readonly Rule[] = [
     },
   },
   {
+    title: 'a replica closes if a list changes another number of rows there',
+    mutants: [],
+    async check({ create, start, reports, SqliteStateMachine }) {
+      const startWith = (id, schema) => start(id, create(id, { schema }, SqliteStateMachine));
+      const filled = `${NUMBERS}; ${insert(1)}`;
+      const [a] = await Promise.all([startWith('a', filled), startWith('b', filled), startWith('c', NUMBERS)]);
+      await a.propose([['DELETE FROM numbers'], [insert(2)]]);
+      await vi.waitFor(() => expect(reports).toContainEqual(expect.stringMatching(/^c: .*DIVERGED/)), WAIT);
+    },
+  },
+  {
     title: 'a subclass whose own commands look like lists still gets them',
     mutants: [[' && !this.#hasOwnCommands', '']],
     async check({ create, start }) {

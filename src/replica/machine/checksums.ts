@@ -4,6 +4,7 @@ import type { Checksum } from '../../core/replication/messages.js';
 import { warn } from '../../runtime/warnings.js';
 import type { StateHeader } from '../../wire/replica/codec.js';
 import { describeRefused, type StateMachine } from '../state-machine.js';
+import { isListResults } from './persistent/managed-database.js';
 
 /** The checksums of this many entries are kept, and those of as many checkpoints. */
 const KEPT = 1_024;
@@ -184,6 +185,7 @@ export class Checksums {
 function codeOf(result: unknown): number {
   if (typeof result === 'number') return hashNumber(result);
   if (typeof result === 'boolean') return result ? 2 : 3;
+  if (isListResults(result)) return result.map(codeOf).reduce(mixChecksum, 4);
   return 4;
 }
 

@@ -9,6 +9,7 @@ import { type CommandCodec, toBytes } from '../../state-machine.js';
 const MANAGED = Symbol.for('graft-election.managed-database');
 const MIGRATION = Symbol.for('graft-election.migration');
 const LIST = Symbol.for('graft-election.statement-list');
+const LIST_RESULTS = Symbol.for('graft-election.list-results');
 /** A stored format: a migration is a command that has this prefix and then JSON. No JSON begins like it. */
 const MIGRATION_PREFIX = '\0graft-migration\0';
 /**
@@ -78,6 +79,15 @@ export function isEncodedMigration(bytes: Uint8Array): boolean {
 
 export function isDecodedList(command: unknown): command is DecodedList {
   return typeof command === 'object' && command !== null && LIST in command;
+}
+
+/** Makes the checksum of outcomes cover each result, as if its statement were a command. The mark is not enumerable. */
+export function asListResults(results: unknown[]): unknown[] {
+  return Object.defineProperty(results, LIST_RESULTS, { value: true });
+}
+
+export function isListResults(result: unknown): result is readonly unknown[] {
+  return Array.isArray(result) && LIST_RESULTS in result;
 }
 
 /**
