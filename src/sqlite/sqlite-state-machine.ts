@@ -15,7 +15,7 @@ import { DatabaseFolder, databaseClosed } from './database-folder.js';
 import { loadSqliteDriver, type SqliteDriver } from './driver.js';
 import { createSchema, MigrationList, migrateWithoutLog } from './migrations.js';
 import { SchemaGuard } from './schema-guard.js';
-import { looksLikeList, runStoredList, type SqliteCommand, toStoredList } from './statement-list.js';
+import { looksLikeList, runStoredList, toStoredList } from './statement-list.js';
 import { type SqlExecutor, type SqliteStatement, StatementHandle } from './statements.js';
 import type { FailedStatement, SqliteWriter } from './writer.js';
 
@@ -57,7 +57,7 @@ const OPTIONS: OptionTable<SqliteOptions> = {
 
 /**
  * A state machine whose state is an SQLite database. By default a command is a statement with its parameters, or a list of
- * statements ({@link SqliteCommand}). Override {@link execute} for commands of your own instead.
+ * statements, which needs the type argument `SqliteCommand`. Override {@link execute} for commands of your own instead.
  *
  * @example
  * const machine = new SqliteStateMachine({ folderOf: () => './db', migrations: ['CREATE TABLE notes (text TEXT)'] });
@@ -65,10 +65,10 @@ const OPTIONS: OptionTable<SqliteOptions> = {
  * await replica.propose(['INSERT INTO notes VALUES (?)', 'hello']);
  * await replica.read((db) => db.sql('SELECT * FROM notes').all());
  */
-export class SqliteStateMachine<Command = SqliteCommand, Result = unknown> extends PersistentStateMachine<
-  Command,
-  Result
-> {
+export class SqliteStateMachine<
+  Command = readonly [sql: string, ...params: unknown[]],
+  Result = unknown,
+> extends PersistentStateMachine<Command, Result> {
   readonly #options: SqliteOptions;
   readonly #migrations: MigrationList;
   readonly #driver: SqliteDriver;

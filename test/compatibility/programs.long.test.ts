@@ -81,6 +81,14 @@ test('a wrapper of Replica.start takes any machine, which excludes looking up ho
   expect(await rejectedLines(source, await builtPackage())).toEqual([3]);
 }, 900_000);
 
+test('without a type argument, the command of an SqliteStateMachine is one statement', async () => {
+  const source = [
+    "import type { SqliteStateMachine } from 'graft-election/sqlite';",
+    "export const sqlOf = ([sql]: Parameters<SqliteStateMachine['execute']>[0]): string => sql;",
+  ];
+  expect(await rejectedLines(source, await builtPackage())).toEqual([]);
+}, 900_000);
+
 /** The programs that the newest release has run against their own releases. Neither side can have changed since. */
 const PROVEN = await readFile(join(builtRelease(RELEASES.at(-1)), 'test/compatibility/programs/SHA256SUMS'), 'utf8');
 
