@@ -442,7 +442,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   async #load(to: NodeId, from: LogIndex, maxBytes: number): Promise<void> {
-    const entries = await this.#log.read(from, maxBytes).catch((cause) => {
+    // Without entries, the core asks again later.
+    const reading = this.parts.migrationTrim?.withholds(from) ? Promise.resolve([]) : this.#log.read(from, maxBytes);
+    const entries = await reading.catch((cause) => {
       this.parts.repair.onUnreadable(toGraftError(cause, `entries for ${to} could not be read`), from);
       return [];
     });

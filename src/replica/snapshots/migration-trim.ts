@@ -3,6 +3,9 @@ import type { LogIndex } from '../../core/replication/log.js';
 import type { Compactor } from './compactor.js';
 import type { SnapshotDeps } from './snapshots.js';
 
+/** How long empty followers wait for the trim. It may lack disk space, or need a commit that depends on them. */
+const MAX_WITHHOLD_MS = 30_000;
+
 interface MigratedState {
   /** The last entry that may have a command from before a migration; 0 if there is none. */
   readonly outdatedIndex: LogIndex;
@@ -22,6 +25,7 @@ export class MigrationTrim {
   readonly #state: MigratedState;
   readonly #compactor: Compactor;
   #phase: 'new' | 'idle' | 'trimming' = 'new';
+  #withholdsUntilMs: number | undefined;
 
   constructor(deps: SnapshotDeps, state: MigratedState, compactor: Compactor) {
     this.#deps = deps;
@@ -46,6 +50,14 @@ export class MigrationTrim {
       this.#phase = 'idle';
       if (this.#state.outdatedIndex > index) this.check();
     });
+  }
+
+  /** Whether a follower that needs the entries from this index is empty, and should wait for the trim and a snapshot. */
+  withholds(from: LogIndex): boolean {
+    if (from > 1 || !this.#isInLog(this.#state.outdatedIndex)) return false;
+    const nowMs = this.#deps.clock.nowMs();
+    this.#withholdsUntilMs ??= nowMs + MAX_WITHHOLD_MS;
+    return nowMs < this.#withholdsUntilMs;
   }
 
   async #trim(index: LogIndex): Promise<void> {

@@ -64,6 +64,7 @@ test('after a migration, a refill and a join get a snapshot, and the other follo
 });
 
 test('mutant: without the trim, a refill runs the old commands through the new code', async () => {
+  mutate(MigrationTrim, 'withholds', () => false);
   mutate(MigrationTrim, 'check', () => undefined);
   const cluster = new Cluster();
   expect(await refill(cluster, (await migrated(cluster))[2])).toContain('first');
@@ -97,6 +98,31 @@ test('a join gets a snapshot while the migration is still pending, as in a group
   const machine = machineOf(await cluster.join('d', memberWith(release(2))));
   expect(machine.commands).toContain('first');
   expect(machine.applied).not.toContain('first');
+});
+
+test('an empty follower gets no entries while the checkpoint for the trim is being written', async () => {
+  const cluster = new Cluster();
+  const [a, b, c] = await cluster.found('abc', () => memberWith(release(1)));
+  await cluster.run(200);
+  for (const member of [a, b, c]) member.kill();
+  mutate(Ledger, 'sync', () => new Promise((resolve) => cluster.clock.setTimer(4_000, resolve)));
+  await restartAll(cluster, [a, b]);
+  const machine = release(2);
+  await cluster.restart(c, { storage: undefined, ...memberWith(machine) });
+  await cluster.until(() => machine.commands.includes('first'));
+  expect(machine.applied).toEqual([]);
+});
+
+test('an empty follower gets the entries in the end if the log cannot be trimmed', async () => {
+  mutate(MigrationTrim, 'check', () => undefined);
+  const cluster = new Cluster();
+  const [a, b, c] = await migrated(cluster);
+  await restartAll(cluster, [a, b]);
+  const machine = release(2);
+  await cluster.restart(c, { storage: undefined, ...memberWith(machine) });
+  await cluster.run(30_000);
+  await cluster.until(() => machine.commands.includes('second'));
+  expect(machine.applied).toContain('first');
 });
 
 test('a failed sync for the trim closes the replica, like any other', async () => {
