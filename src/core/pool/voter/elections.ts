@@ -314,7 +314,11 @@ export class Elections {
       const session = this.#chooseFor(known, round);
       // Even if it is 0, so that a shard that nobody can take does not stay at the head of the queue.
       known.invited.add(session);
-      if (session === 0) continue;
+      if (session === 0) {
+        // No invitation is open, so it must not occupy the small window of a slowed pool for as long as one.
+        this.#free.delay(known, Math.min(known.inviteMs, nowMs + 2 * this.#intervals.heartbeatMs));
+        continue;
+      }
       round?.assign(key, session);
       yield { election, session, isFailing: group?.isRefusedElsewhere(key, session) === true };
     }

@@ -179,6 +179,18 @@ describe('rule P11: invitations to 400 elections', () => {
     expect(invited.slice(100)).toEqual(Array(5).fill(400));
   });
 
+  test('are not held up by shards that nobody can take, even while slowed down', () => {
+    const groups = [{ group: election('drained'), shards: 100, isPaused: true, isDraining: true }];
+    const subject = new VoterSubject().at(500);
+    const all = (kind: ClaimKind) => jobs.map((job) => claim(kind, kind === 'stands' ? BEGIN + 1 : 0, job));
+    subject.hears(frame(1, 1));
+    subject.hears({ ...frame(1, 2, all('stands'), 1), groups });
+    subject.at(800).hears({ ...frame(1, 3, all('leaves'), 1), groups });
+    subject.wakesUntil(1_100);
+    subject.at(1_100).hears({ ...frame(1, 4, [claim('waits')], 1), groups });
+    expect(subject.wakesUntil(1_400)).toContainEqual(invites(1, OF_REPORT));
+  });
+
   test.each([
     ['a single candidacy has timed out', { count: 1 }],
     ['leaders have stepped down', { kind: 'leads' }],
