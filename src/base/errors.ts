@@ -158,7 +158,7 @@ const WEB_PATH = /((?:http|ws)s?:\/\/[^\s"/?#]+\/)[^\s"?#]*[^\s"?#'),.:>…]/gi;
 const PLAIN_CODE = /^[\w.-]{1,64}$/;
 
 /**
- * Formats a thrown value for a text that may leave the process, as any error's message can in a status, a record or a
+ * Formats a thrown value for output that may leave the process, as any error's message can in a status, a record or a
  * response. Of its causes it shows only the codes, as in `fetch failed: ECONNREFUSED`, since an application may wrap an
  * error in order to hide its message.
  */

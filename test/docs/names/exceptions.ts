@@ -15,7 +15,7 @@ const BY_ORIGIN = {
   Kubernetes: 'LeaseDuration OnDelete emptyDir',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
   'Go graft, croner and SQL': 'BIGINT Cron Cron() CurrentState GrantVote',
-  SQLite: `ATTACH BEGIN COMMIT CURRENT_TIMESTAMP RAISE() REINDEX ROLLBACK SQLITE_TMPDIR VACUUM datetime() dbstat graft_migrations last_insert_rowid()
+  SQLite: `ANALYZE ATTACH BEGIN COMMIT CURRENT_TIMESTAMP RAISE() REINDEX ROLLBACK SQLITE_TMPDIR VACUUM datetime() dbstat graft_migrations last_insert_rowid()
     localtime now randomblob() sqlite_version() state.db unixepoch() utc INTEGER pragma_table_info`,
   'drizzle, and code in the SQLite guide':
     'blob db.batch() migrations.slice() query.toSQL() randomUUID() select super.apply super.execute()',
