@@ -5,7 +5,7 @@ import { linkSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'n
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { madeOnce } from './compiled-once.mjs';
-import { whyInstall } from './ensure-dependencies.mjs';
+import { installWithNpm, whyInstall } from './ensure-dependencies.mjs';
 import { withExtraCertificates } from './extra-certificates.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -25,7 +25,9 @@ export function builtRelease(commit) {
     const options = { cwd: draft, env, stdio: ['pipe', process.stderr, process.stderr] };
     execFileSync('tar', ['-x'], { ...options, input: archive });
     const install = ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline', '--loglevel=error'];
-    if (!shareDependencies(draft)) execFileSync('npm', install, options);
+    if (!shareDependencies(draft) && !installWithNpm(install, options)) {
+      throw new Error(`The dependencies of release ${commit} could not be installed: see npm above.`);
+    }
     skipTypeCheck(draft);
     execFileSync(process.execPath, ['scripts/build.mjs'], options);
   });

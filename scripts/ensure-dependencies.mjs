@@ -1,11 +1,14 @@
 // Makes sure that node_modules/ matches package-lock.json. This runs first in an empty clone, so it may import only
 // modules of Node itself.
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
+
+/** The timeout of each attempt to install. What one has downloaded stays in npm's cache for the next. */
+const ATTEMPT_TIMEOUTS_MS = [180_000, 600_000, 1_200_000];
 
 /** Installs the development dependencies of `folder` if they are missing or have other versions. Throws if that fails. */
 export function ensureDependencies(folder = project) {
@@ -49,17 +52,34 @@ function readPackages(path) {
 }
 
 function npm(folder, ...args) {
-  // Under `npm test`, this is the npm that runs the script. Another one may be first on the PATH.
-  const own = process.env.npm_execpath;
-  const [command, before] = own?.endsWith('npm-cli.js') ? [process.execPath, [own]] : ['npm', []];
   // npm passes its settings on through the environment. Those of `npm install --global` or `npm pack --dry-run` would
   // keep this command from filling node_modules/, and the compiler's binary is an optional dependency.
   const settings = ['--global=false', '--location=project', '--dry-run=false', '--include=optional'];
-  // npm's output goes to stderr, since stdout belongs to the program that starts next.
-  const { status } = spawnSync(command, [...before, ...args, ...settings, '--no-audit', '--no-fund'], {
-    cwd: folder,
-    stdio: ['ignore', process.stderr, process.stderr],
-    shell: process.platform === 'win32' && command === 'npm',
-  });
-  return status === 0;
+  return installWithNpm([...args, ...settings], { cwd: folder });
+}
+
+/**
+ * Runs `npm ci` or `npm install`, and returns whether it has succeeded. npm can hang for good after its last download,
+ * where none of its own timeouts applies, so an attempt that takes too long is killed and repeated.
+ */
+export function installWithNpm(args, { cwd, env = process.env, timeoutsMs = ATTEMPT_TIMEOUTS_MS }) {
+  // Under `npm test`, this is the npm that runs the script. Another one may be first on the PATH.
+  const own = env.npm_execpath;
+  const [command, before] = own?.endsWith('npm-cli.js') ? [process.execPath, [own]] : ['npm', []];
+  for (const timeout of timeoutsMs) {
+    // npm's output goes to stderr, since stdout belongs to the program that starts next.
+    const { status, error } = spawnSync(command, [...before, ...args, '--no-audit', '--no-fund'], {
+      cwd,
+      env,
+      timeout,
+      killSignal: 'SIGKILL',
+      stdio: ['ignore', 2, 2],
+      shell: process.platform === 'win32' && command === 'npm',
+    });
+    if (error?.code !== 'ETIMEDOUT') return status === 0;
+    console.error(`\`npm ${args[0]}\` did not finish within ${timeout / 1_000} s, and was killed.`);
+    // `npm install` would take a half-unpacked package for a complete one.
+    rmSync(join(cwd, 'node_modules'), { recursive: true, force: true });
+  }
+  return false;
 }

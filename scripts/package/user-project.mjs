@@ -56,7 +56,8 @@ export class UserProject {
     // Packages in npm's cache are not downloaded again.
     const options = ['--no-audit', '--no-fund', '--loglevel=error', '--prefer-offline'];
     const env = withExtraCertificates(process.env);
-    await execute('npm', ['install', ...options, ...packages], { cwd: this.folder, env, shell });
+    const limit = { timeout: 600_000, killSignal: 'SIGKILL' };
+    await execute('npm', ['install', ...options, ...packages], { cwd: this.folder, env, shell, ...limit });
   }
 
   /**

@@ -56,6 +56,24 @@ describe('dependencies are installed', () => {
     const installed = { 'node_modules/a': { version: '1.1.0' } };
     expect(await whyInstall(installed)).toBe('node_modules/a is 1.1.0, locked is 1.0.0');
   });
+
+  test('again from the start, if npm hangs and ignores SIGTERM', async () => {
+    const npm = join(folder, 'npm-cli.js');
+    mkdirSync(join(folder, 'node_modules/half-unpacked'), { recursive: true });
+    writeFileSync(
+      npm,
+      `process.on('SIGTERM', () => {});
+      if (require('node:fs').existsSync('node_modules')) setTimeout(() => {}, 600_000);`,
+    );
+    const program = `
+      const { installWithNpm } = await import(${JSON.stringify(`${scripts}ensure-dependencies.mjs`)});
+      console.log(installWithNpm(['ci'], { cwd: '.', timeoutsMs: [300, 600_000] }));`;
+    const options = { cwd: folder, env: { ...process.env, npm_execpath: npm } };
+    expect(await execute(process.execPath, ['--input-type=module', '--eval', program], options)).toEqual({
+      stdout: 'true\n',
+      stderr: '`npm ci` did not finish within 0.3 s, and was killed.\n',
+    });
+  });
 });
 
 describe('a Chromium', () => {
