@@ -1,3 +1,4 @@
+import { BackOff } from '../../base/backoff.js';
 import { GraftError } from '../../base/errors.js';
 import { CHANGE_LIMIT_MS } from '../../client/cluster-members.js';
 import { pause } from '../../runtime/timeouts.js';
@@ -46,12 +47,9 @@ export async function followOperation(
   const timeoutMs = flags.durationMs('timeout');
   let endsAtMs = performance.now() + (timeoutMs ?? stallMs);
   let last: string | undefined;
-  for (
-    let pollMs = FIRST_POLL_MS;
-    !signal.aborted && performance.now() < endsAtMs;
-    pollMs = Math.min(2 * pollMs, MAX_POLL_MS)
-  ) {
-    await pause(Math.min(pollMs, Math.max(0, endsAtMs - performance.now())), signal);
+  const backoff = new BackOff({ firstMs: FIRST_POLL_MS, maxMs: MAX_POLL_MS, resetAfterMs: Number.POSITIVE_INFINITY });
+  while (!signal.aborted && performance.now() < endsAtMs) {
+    await pause(Math.min(backoff.next(0), Math.max(0, endsAtMs - performance.now())), signal);
     const progress = await operation.poll().catch((error: unknown) => {
       if (signal.aborted || (error instanceof GraftError && TRANSIENT.has(error.code))) return undefined;
       throw error;

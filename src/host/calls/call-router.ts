@@ -1,3 +1,4 @@
+import { BackOff } from '../../base/backoff.js';
 import { GraftError } from '../../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
 import { preferenceOrder } from '../../base/preference-order.js';
@@ -45,7 +46,7 @@ interface Served {
 }
 
 /** The pause after all hosts have refused a call. It doubles. */
-const BACKOFF = { firstMs: 5, maxMs: 250 } as const;
+const BACKOFF = { firstMs: 5, maxMs: 250, resetAfterMs: Number.POSITIVE_INFINITY } as const;
 /** How many hosts an error names. */
 const MAX_NAMED_HOSTS = 6;
 
@@ -123,7 +124,9 @@ export class CallRouter<Group> {
     const { signal } = options;
     let sinceMs = clock.nowMs();
     let reasons: readonly string[] = [];
-    for (let pauseMs: number = BACKOFF.firstMs; ; pauseMs = Math.min(2 * pauseMs, BACKOFF.maxMs)) {
+    const backoff = new BackOff(BACKOFF);
+    for (;;) {
+      const pauseMs = backoff.next(0);
       if (!catalogue.machine.listings.has(name) && !this.#foundOn.has(name) && catalogue.control.hasLeader) {
         const served = await this.#lookUpOrAsk(name, payload, options);
         if (served !== undefined) return served.response;
