@@ -131,6 +131,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     };
     const environment: ReplicaEnvironment = {
       ...standaloneEnvironment(clock),
+      groupNumber: 0,
       createSpace: (deps) => disk.createSpace(0, deps),
       status: (replica) =>
         host === undefined

@@ -20,7 +20,7 @@ export type StartedOptions = Readonly<
 /** Everything that a replica gets from the process around it, besides driver, storage and clock. */
 export interface ReplicaEnvironment extends ReplicaConditions {
   readonly limits: ReplicaLimits;
-  /** Set on a host, where it tells the databases of persistent machines apart. */
+  /** Set on a host, where it tells the databases of persistent machines apart. The catalogue has 0. */
   readonly groupNumber: GroupNumber | undefined;
   readonly covers: CoverPort | undefined;
   /** {@inheritDoc RaftGroupOptions.hasNoPredecessor} */

@@ -170,6 +170,8 @@ export class ReplicaParts<Command, Result> {
       timeoutMs,
       limits,
       environment,
+      map,
+      isOpaque: map === undefined && environment.groupNumber !== 0,
     };
     this.peers = new ReplicaPeers({ rpc, joinAddresses: options.joinAddresses, ...deps });
     this.members = new MemberRequests({ rpc, ...deps });
@@ -195,7 +197,6 @@ export class ReplicaParts<Command, Result> {
       handOver,
       ...deps,
     });
-    this.space.guard.sizedState ??= map;
     const { electionTimeoutMinMs } = settings.timings;
     this.backpressure = new Backpressure({ electionTimeoutMinMs, space: this.space, members: this.members, ...deps });
     this.proposals = new Proposals({
@@ -210,10 +211,8 @@ export class ReplicaParts<Command, Result> {
     this.snapshotAlarm = new SnapshotAlarm(deps);
     this.repair = new LogRepair(deps, this.compactor, onFailure, handOver);
     const { proposals, compactor } = this;
-    this.caches = new ReplicaCaches({
-      ...{ group, log, queue, proposals, compactor, checksums: state.checksums, guard: this.space.guard },
-      persistence: this.persistence,
-    });
+    const { guard } = this.space;
+    this.caches = new ReplicaCaches({ proposals, compactor, guard, checksums: state.checksums, ...deps });
     this.#id = id;
     this.#limits = limits;
   }

@@ -43,6 +43,7 @@ function replica({ leads, isDiskSlow }: { readonly leads: boolean; readonly isDi
     },
   };
   const backpressure = new Backpressure({
+    isOpaque: true,
     ...deps,
     electionTimeoutMinMs: 500,
     log: { isOpen: true },

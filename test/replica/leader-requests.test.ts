@@ -46,6 +46,7 @@ test('a batch without commands is not proposed, even if its request is still pen
     ...{ queue: { applied: 1 }, reads: { lastIndex: 1 }, channel: { maxDataBytes: 1_000, send } },
   };
   const backpressure = new Backpressure({
+    isOpaque: true,
     ...deps,
     electionTimeoutMinMs: 500,
     log: { isOpen: true },

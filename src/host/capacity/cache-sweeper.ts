@@ -35,9 +35,9 @@ export class CacheSweeper implements CacheBudget {
   /** An estimate of the heap that the groups take. */
   get heapBytes(): Readonly<Record<'all' | 'machines' | 'defaultMaps' | 'largestGrowing', number>> {
     const bytes = { all: 0, machines: 0, defaultMaps: 0, largestGrowing: 0 };
-    for (const { heapBytes, isMap, isDefaultMap, isGrowingMachine } of this.#all) {
+    for (const { heapBytes, isOpaque, isDefaultMap, isGrowingMachine } of this.#all) {
       bytes.all += heapBytes;
-      if (!isMap) bytes.machines += heapBytes;
+      if (isOpaque) bytes.machines += heapBytes;
       if (isDefaultMap) bytes.defaultMaps += heapBytes;
       if (isGrowingMachine) bytes.largestGrowing = Math.max(bytes.largestGrowing, heapBytes);
     }

@@ -41,8 +41,6 @@ const MIN_ENTRIES_SHARE = 1 / 16;
  * notices tell all hosts of each other's shortages. The catalogue itself is never held back, so groups can be removed.
  */
 export class HostDisk implements SharedDisk, MeasuringGuard {
-  /** Keeps `Backpressure` from refusing the catalogue's commands. {@link refusal} is for those that add data. */
-  sizedState = { bytes: 0 };
   readonly isPaused = false;
   budget: SharedDiskBudget | undefined;
   roomBytes = Number.POSITIVE_INFINITY;

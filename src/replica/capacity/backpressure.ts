@@ -23,6 +23,16 @@ export interface SizedMap {
   readonly isDefaultMap: boolean;
 }
 
+/** What is known about the size of a replica's state. */
+export interface MachineSize {
+  readonly map: SizedMap | undefined;
+  /**
+   * True for a user's own machine: its size is estimated from the log, and a shortage refuses its commands. A map and a
+   * host's catalogue refuse only what adds data, so that keys and groups can still be removed.
+   */
+  readonly isOpaque: boolean;
+}
+
 /** Why a map must not grow. */
 export interface GrowthRefusal {
   /** Even a value that keeps the size takes space in the log, which an exhausted disk may not compact any more. */
@@ -30,7 +40,7 @@ export interface GrowthRefusal {
   readonly toError: () => GraftError;
 }
 
-interface BackpressureDeps extends WindowDeps, HeadroomDeps {
+interface BackpressureDeps extends MachineSize, WindowDeps, HeadroomDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
   readonly log: Pick<ReplicaLog, 'isOpen' | 'isFailing'>;
   readonly group: Pick<RaftGroup, 'elector' | 'replicator'>;
@@ -140,8 +150,8 @@ export class Backpressure implements Backlog {
   }
 
   #heapRefusal(length: number): GraftError | undefined {
-    const { limits, space } = this.#deps;
-    if (space.guard.sizedState !== undefined) return undefined;
+    const { limits, isOpaque } = this.#deps;
+    if (!isOpaque) return undefined;
     const shortage = limits.heaps.shortageOf(this.#isMember);
     const refusingLevel = length <= SMALL_COMMAND_BYTES ? HEAP_SHORTAGE.exhausted : HEAP_SHORTAGE.full;
     if (shortage === undefined || shortage.level < refusingLevel) return undefined;
@@ -149,8 +159,8 @@ export class Backpressure implements Backlog {
   }
 
   #diskRefusal(): GraftError | undefined {
-    const { space } = this.#deps;
-    if (space.guard.sizedState === undefined && space.shortage !== SHORTAGE.none) return disksFull('BUSY');
+    const { space, isOpaque } = this.#deps;
+    if (isOpaque && space.shortage !== SHORTAGE.none) return disksFull('BUSY');
     if (!space.guard.isOverbooked) return undefined;
     this.#deps.limits.load.refused();
     const text = 'the write was not applied, because more writes are pending than the disk has room for';
@@ -239,7 +249,7 @@ export class Backpressure implements Backlog {
   }
 
   get #mapHeapLevel(): number {
-    return this.#deps.space.guard.sizedState?.isDefaultMap ? HEAP_SHORTAGE.tight : HEAP_SHORTAGE.full;
+    return this.#deps.map?.isDefaultMap ? HEAP_SHORTAGE.tight : HEAP_SHORTAGE.full;
   }
 
   // ---------------------------------------------------------------- may the leader append this batch?

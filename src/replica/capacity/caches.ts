@@ -5,16 +5,17 @@ import type { ReplicaLog } from '../log/replica-log.js';
 import type { ApplyQueue } from '../machine/apply-queue.js';
 import type { Checksums } from '../machine/checksums.js';
 import type { Compactor } from '../snapshots/compactor.js';
+import type { MachineSize } from './backpressure.js';
 import type { Guard } from './disk-guard.js';
 
-interface CacheDeps {
+interface CacheDeps extends MachineSize {
   readonly group: RaftGroup;
   readonly log: Pick<ReplicaLog, 'snapshot' | 'diskBytes'>;
   readonly queue: Pick<ApplyQueue, 'applied'>;
   readonly checksums: Pick<Checksums, 'shrink'>;
   readonly proposals: { forgetAccepted(): void };
   readonly compactor: Pick<Compactor, 'request' | 'snapshots'>;
-  readonly guard: Pick<Guard, 'room' | 'sizedState'>;
+  readonly guard: Pick<Guard, 'room'>;
   readonly persistence: { readonly stateBytes: number };
 }
 
@@ -44,41 +45,36 @@ export class ReplicaCaches implements Reclaimable {
   }
 
   get heapBytes(): number {
-    const { guard, log, compactor } = this.#deps;
-    const { sizedState } = guard;
-    if (sizedState !== undefined) return REPLICA_BYTES + sizedState.bytes + (sizedState.history?.bytes ?? 0);
+    const { isOpaque, map, log, compactor } = this.#deps;
+    if (!isOpaque) return REPLICA_BYTES + (map === undefined ? 0 : map.bytes + map.history.bytes);
     const recentBytes = HEAP_PER_BYTE.entries * Math.max(0, compactor.snapshots.grownBytes);
     return REPLICA_BYTES + HEAP_PER_BYTE.snapshot * (log.snapshot?.bytes ?? 0) + recentBytes;
   }
 
-  get isMap(): boolean {
-    return this.#deps.guard.sizedState !== undefined;
+  get isOpaque(): boolean {
+    return this.#deps.isOpaque;
   }
 
   footprint(machineScale: number): Footprint {
     const { log, persistence, queue } = this.#deps;
     return {
       // A host counts a replica's heap from its first applied entry. Until then, all of it has to stay reserved.
-      heap: queue.applied === 0 ? 0 : Math.ceil((this.isMap ? 1 : machineScale) * this.heapBytes),
+      heap: queue.applied === 0 ? 0 : Math.ceil((this.isOpaque ? machineScale : 1) * this.heapBytes),
       log: (log.snapshot?.bytes ?? 0) + log.diskBytes,
       database: persistence.stateBytes,
     };
   }
 
   get isEstimatedByLog(): boolean {
-    const { guard, compactor } = this.#deps;
-    return (
-      guard.sizedState === undefined && HEAP_PER_BYTE.entries * compactor.snapshots.grownBytes > this.heapBytes / 2
-    );
+    return this.isOpaque && HEAP_PER_BYTE.entries * this.#deps.compactor.snapshots.grownBytes > this.heapBytes / 2;
   }
 
   get isGrowingMachine(): boolean {
-    const { guard, compactor } = this.#deps;
-    return guard.sizedState === undefined && compactor.snapshots.growthRatio >= MIN_GROWTH_RATIO;
+    return this.isOpaque && this.#deps.compactor.snapshots.growthRatio >= MIN_GROWTH_RATIO;
   }
 
   get isDefaultMap(): boolean {
-    return this.#deps.guard.sizedState?.isDefaultMap === true;
+    return this.#deps.map?.isDefaultMap === true;
   }
 
   release(): void {

@@ -11,6 +11,7 @@ import type { SnapshotDeps } from '../snapshots/snapshots.js';
 
 export interface DiskGuardDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'log' | 'reporter' | 'persistence'> {
   readonly compactor: Compactor;
+  readonly map: { readonly bytes: number } | undefined;
   readonly snapshotAfterBytes: number;
   /** Called after each check, when the budget may have changed and a pause may have ended. */
   readonly onChecked: () => void;
@@ -18,9 +19,6 @@ export interface DiskGuardDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'l
 
 /** What holds a replica's log back while its disk is short of space. {@link DiskGuard} describes the members. */
 export interface Guard {
-  sizedState:
-    | { readonly bytes: number; readonly history?: { readonly bytes: number }; readonly isDefaultMap?: boolean }
-    | undefined;
   readonly budget: DiskVerdict | undefined;
   readonly isPaused: boolean;
   /** On a shared disk, the unapplied bytes of other replicas that cannot commit. The disk has measured them already. */
@@ -64,8 +62,6 @@ export const REMEASURE = { afterMs: 1_000, durations: 4 } as const;
  */
 export class DiskGuard implements MeasuringGuard, OwnDiskPort {
   readonly kind = 'own';
-  /** Set by a map, which knows its size and refuses only the commands that add to it. */
-  sizedState: { readonly bytes: number } | undefined;
   readonly #deps: DiskGuardDeps;
   #budget: DiskBudget | undefined;
   #isChecking = false;
@@ -75,7 +71,7 @@ export class DiskGuard implements MeasuringGuard, OwnDiskPort {
   #stepBytes = 0;
   /** False from a failed compaction until one succeeds, or none is needed. */
   #canCompact = true;
-  /** The largest size of that state since the last snapshot that this guard has asked for, and when it may ask for another. */
+  /** The largest size of the map since the last snapshot that this guard has asked for, and when it may ask for another. */
   #attempt = { bytes: Number.POSITIVE_INFINITY, nextAtMs: Number.NEGATIVE_INFINITY };
 
   constructor(deps: DiskGuardDeps) {
@@ -170,7 +166,7 @@ export class DiskGuard implements MeasuringGuard, OwnDiskPort {
     const mustTrim = budget.isTight || budget.isInDoubt || reading.logBytes > softBytes;
     if (!mustTrim) this.#recovered();
     // A later snapshot may have a larger state than the last one of this guard.
-    this.#attempt.bytes = Math.max(this.#attempt.bytes, this.sizedState?.bytes ?? 0);
+    this.#attempt.bytes = Math.max(this.#attempt.bytes, this.#deps.map?.bytes ?? 0);
     const hasNewState = (group.replicator?.commitIndex ?? 0) > (log.snapshot?.index ?? 0);
     const mustFree = reading.hasRecentSegment && (budget.isTight || reading.logBytes > hardBytes);
     return { mustTrim, mustCompact: hasNewState && (mustFree || budget.isInDoubt) };
@@ -179,7 +175,7 @@ export class DiskGuard implements MeasuringGuard, OwnDiskPort {
   /** Deletes hardly grow the log, and only a snapshot shows that they have made the state smaller. */
   get #mustRemeasureState(): boolean {
     if ((this.#budget?.shortage ?? SHORTAGE.none) === SHORTAGE.none) return false;
-    const hasReason = (this.sizedState?.bytes ?? 0) < this.#attempt.bytes || !this.#canCompact;
+    const hasReason = (this.#deps.map?.bytes ?? 0) < this.#attempt.bytes || !this.#canCompact;
     return hasReason && this.#deps.clock.nowMs() >= this.#attempt.nextAtMs;
   }
 }

@@ -37,7 +37,6 @@ const SHRUNK_SHARE = 3 / 4;
  */
 export class DiskShare implements ReplicaSpace, Guard, SharedDiskPort {
   readonly kind = 'shared';
-  sizedState: { readonly bytes: number } | undefined;
   /** Identifies the replica to the disk. */
   readonly key: number;
   readonly #deps: DiskSpaceDeps;
@@ -87,7 +86,7 @@ export class DiskShare implements ReplicaSpace, Guard, SharedDiskPort {
 
   /** Whether a snapshot may be smaller than the last one. Deletes hardly grow the log. */
   get mayHaveShrunk(): boolean {
-    return this.#deps.log.snapshot !== undefined && (this.sizedState?.bytes ?? 0) < this.#peakBytes;
+    return this.#deps.log.snapshot !== undefined && (this.#deps.map?.bytes ?? 0) < this.#peakBytes;
   }
 
   get stalledBytes(): number {
@@ -98,13 +97,13 @@ export class DiskShare implements ReplicaSpace, Guard, SharedDiskPort {
   get nextSnapshotBytes(): number {
     const { snapshot, diskBytes } = this.#deps.log;
     const lastBytes = snapshot?.bytes ?? 0;
-    return Math.min(this.sizedState?.bytes ?? lastBytes, lastBytes + diskBytes);
+    return Math.min(this.#deps.map?.bytes ?? lastBytes, lastBytes + diskBytes);
   }
 
   /** Whether a follower that was left behind could free space with a new snapshot. It never gets as far as the deletes. */
   get canRelieveFollower(): boolean {
     const { replicator } = this.#deps.group;
-    if (!this.#leads || (this.sizedState?.bytes ?? Infinity) >= SHRUNK_SHARE * this.#peakBytes) return false;
+    if (!this.#leads || (this.#deps.map?.bytes ?? Infinity) >= SHRUNK_SHARE * this.#peakBytes) return false;
     const isBehind = (id: NodeId): boolean =>
       (replicator?.progressOf(id)?.matchIndex ?? Infinity) < (replicator?.commitIndex ?? 0);
     return this.exhaustedPeers.some(isBehind);
@@ -140,7 +139,7 @@ export class DiskShare implements ReplicaSpace, Guard, SharedDiskPort {
   }
 
   snapshotTaken({ stateBytes }: TakenSnapshot): void {
-    this.#peakBytes = Math.max(stateBytes, this.sizedState?.bytes ?? 0);
+    this.#peakBytes = Math.max(stateBytes, this.#deps.map?.bytes ?? 0);
   }
 
   get isOverbooked(): boolean {
@@ -161,7 +160,7 @@ export class DiskShare implements ReplicaSpace, Guard, SharedDiskPort {
   }
 
   checkIfGrown(): void {
-    this.#peakBytes = Math.max(this.#peakBytes, this.sizedState?.bytes ?? 0);
+    this.#peakBytes = Math.max(this.#peakBytes, this.#deps.map?.bytes ?? 0);
     this.#disk.stalls.committed(this);
     this.#disk.checkIfGrown();
     const isShort = (this.budget?.shortage ?? SHORTAGE.none) > SHORTAGE.none;

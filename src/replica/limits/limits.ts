@@ -65,8 +65,8 @@ export interface Reclaimable {
   readonly heapBytes: number;
   /** Whether it is a map whose size the user has not limited. */
   readonly isDefaultMap: boolean;
-  /** A map knows its size, whereas that of another machine is guessed from its snapshot. */
-  readonly isMap: boolean;
+  /** Whether it is a user's own machine, whose size is guessed from its snapshot. A map knows its size. */
+  readonly isOpaque: boolean;
   /** Whether it is a user's machine whose snapshots are getting larger. */
   readonly isGrowingMachine: boolean;
   /** Whether most of `heapBytes` is a guess from the size of the log. */

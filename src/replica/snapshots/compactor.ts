@@ -19,6 +19,7 @@ import { type CatchingUp, followersOf, type SnapshotDeps, SnapshotTaker } from '
 export interface CompactorDeps extends SnapshotDeps {
   readonly snapshotAfterBytes: number;
   readonly catchingUp: CatchingUp;
+  readonly map: { readonly bytes: number } | undefined;
   /** Undefined if checksums are not compared. */
   readonly comparison: Pick<ReplicaComparison, 'status'> | undefined;
 }
@@ -30,7 +31,6 @@ export interface TakenSnapshot {
 }
 
 interface ObservingDisk {
-  readonly sizedState: { readonly bytes: number } | undefined;
   /** Called after each snapshot that was taken for a reason of this disk. */
   snapshotTaken(snapshot: TakenSnapshot): void;
 }
@@ -219,8 +219,8 @@ export class Compactor {
   }
 
   async #snapshot({ reason, disk }: Run, keeps: Retention): Promise<void> {
-    const { clock, group } = this.#deps;
-    const [stateBytes, startMs] = [disk?.sizedState?.bytes ?? 0, clock.nowMs()];
+    const { clock, group, map } = this.#deps;
+    const [stateBytes, startMs] = [map?.bytes ?? 0, clock.nowMs()];
     await this.#taker.take(keeps, keepsLogForJoins(reason) ? group.replicator : undefined);
     if (isForDisk(reason)) disk?.snapshotTaken({ stateBytes, durationMs: clock.nowMs() - startMs });
   }
