@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from './cluster/cluster.mjs';
-import { seededRng } from './core/electors.mjs';
-import { percentile } from './statistics.mjs';
+import { percentile, seededRng } from './statistics.mjs';
 
 const DEFAULT = { electionTimeoutMinMs: 500, electionTimeoutMaxMs: 1000, heartbeatIntervalMs: 100 };
 const FAST = { electionTimeoutMinMs: 50, electionTimeoutMaxMs: 100, heartbeatIntervalMs: 10 };

@@ -16,3 +16,16 @@ export async function inTurns(subjects, turns, measure) {
   }
   return samples;
 }
+
+/** A seeded random generator (mulberry32), so that every run is the same. */
+export function seededRng(seed) {
+  let state = seed >>> 0;
+  return {
+    next() {
+      state = (state + 0x6d2b79f5) >>> 0;
+      let mixed = Math.imul(state ^ (state >>> 15), state | 1);
+      mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
+      return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
+    },
+  };
+}

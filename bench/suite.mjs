@@ -2,18 +2,12 @@ import { backup } from './backup.mjs';
 import { balance } from './balance.mjs';
 import { blocks } from './blocks.mjs';
 import { capacity } from './capacity.mjs';
-import { codec } from './codec.mjs';
-import { core } from './core.mjs';
-import { durableVote } from './durable-vote.mjs';
 import { failover3, failover5, failoverFast } from './failover.mjs';
 import { groups } from './groups.mjs';
 import { idle } from './idle.mjs';
 import { jetstream } from './jetstream.mjs';
 import { kv } from './kv.mjs';
-import { layers } from './layers.mjs';
-import { joinTimeline, restoreTimeline } from './membership/timelines.mjs';
 import { membership } from './membership.mjs';
-import { model } from './model.mjs';
 import { overload } from './overload.mjs';
 import { pairs } from './pairs.mjs';
 import { placement } from './placement.mjs';
@@ -22,12 +16,10 @@ import { pool } from './pool.mjs';
 import { poolCrowd } from './pool-crowd.mjs';
 import { replicaPairs, replicaRestart, replicas } from './replicas.mjs';
 import { shards } from './shards.mjs';
-import { simulation } from './simulation.mjs';
 import { size } from './size.mjs';
 import { sqlite } from './sqlite.mjs';
 import { steady } from './steady.mjs';
 import { thread } from './thread.mjs';
-import { handoverTimeline, timeline } from './timeline.mjs';
 import { grpc, snapshot, transports } from './transports.mjs';
 
 /** All benchmarks, in the order in which they run. */
@@ -49,7 +41,6 @@ export const BENCHMARKS = [
   shards,
   balance,
   kv,
-  layers,
   replicas,
   replicaPairs,
   replicaRestart,
@@ -62,15 +53,6 @@ export const BENCHMARKS = [
   sqlite,
   overload,
   pairs,
-  core,
   idle,
-  codec,
-  durableVote,
-  simulation,
-  model,
   blocks,
-  timeline,
-  handoverTimeline,
-  joinTimeline,
-  restoreTimeline,
 ];

@@ -34,10 +34,10 @@ export class Cluster {
   #running = new Set();
 
   /** Prepares a cluster of member.mjs, and starts a nats-server of its own. */
-  static async start({ size, timings, library: { main, nats }, traces = false }) {
+  static async start({ size, timings, library: { main, nats } }) {
     const server = await NatsServer.start();
     const voters = Array.from({ length: size }, (_, index) => String.fromCharCode(97 + index));
-    const configOf = () => ({ servers: server.url, library: { main, nats }, timings, traces });
+    const configOf = () => ({ servers: server.url, library: { main, nats }, timings });
     return new Cluster({ program: 'member.mjs', voters, configOf, server });
   }
 

@@ -1,10 +1,9 @@
 // One member of a benchmark's cluster, in a process of its own: node member.mjs <JSON>. Reports its events to its
 // parent. Times are by the machine's monotonic clock, which all processes share. SIGTERM closes it in good order.
 import { writeFileSync } from 'node:fs';
-import { TracingDriver, TracingLog } from './tracing.mjs';
 
-const { id, voters, servers, log, library, timings, traces } = JSON.parse(process.argv[2]);
-const { FileLog, Node } = await import(library.main);
+const { id, voters, servers, log, library, timings } = JSON.parse(process.argv[2]);
+const { Node } = await import(library.main);
 const { NatsRpcDriver } = await import(library.nats);
 
 const now = () => Number(process.hrtime.bigint()) / 1e6;
@@ -47,13 +46,12 @@ const handler = {
   },
 };
 
-const trace = (fact) => tell({ kind: 'trace', ...fact });
 const node = await Node.start({
   cluster: { name: 'bench', voters },
   id,
-  rpc: traces ? new TracingDriver(rpc, trace) : rpc,
+  rpc,
   handler,
-  log: traces ? new TracingLog(new FileLog(log), trace) : log,
+  log,
   timings,
 });
 node.on('leaderChange', ({ leader, term }) => leader !== undefined && tell({ kind: 'follows', leader, term }));

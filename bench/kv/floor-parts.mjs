@@ -1,4 +1,4 @@
-// The parts of floor-server.mjs, which the benchmark `layers` also combines with the library's.
+// The parts of floor-server.mjs: its log file, its connections to peers and its HTTP server.
 import { closeSync, constants, fsyncSync, mkdirSync, openSync, write, writeSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { connect } from 'node:net';

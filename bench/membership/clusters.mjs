@@ -135,7 +135,7 @@ export class GraftCluster extends Cluster {
 
   /**
    * @param library `{ main, ClusterClient, HttpInquirer }` of the build under test. Only `remove` needs the last two.
-   *   With `isOld`, it is release 03c27d7, which can only be founded. `nodeFlags` go to every process.
+   *   With `isOld`, it is release 03c27d7, which can only be founded.
    */
   constructor(library) {
     super();
@@ -191,16 +191,16 @@ export class GraftCluster extends Cluster {
   }
 
   #spawn(member, flags) {
-    const { main, isOld, nodeFlags = [] } = this.#library;
+    const { main, isOld } = this.#library;
     this.spawn(member, process.execPath, [
-      ...[...nodeFlags, main, 'kv', '--cluster', 'bench', '--id', member.id, '--dir', member.directory],
+      ...[main, 'kv', '--cluster', 'bench', '--id', member.id, '--dir', member.directory],
       ...['--serve', String(member.port), ...flags, ...(isOld ? [] : ['--allow-admin'])],
     ]);
   }
 
   #graft(...args) {
-    const { main, nodeFlags = [] } = this.#library;
-    return run(process.execPath, [...nodeFlags, main, ...args, '--cluster', 'bench']);
+    const { main } = this.#library;
+    return run(process.execPath, [main, ...args, '--cluster', 'bench']);
   }
 
   /** A member behind a proxy has a `listenPort`, and is asked there. */

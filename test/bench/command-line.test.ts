@@ -24,8 +24,8 @@ describe('npm run bench', () => {
 
   test('says which aims are met, and compares with an earlier run', async () => {
     const first = join(folder, 'first.json');
-    expect(await bench('durable-vote', '--tiny', '--json', first)).toMatchObject({ code: 0 });
-    const next = await bench('durable-vote', '--tiny', '--compare', first, '--json', join(folder, 'next.json'));
+    expect(await bench('handover', '--tiny', '--json', first)).toMatchObject({ code: 0 });
+    const next = await bench('handover', '--tiny', '--compare', first, '--json', join(folder, 'next.json'));
     expect(next.said).toMatch(/p50 .* (met|MISSED) .*, ratio \d/);
   });
 });
