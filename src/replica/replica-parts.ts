@@ -197,7 +197,7 @@ export class ReplicaParts<Command, Result> {
     });
     this.space.guard.sizedState ??= map;
     const { electionTimeoutMinMs } = settings.timings;
-    this.backpressure = new Backpressure({ electionTimeoutMinMs, space: this.space, members: this.members, ...deps });
+    this.backpressure = new Backpressure({ electionTimeoutMinMs, space: this.space, ...deps });
     this.proposals = new Proposals({
       backpressure: this.backpressure,
       reads: this.reads,

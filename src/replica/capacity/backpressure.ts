@@ -11,7 +11,6 @@ import { type LinkWindow, linkWindowOf } from '../limits/link-window.js';
 import type { ReplicaLog } from '../log/replica-log.js';
 import type { Backlog } from './disk-guard.js';
 import { type ReplicaSpace, RUNBOOK } from './disk-space.js';
-import { type HeadroomDeps, JoinHeadroom } from './join-headroom.js';
 import { ProposalWindow, type WindowDeps } from './proposal-window.js';
 
 /** The size of a map. Unlike other state machines, a map knows which commands add to it, so only those are refused. */
@@ -30,7 +29,7 @@ export interface GrowthRefusal {
   readonly toError: () => GraftError;
 }
 
-interface BackpressureDeps extends WindowDeps, HeadroomDeps {
+interface BackpressureDeps extends WindowDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
   readonly log: Pick<ReplicaLog, 'isOpen' | 'isFailing'>;
   readonly group: Pick<RaftGroup, 'elector' | 'replicator'>;
@@ -56,7 +55,6 @@ export class Backpressure implements Backlog {
   /** Emptied when the leader changes. */
   readonly unapplied: UnappliedBytes;
   readonly window: ProposalWindow;
-  readonly headroom: JoinHeadroom;
   readonly #deps: BackpressureDeps;
   #route: { readonly to: NodeId | readonly NodeId[]; readonly link: LinkWindow } | undefined;
   #pendingBytes = 0;
@@ -68,7 +66,6 @@ export class Backpressure implements Backlog {
     this.#deps = deps;
     this.unapplied = new UnappliedBytes(deps.limits.unapplied);
     this.window = new ProposalWindow(deps);
-    this.headroom = new JoinHeadroom(deps);
   }
 
   get pendingBytes(): number {

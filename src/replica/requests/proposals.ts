@@ -223,7 +223,6 @@ export class Proposals<Result> implements LinkSender {
     this.#isClosed = true;
     this.pacer.run();
     this.#requests.close();
-    this.#deps.backpressure.headroom.close();
     this.#deps.backpressure.unapplied.release(Number.POSITIVE_INFINITY);
   }
 
@@ -279,8 +278,8 @@ export class Proposals<Result> implements LinkSender {
 
   /** Returns whether a batch may be sent. If only the link is full, queues for a turn on it. */
   #requestRoom(): boolean {
-    const { window, headroom, link } = this.#deps.backpressure;
-    if (!window.hasRoom || !headroom.requestRoom(this, this.#waiting)) return false;
+    const { window, link } = this.#deps.backpressure;
+    if (!window.hasRoom) return false;
     if (link === undefined || link.hasRoom) return true;
     link.wait(this);
     return false;
@@ -350,7 +349,6 @@ export class Proposals<Result> implements LinkSender {
     try {
       if (this.#isClosed) throw closed();
       if (callers.isAbandoned) return;
-      backpressure.headroom.add(flight, this.#waiting);
       const offset = link?.add(flight.bytes, this) ?? 0;
       let commitIndex = reads.lastIndex;
       if (commitIndex === undefined || this.#fetching.size > 0) {

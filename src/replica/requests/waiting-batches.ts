@@ -71,7 +71,7 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
     const { backpressure, clock, timeoutMs } = this.#deps;
     const limitMs = this.#isShedding ? OF_TIMEOUT.shedding * timeoutMs : timeoutMs + backpressure.window.rampUpMs;
     const graceMs = clock.nowMs() < this.#graceUntilMs ? OF_TIMEOUT.grace * timeoutMs : 0;
-    return limitMs + graceMs - this.longestWaitMs;
+    return limitMs + graceMs - this.#longestWaitMs;
   }
 
   leaderFound(): void {
@@ -80,10 +80,10 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
 
   /** The measured cost of a command says little about a new queue: it may stem from one slow command long ago. */
   get isNew(): boolean {
-    return this.longestWaitMs < OF_TIMEOUT.new * this.#deps.timeoutMs;
+    return this.#longestWaitMs < OF_TIMEOUT.new * this.#deps.timeoutMs;
   }
 
-  get longestWaitMs(): number {
+  get #longestWaitMs(): number {
     const nowMs = this.#deps.clock.nowMs();
     return nowMs - (this.#sinceMs.values().next().value ?? nowMs);
   }
@@ -132,7 +132,7 @@ export class WaitingBatches<Batch extends { readonly commands: readonly unknown[
   get #isHopeless(): boolean {
     const { timeoutMs } = this.#deps;
     const { commands, fromMs, toMs } = this.#progress;
-    if (toMs - fromMs < OF_TIMEOUT.measuring * timeoutMs || this.longestWaitMs < OF_TIMEOUT.waited * timeoutMs)
+    if (toMs - fromMs < OF_TIMEOUT.measuring * timeoutMs || this.#longestWaitMs < OF_TIMEOUT.waited * timeoutMs)
       return false;
     if (this.#newestMs - this.#beganMs < OF_TIMEOUT.burst * timeoutMs) return false;
     const drainMs = (this.#commands * (toMs - fromMs)) / commands;

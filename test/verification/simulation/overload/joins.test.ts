@@ -20,10 +20,6 @@ interface Scenario extends Omit<Resources, 'syncMs'> {
   readonly readMs?: number;
   readonly restoreMs?: number;
   readonly snapshotAfterBytes?: number;
-  /** Who is offered the commands. Default: the first leader. */
-  readonly through?: 'follower' | 'all';
-  /** No command is offered while this many are pending. */
-  readonly writers?: number;
 }
 
 class PaddedTally extends Tally {
@@ -52,9 +48,6 @@ async function joinUnder(scenario: Scenario) {
     return tally;
   });
   const client = world.leader.replica;
-  const all = world.replicas.map(({ replica }) => replica);
-  const follower = all.filter((each) => each !== client).slice(0, 1);
-  const clients = { leader: [client], follower, all }[scenario.through ?? 'leader'];
   for (let round = 0; round < 3; round++) {
     await world.settled(client.propose('x'.repeat(20_000)));
     await world.run(TICK_MS);
@@ -63,20 +56,17 @@ async function joinUnder(scenario: Scenario) {
   if (readMs !== undefined) slowDownReads(world, readMs);
   world.network.setConditions({ bytesPerSecond });
   const command = 'x'.repeat(commandBytes);
-  const { writers = Infinity } = scenario;
-  const errors = new Set<string>();
   let [offered, done] = [0, 0];
   async function tick(): Promise<void> {
-    for (let count = 0; count < commands && offered - done < writers; count++, offered++) {
-      clients[offered % clients.length].propose(command).then(
+    for (let count = 0; count < commands; count++, offered++) {
+      client.propose(command).then(
         () => done++,
-        ({ code }) => errors.add(code),
+        () => undefined,
       );
     }
     await world.run(TICK_MS);
   }
   for (let ms = 0; ms < 2_000; ms += TICK_MS) await tick();
-  const { term } = client.status();
   const { replica, tally } = await world.join('d');
   const { calls: restores } = vi.spyOn(tally, 'restore').mockImplementation(async (chunks) => {
     await timePassed(world.clock, restoreMs);
@@ -87,8 +77,7 @@ async function joinUnder(scenario: Scenario) {
     if (termMs !== undefined && ms % termMs === 0) world.leader?.replica.election.stepDown().catch(() => undefined);
     await tick();
   }
-  const elections = client.status().term - term;
-  return { role: role(), snapshots: restores.length, isOverloaded: done < offered / 2, elections, errors: [...errors] };
+  return { role: role(), snapshots: restores.length, isOverloaded: done < offered / 2 };
 }
 
 const SLOW_MACHINE = { applyMs: 20, commands: 20, commandBytes: 1_000 };
@@ -98,7 +87,7 @@ test.each<[string, Scenario]>([
   ['a state machine that delays heartbeats', { applyMs: 120, commands: 4, commandBytes: 5_000 }],
   ['leaders that change during transfer and catch-up', { ...SLOW_MACHINE, bytesPerSecond: 200_000, termMs: 700 }],
 ])('a join finishes under overload, with %s', async (_cause, scenario) => {
-  expect(await joinUnder(scenario)).toMatchObject({ role: 'voter', snapshots: 1, isOverloaded: true });
+  expect(await joinUnder(scenario)).toEqual({ role: 'voter', snapshots: 1, isOverloaded: true });
 });
 
 test('a join finishes although several requests of entries are committed during each read of the log', async () => {
@@ -119,26 +108,4 @@ test.each([
 test('a join finishes while writes take three quarters of each link', async () => {
   const scenario = { bytesPerSecond: 200_000, commands: 3, commandBytes: 5_000, snapshotAfterBytes: 300_000 };
   expect(await joinUnder(scenario)).toMatchObject({ role: 'voter', snapshots: 1 });
-});
-
-const FULL_LINKS = {
-  bytesPerSecond: 600_000,
-  commands: 30,
-  commandBytes: 5_000,
-  snapshotAfterBytes: 600_000,
-  restoreMs: 1_000,
-};
-
-test.each<[string, Partial<Scenario>, string[]]>([
-  ['an overloaded leader', {}, []],
-  ['an overloaded follower', { through: 'follower' }, []],
-  ['three overloaded replicas', { through: 'all' }, ['BUSY']],
-  ['writers that wait for their results', { writers: 40 }, []],
-])('a join finishes without an election while the links are saturated by %s', async (_cause, load, errors) => {
-  expect(await joinUnder({ ...FULL_LINKS, ...load })).toMatchObject({
-    role: 'voter',
-    snapshots: 1,
-    elections: 0,
-    errors,
-  });
 });
