@@ -1,6 +1,7 @@
 // The groups of a host share its limits (docs/internals/groups.md, rule G12, bounds).
 import { expect, test } from 'vitest';
 import { Replica } from '../../src/host/index.js';
+import { hasBudget } from '../../src/replica/limits/limits.js';
 import { Hosts } from './hosts.js';
 
 const BYTES = { encode: (bytes) => bytes, decode: (bytes) => bytes };
@@ -52,7 +53,7 @@ test('the pending commands of all groups have one limit, and an idle group may s
   // 16 MiB for each of two groups.
   for (let count = 0; count < 128; count++) expect(await outcomeOf(groups[count % 2], 262_144)).toBe('pending');
   expect(await outcomeOf(groups[0], 1)).toBe('BUSY');
-  expect([await outcomeOf(groups[2], 1), await outcomeOf(groups[2], 1)]).toEqual(['pending', 'BUSY']);
+  expect([await outcomeOf(groups[2], 262_144), await outcomeOf(groups[2], 1)]).toEqual(['pending', 'BUSY']);
 });
 
 test('two snapshots are taken at once, and the others follow', async () => {
@@ -110,4 +111,34 @@ test.each([
   expect([...refusals]).toEqual(['BUSY']);
   const burst = Array.from({ length: 10 }, () => groups[0].propose(new Uint8Array(100_000)).catch(({ code }) => code));
   expect(await hosts.settle(Promise.all(burst))).toEqual(new Array(10).fill(undefined));
+});
+
+test('small writes wait for the election of a healthy group, although a group without a quorum has used up the limit', async () => {
+  const { hosts, groups } = await withGroups(1, ['a', 'b', 'c']);
+  const [healthy] = groups;
+  const stuck = await hosts.settle(hosts.host('a').open('stuck', { voters: ['a', 'c'] }));
+  hosts.kill('c');
+  hosts.network.isolate('b');
+  await hosts.clock.advance(3_000);
+  expect(healthy.election.leader).toBeUndefined();
+  const large = new Uint8Array(262_144);
+  for (let at = 0; at < 128; at++) stuck.propose(large).catch(() => undefined);
+  await expect(stuck.propose(large)).rejects.toMatchObject({ code: 'BUSY' });
+  const burst = Array.from({ length: 10 }, () => healthy.propose(Uint8Array.of(1)).catch(({ code }) => code));
+  hosts.network.heal();
+  expect(await hosts.settle(Promise.all(burst))).toEqual(new Array(10).fill(undefined));
+});
+
+test('thousands of groups without a leader leave half of the reserve to the others', () => {
+  const groups = Array.from({ length: 3_000 }, () => ({ ownBytes: 0, hasLeader: false }));
+  let totalBytes = 0;
+  for (let round = 0; round < 32; round++) {
+    for (const group of groups) {
+      if (!hasBudget({ ...group, totalBytes })) continue;
+      group.ownBytes += 4_096;
+      totalBytes += 4_096;
+    }
+  }
+  expect(totalBytes).toBe(48 * 1_048_576);
+  expect(hasBudget({ ownBytes: 1_048_576, totalBytes, hasLeader: true })).toBe(true);
 });

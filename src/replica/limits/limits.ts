@@ -24,13 +24,15 @@ interface BudgetUse {
 
 /**
  * Whether a replica may add to a budget (docs/internals/groups.md, rule G12, bounds). Groups without a quorum hold their
- * bytes until they time out, so there is a reserve for groups that have a leader and hold little. A stand-alone replica
+ * bytes until they time out, so there is a reserve for groups that hold little. A stand-alone replica
  * never gets any of it, since it holds the whole budget by then.
  */
 export function hasBudget({ ownBytes, totalBytes, hasLeader }: BudgetUse): boolean {
   if (totalBytes < BUDGET_BYTES || ownBytes === 0) return true;
   const freeBytes = BUDGET_BYTES + RESERVE.bytes - totalBytes;
-  return hasLeader && ownBytes < Math.max(RESERVE.minShareBytes, RESERVE.share * freeBytes);
+  // The group may only be changing its leader. But in an outage, thousands of groups would each take their share.
+  if (!hasLeader) return ownBytes < RESERVE.minShareBytes && freeBytes > RESERVE.bytes / 2;
+  return ownBytes < Math.max(RESERVE.minShareBytes, RESERVE.share * freeBytes);
 }
 
 /** The resources that a replica draws on (docs/internals/replication.md, rule 29, bounds). Replicas may share them. */
