@@ -53,22 +53,29 @@ export async function violationsUnder(cluster: FiniteCluster, load: Load): Promi
   const goodput = outcomes.done / ((Math.min(1, factor) * capacity * forMs) / 1_000);
 
   await clock.advance(TIMEOUT_MS);
-  let applied: number | undefined;
+  let hasRecovered = false;
   void cluster
     .write(0, command)
     .then(cluster.count)
     .then(
-      (count) => (applied = count - 1 - cheapCommands),
+      () => (hasRecovered = true),
       () => undefined,
     );
   await clock.advance(NORMAL_MS);
-  if (applied === undefined) violations.recovery = 'a write and a read did not succeed in time';
+  if (!hasRecovered) violations.recovery = 'a write and a read did not succeed in time';
 
-  const isAccountedFor = outcomes.done + outcomes.BUSY === sent && (applied ?? outcomes.done) === outcomes.done;
-  if (goodput < MIN_GOODPUT || !isAccountedFor || cluster.terms() !== terms) {
-    violations.goodput = `${goodput} of the capacity; ${sent} sent, ${applied} applied, ${JSON.stringify(outcomes)}; terms ${cluster.terms()}`;
-  }
+  // The first read may have overtaken the backlog of another proposer, so the commands are counted only now.
+  const inTime = { ...outcomes };
+  let applied: number | undefined;
+  void cluster.count().then(
+    (count) => (applied = count - 1 - cheapCommands),
+    () => undefined,
+  );
   await clock.advance(NORMAL_MS);
+  const isAccountedFor = inTime.done + inTime.BUSY === sent && applied === inTime.done;
+  if (goodput < MIN_GOODPUT || !isAccountedFor || cluster.terms() !== terms) {
+    violations.goodput = `${goodput} of the capacity; ${sent} sent, ${applied} applied, ${JSON.stringify(inTime)}; terms ${cluster.terms()}`;
+  }
   const verdict = verdictOf(cluster.statuses());
   if (verdict !== 'healthy') violations['honest status'] ??= `${verdict} after the load`;
   return violations;
