@@ -28,7 +28,7 @@ export const membership = {
       row('commands for 1 to 3 to 5', 'growCommands', '', 0),
       row('commands for 5 to 3', 'shrinkCommands', '', 1),
       row('commands to replace a dead machine by a new id', 'replaceCommands', '', 1),
-      { ...row('from starting a node until it votes, median', 'joinMs', 'ms', etcd?.joinMs), samples: ours.joins },
+      { ...row('from starting a node until it votes, median', 'joinMs', 'ms'), samples: ours.joins },
       row(
         'removing the leader: the longest pause between commits',
         'pauseMs',
