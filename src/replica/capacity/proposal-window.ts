@@ -85,9 +85,14 @@ export class ProposalWindow {
     const { commands, bytes } = this.#inFlight;
     return (
       commands < Math.max(this.#minCommands, this.#measured.commands) &&
-      bytes < Math.max(this.#minBytes, this.#measured.bytes) &&
+      bytes < this.maxBytes &&
       (commands < MAX_BATCH_COMMANDS * this.#share || commands < this.trustedCommands)
     );
+  }
+
+  /** The `LinkWindow` cannot replace this limit: its probes touch no disk, so it stays open while the followers' disks stall. */
+  protected get maxBytes(): number {
+    return Math.max(this.#minBytes, this.#measured.bytes);
   }
 
   /**

@@ -39,9 +39,9 @@ const QUEUEING = 1 / 4;
 const IDLE_SHARE = 1 / 4;
 /**
  * How level a round trip must stay; the other values are in election timeouts. A plateau may be a queue after all, so the
- * base stays `margin` below it, which makes the window grow slowly, and never passes `maxBase`.
+ * base stays `margin` below it, which makes the window grow slowly.
  */
-const PLATEAU = { maxRatio: 1.2, duration: 2, margin: 1 / 12, maxBase: 1 / 3 } as const;
+const PLATEAU = { maxRatio: 1.2, duration: 2, margin: 1 / 12 } as const;
 const PROBES_PER_WINDOW = 4;
 const MAX_GROWTH = 8;
 /** Beyond this number, all routes are measured again. */
@@ -201,10 +201,7 @@ export class LinkWindow {
     const isLevel = this.#isCollapsed && plateau.maxMs <= PLATEAU.maxRatio * plateau.minMs;
     this.#plateau = isLevel ? plateau : undefined;
     if (!isLevel || clock.nowMs() - sinceMs < PLATEAU.duration * electionTimeoutMinMs) return;
-    const baseMs = Math.min(
-      plateau.minMs - PLATEAU.margin * electionTimeoutMinMs,
-      PLATEAU.maxBase * electionTimeoutMinMs,
-    );
+    const baseMs = plateau.minMs - PLATEAU.margin * electionTimeoutMinMs;
     this.#baseRoundTripMs = Math.max(this.#baseRoundTripMs, baseMs);
   }
 

@@ -82,6 +82,23 @@ test.each([
   expect(terms() !== before).toBe(isMutant);
 });
 
+test.each([
+  ["a stall of the followers' disks on links of 32 Mbit/s keeps the leader", false],
+  ['mutant: it does not if only the window of the link limits bytes', true],
+])('%s', async (_title, isMutant) => {
+  if (isMutant) vi.spyOn(ProposalWindow.prototype, 'maxBytes', 'get').mockReturnValue(Infinity);
+  const { clock, world, write, terms } = await finiteReplicas(SLOW_LINK, 'leader');
+  const followers = world.replicas.filter((each) => each !== world.leader);
+  const before = terms();
+  for (let ms = 0; ms < 2_500; ms += 10) {
+    for (const follower of followers) follower.isDiskHanging = ms >= 1_000 && ms < 2_000;
+    write(0, 'x'.repeat(30_000)).catch(() => undefined);
+    await clock.advance(10);
+  }
+  await clock.advance(2_000);
+  expect(terms() !== before).toBe(isMutant);
+});
+
 const upTo = (length: number) => Array.from({ length }, (_, at) => at + 1);
 /** Each command returns how many have been applied, so this finds both failures and changes of order. */
 const misplaced = (results: readonly unknown[]) => results.filter((result, at) => result !== at + 1);
@@ -346,4 +363,18 @@ test.each([
   network.setConditions({ delayMs: 90 });
   const writes = upTo(300).map((client) => write(client, 'x'.repeat(20_000)).catch(({ code }) => code));
   expect(failuresOf(await clock.settled(Promise.all(writes)))).toEqual(new Set(failures));
+});
+
+test('a follower whose round trip rises to half the election timeout refuses nothing while the leader proposes too', async () => {
+  const { clock, network, world } = await finiteReplicas({}, 'all', { timeoutMs: 4_000 });
+  const { leader } = world;
+  const far = world.replicas.find((each) => each !== leader);
+  network.setLinkConditions({ from: leader.id, to: far.id }, { delayMs: 130 });
+  network.setLinkConditions({ from: far.id, to: leader.id }, { delayMs: 130 });
+  const writes = [];
+  for (let ms = 0; ms < 6_000; ms += 40) {
+    for (const { replica } of [leader, far]) writes.push(replica.propose('x'.repeat(8_000)).catch(({ code }) => code));
+    await clock.advance(40);
+  }
+  expect(failuresOf(await clock.settled(Promise.all(writes)))).toEqual(new Set());
 });
