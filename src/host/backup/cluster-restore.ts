@@ -158,7 +158,7 @@ export class ClusterRestore<Group> {
   async #restoreGroups(groups: readonly SavedGroup[], restoreOne: RestoreOne): Promise<Omit<HostRestore, 'missing'>> {
     const { signal, onProgress } = this.#options;
     const [restored, existing, unpinned, failed]: [string[], string[], string[], GroupFailure[]] = [[], [], [], []];
-    const foreign = new ForeignCopies(this.#host, groups);
+    const foreign = new ForeignCopies(this.#host);
     const failures: unknown[] = [];
     let handled = 0;
     const restore = async (saved: SavedGroup): Promise<void> => {

@@ -2,9 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { nameSome } from '../../core/host/catalogue-state.js';
 import { obstacleOf } from '../../core/host/refusals.js';
-import { restoreWeight } from '../../replica/limits/transfer-permits.js';
 import { assertOpen, type HostParts } from '../host-parts.js';
-import type { SavedGroup } from './backup-directory.js';
 
 const MAX_FOREIGN_COPIES = 15;
 
@@ -14,7 +12,6 @@ const MAX_FOREIGN_COPIES = 15;
  */
 export class ForeignCopies<Group> {
   readonly #host: HostParts<Group>;
-  readonly #bytesOf: ReadonlyMap<string, number>;
   /** A restore counts from its beginning, since its target is chosen only after the first copy is written. */
   readonly #counted = new Set<string>();
   readonly #running = new Set<string>();
@@ -22,9 +19,8 @@ export class ForeignCopies<Group> {
   #admitted: Promise<void> = Promise.resolve();
 
   /** Also counts what an earlier call or process has left. The catalogue must be current. */
-  constructor(host: HostParts<Group>, groups: readonly SavedGroup[]) {
+  constructor(host: HostParts<Group>) {
     this.#host = host;
-    this.#bytesOf = new Map(groups.map(({ name, bytes }) => [name, bytes]));
     for (const { name, copies, seats } of host.catalogue.machine.listings.values()) {
       if (copies !== undefined && seats.length === 0 && this.#isForeign(name)) this.#counted.add(name);
     }
@@ -57,13 +53,8 @@ export class ForeignCopies<Group> {
   }
 
   #hasRoom(): boolean {
-    const { timings } = this.#host.settings.catalogue.settings;
-    let weight = 0;
-    for (const name of this.#counted) {
-      if (this.#isForeign(name)) weight += restoreWeight(this.#bytesOf.get(name), timings);
-      else this.#counted.delete(name);
-    }
-    return weight < MAX_FOREIGN_COPIES;
+    for (const name of this.#counted) if (!this.#isForeign(name)) this.#counted.delete(name);
+    return this.#counted.size < MAX_FOREIGN_COPIES;
   }
 
   #isForeign(name: string): boolean {

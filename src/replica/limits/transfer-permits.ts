@@ -1,18 +1,5 @@
 import type { NodeId } from '../../base/names.js';
-import type { Timings } from '../../base/timings.js';
 import { deferred } from '../../runtime/deferred.js';
-
-const SMALL_GROUP = { maxBytes: 128 * 1_024, weight: 1 / 4, minElectionTimeoutMs: 2_000 } as const;
-
-/**
- * How much a group counts toward the limits on concurrent restores and their transfers. A small one spends its time waiting for
- * round trips and syncs, which concurrent groups share. But on a slow link each transfer delays the beats by up to 250 ms, so
- * four of them would cost the leases unless the election timeout is long.
- */
-export function restoreWeight(bytes: number | undefined, { electionTimeoutMinMs }: Timings): number {
-  const isSmall = bytes !== undefined && bytes <= SMALL_GROUP.maxBytes;
-  return isSmall && electionTimeoutMinMs >= SMALL_GROUP.minElectionTimeoutMs ? SMALL_GROUP.weight : 1;
-}
 
 /** The right to send a snapshot, or a place in the queue for it. */
 export interface TransferPermit {
@@ -53,15 +40,12 @@ export class TransferPermits {
     return Number.isFinite(this.#limit);
   }
 
-  /**
-   * Transfers that are `resuming` go first, since they hold files open on both sides.
-   * @param weight the fraction of a transfer that this one counts as.
-   */
-  request(to: NodeId, queue: 'beginning' | 'resuming', weight = 1): TransferPermit {
+  /** Transfers that are `resuming` go first, since they hold files open on both sides. */
+  request(to: NodeId, queue: 'beginning' | 'resuming'): TransferPermit {
     const receiver: Receiver = this.#receivers.get(to) ?? { held: 0, resuming: new Set(), beginning: new Set() };
     const { promise: settled, resolve: settle } = deferred();
     const setHeld = (isHeld: boolean): void => {
-      const change = weight * (Number(isHeld) - Number(permit.isHeld));
+      const change = Number(isHeld) - Number(permit.isHeld);
       receiver.held += change;
       this.#held += change;
       permit.isHeld = isHeld;
@@ -82,7 +66,7 @@ export class TransferPermits {
 
   #grantFree(): void {
     for (const [id, receiver] of this.#receivers) {
-      while (receiver.held < 1 && receiver.resuming.size + receiver.beginning.size > 0) grantNext(receiver);
+      if (receiver.held === 0) grantNext(receiver);
       if (receiver.held === 0) this.#receivers.delete(id);
     }
     for (const receiver of this.#receivers.values()) if (this.#held < this.#limit) grantNext(receiver);

@@ -34,8 +34,6 @@ export interface Persistence {
   readonly isDatabase: boolean;
   /** The size of the state outside the log; 0 if there is none, or it is unknown. */
   readonly stateBytes: number;
-  /** The length of what {@link openForFollower} would send, if that is known without reading it. */
-  readonly transferBytes: number | undefined;
   /** The name and version of the database, if the library manages it. */
   readonly engine: string | undefined;
   /** Whether a checkpoint should replace the newest snapshot, even if nothing has been applied since. */
@@ -78,10 +76,6 @@ export class SnapshotPersistence implements Persistence {
 
   constructor(deps: SnapshotPersistenceDeps) {
     this.#deps = deps;
-  }
-
-  get transferBytes(): number | undefined {
-    return this.#deps.log.snapshot?.bytes;
   }
 
   get resumed(): Promise<void> {

@@ -5,14 +5,14 @@ import type { LogIndex } from '../../core/replication/log.js';
 import type { PartToSend } from '../../core/replication/snapshot-transfer.js';
 import type { SnapshotReader } from '../../storage/segments/log-storage.js';
 import { StateDigest } from '../../storage/segments/snapshot-format.js';
-import { restoreWeight, type TransferPermit } from '../limits/transfer-permits.js';
+import type { TransferPermit } from '../limits/transfer-permits.js';
 import { toGraftError } from '../log/replica-log.js';
 import type { SendableSnapshot } from '../machine/persistence.js';
 import type { ReplicaConditions } from '../policy.js';
 import type { CatchingUp, SnapshotDeps } from './snapshots.js';
 
 export interface SenderDeps extends SnapshotDeps {
-  readonly environment: Pick<ReplicaConditions, 'isReachable' | 'isWithheld'>;
+  readonly environment: Pick<ReplicaConditions, 'isReachable'>;
 }
 
 /** Holds permits and open snapshots for `OutgoingSnapshots`, by the id of the transfer, and reads the parts that it asks for. */
@@ -67,11 +67,7 @@ export class SnapshotSender implements CatchingUp {
   }
 
   async #requestPermit(id: number, { to, queue }: Extract<SenderTask, { kind: 'requestPermit' }>): Promise<void> {
-    const { environment, group, limits, persistence } = this.#deps;
-    // All transfers of a restore leave one host, whereas moves and repairs have many senders and compete with clients.
-    const isRestore = environment.isWithheld && queue === 'beginning';
-    const weight = isRestore ? restoreWeight(persistence.transferBytes, group.elector.settings.timings) : 1;
-    const permit = limits.sending.request(to, queue, weight);
+    const permit = this.#deps.limits.sending.request(to, queue);
     const hasWaited = !permit.isHeld;
     this.#permits.set(id, permit);
     if (hasWaited) await permit.settled;

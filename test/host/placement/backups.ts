@@ -24,13 +24,9 @@ export async function backUp(hosts, id, options = {}) {
 }
 
 /** The directory of a backup of `count` groups with one copy each, from a cluster that is gone. */
-export async function backupOfGroups(count, paddingBytes = 0) {
+export async function backupOfGroups(count) {
   const hosts = await ZonedHosts.start('x', { copies: 1 });
   await hosts.fill(count);
-  if (paddingBytes > 0)
-    await hosts.settle(
-      Promise.all(hosts.names.map((name) => hosts.mapOf(name).set('padding', 'x'.repeat(paddingBytes)))),
-    );
   const { directory } = await backUp(hosts, 'x');
   hosts.kill('x');
   return directory;

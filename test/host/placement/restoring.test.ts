@@ -12,7 +12,6 @@ import { recoverHost } from '../../../src/host/backup/host-recovery.js';
 import { LiveFacts } from '../../../src/host/catalogue/live-facts.js';
 import { ReplicatedMap, type RestoreAllOptions } from '../../../src/host/index.js';
 import { HostLinks } from '../../../src/host/links/host-links.js';
-import { TransferPermits } from '../../../src/replica/limits/transfer-permits.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { seededRng } from '../../../src/testing/index.js';
 import { UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
@@ -71,26 +70,6 @@ describe('placement', () => {
     stuck.mockRestore();
     expect((await restore()).restored).toHaveLength(3);
     expect(most).toBe(15);
-    await hosts.expectData();
-  });
-
-  test.each([
-    ['four small groups count as one', 0, { copies: 16, transfers: 8 }],
-    ['large groups count in full', 140_000, { copies: 15, transfers: 2 }],
-  ])('with relaxed timings, %s', async (_claim, paddingBytes, expected) => {
-    const hosts = await ZonedHosts.start('a', { copies: 1, maxGroups: 1, timings: 'relaxed' });
-    await hosts.settle(hosts.place('own'));
-    hosts.options.maxGroups = 100;
-    await hosts.join('b');
-    const directory = await backupOfGroups(16, paddingBytes);
-    hosts.network.setConditions({ delayMs: 10 });
-    const permits = vi.spyOn(TransferPermits.prototype, 'request').mock;
-    const most = { copies: 0, transfers: 0 };
-    await restoreAll(hosts, 'a', directory, {}, () => {
-      most.copies = Math.max(most.copies, hosts.any.status().local - 1);
-      most.transfers = Math.max(most.transfers, permits.results.filter(({ value }) => value.isHeld).length);
-    });
-    expect(most).toEqual(expected);
     await hosts.expectData();
   });
 

@@ -133,10 +133,6 @@ export class GroupLedger {
     return this.#lists.get(id)?.list;
   }
 
-  get hasOneList(): boolean {
-    return this.#lists.size <= 1;
-  }
-
   /** At most how many shards the group gains if a member brings this list. */
   growthBy(list: ShardList): number {
     if (list.names !== undefined) return [...list.keys()].filter((key) => !this.#shards.has(key)).length;

@@ -51,7 +51,6 @@ const MAX_OPEN_VIEWS = 8;
 /** Joins a database to its log at the start, and supplies checkpoints and snapshots of it afterwards. */
 export class DatabasePersistence implements Persistence, LiveSource {
   readonly isDatabase = true;
-  readonly transferBytes = undefined;
   /** The size of the state when it was last sent; 0 before that. */
   sentBytes = 0;
   /** The last entry of the newest snapshot that is known to be a checkpoint. */
