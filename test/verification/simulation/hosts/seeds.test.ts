@@ -21,6 +21,7 @@ const SEEDS = [
   [13677, 'a refill that meets a stalled disk is repeated'],
   [17354, 'a host that is still joining does not confirm a removal'],
   [790000617, 'a reordered heartbeat does not hide a new priority from the leader'],
+  [920000818, 'the checker rounds a grant up, as the voter does'],
 ] as const;
 
 /** These seeds found their bugs on unlimited disks. */

@@ -98,8 +98,9 @@ export class GrantWatch {
     return untilMs;
   }
 
+  /** A voter rounds its grant up to a whole millisecond of its own clock. */
   #grantMs(voter: string): number {
-    return this.#timeoutMs(voter) / this.#world.plan.machines.find(({ id }) => id === voter).rate;
+    return Math.ceil(this.#timeoutMs(voter)) / this.#world.plan.machines.find(({ id }) => id === voter).rate;
   }
 
   #timeoutMs(id: string): number {
