@@ -59,6 +59,8 @@ export class LeaderRules {
     if (group !== undefined && 'by' in group) return this.#read(state, number, view);
     const request = group && (this.#report(group, view) ?? this.#follow(state, group, view, step.nowMs));
     if (request !== undefined || to === undefined) return request;
+    // A voter outside the target would hand the group back, in order to be removed.
+    if (group !== undefined && !targetOf(this.facts, group).has(to)) return undefined;
     return step.isDue(state.balanceAtMs ?? 0) ? { kind: 'transfer', number, to } : undefined;
   }
 
@@ -101,6 +103,7 @@ export class LeaderRules {
     const surplus = members.filter(({ id, role }) => {
       if (target.get(id) === 'voter' || target.get(id) === role) return false;
       if (role !== 'voter') return true;
+      if (this.isStillNeeded(listing, id, wanted)) return false;
       const others = voters.filter((voter) => voter !== id);
       if (id === listing.refilling && !this.leavesTwoVoters(others)) return false;
       const awaited = [...missing, ...this.refillingVoters(listing).filter((voter) => voter !== id)];
@@ -134,6 +137,16 @@ export class LeaderRules {
   protected maySpare({ copies, refilling }: Listing, id: NodeId, missing: readonly NodeId[]): boolean {
     const isLeaving = copies === undefined ? !targetOf(this.facts, { refilling }).has(id) : id === refilling;
     return missing.every((other) => isLeaving && !isReachable(this.facts, other));
+  }
+
+  /**
+   * Rule G17: a working voter stays while one of the target cannot vote, such as a new host that only the previous leader
+   * could reach. That does not hold up an operator who names the voters, or removes or refills this host.
+   */
+  protected isStillNeeded({ copies, refilling }: Listing, id: NodeId, wanted: readonly NodeId[]): boolean {
+    const { facts } = this;
+    if (copies === undefined || id === refilling || facts.catalogue.retirements.has(id)) return false;
+    return canVote(facts, id) && !wanted.every((voter) => canVote(facts, voter));
   }
 
   /** Rule G17: a host that refills is out of the target only for a while, so the voter that it replaces has to wait for it. */

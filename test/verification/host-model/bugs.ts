@@ -468,6 +468,19 @@ export const HOST_BUGS: readonly HostBug[] = [
     },
   },
   {
+    name: 'trades-working-voter',
+    rule: 'G17',
+    configuration: 'hosts-surplus-cut',
+    breaks: INVARIANTS.workingVoterKept,
+    mutation: {
+      LeaderRules: class extends LeaderRules {
+        protected override isStillNeeded(): boolean {
+          return false;
+        }
+      },
+    },
+  },
+  {
     name: 'commits-beside-old-group',
     rule: 'G27',
     configuration: 'hosts-restore-cut-off',

@@ -476,6 +476,15 @@ const ROWS: readonly (Omit<HostConfiguration, keyof typeof DEFAULTS> & Partial<H
     sometimes: ['place applied', 'emptied applied'],
   },
   {
+    name: 'hosts-surplus-cut',
+    purpose: 'a voter of the target falls silent while the group has one voter too many',
+    hosts: 4,
+    setup: groupOn('abcd'),
+    script: [{ kind: 'move', copies: 3 }],
+    faults: ['suspicion'],
+    sometimes: ['move applied', 'copy deleted'],
+  },
+  {
     name: 'hosts-late-plan',
     purpose: 'a plan arrives after the user has moved the group',
     setup: copiesOn('c'),

@@ -3,7 +3,16 @@ import type { Listing } from '../../../src/core/host/catalogue-records.js';
 import { isUnderReplicated } from '../../../src/core/host/target.js';
 import type { MemberRole } from '../../../src/core/membership/membership-view.js';
 import { INVARIANTS } from './properties.js';
-import { FOUNDING_STORAGE, type Group, holdsForMajority, type Member, NAME, required, votersOf } from './state.js';
+import {
+  FOUNDING_STORAGE,
+  type Group,
+  type Host,
+  holdsForMajority,
+  type Member,
+  NAME,
+  required,
+  votersOf,
+} from './state.js';
 import type { World } from './world.js';
 
 // The invariants use the true state of groups and disks, and none of the core's rules.
@@ -48,6 +57,17 @@ export function checkLostVote(world: World, number: GroupNumber, id: NodeId, rem
   if (!refilled.includes(id) && remaining < fewestAsked)
     world.violation ??= `${INVARIANTS.moveKeepsVoters}: ${id} goes`;
   if (remaining < Math.min(2, fewestAsked)) world.violation ??= `${INVARIANTS.refillKeepsVoters}: ${id} goes`;
+}
+
+/** Call it when a leader decides to remove `id`. It cannot answer for a host that falls silent afterwards. */
+export function checkRemoval(world: World, leader: Host, id: NodeId): void {
+  const { catalogue, silentSinceMs } = world.factsOf(leader);
+  const { copies, voters = [], refilling } = catalogue.listings.get(NAME) ?? {};
+  if (copies === undefined || id === refilling || catalogue.retirements.has(id)) return;
+  const current = votersOf(world.configuration(world.group(required(leader.replica).number).committed));
+  const isSilent = (host: NodeId): boolean => silentSinceMs(host) !== undefined;
+  const works = current.some((voter) => voter.id === id) && !isSilent(id) && world.host(id).failed === undefined;
+  if (works && voters.some(isSilent)) world.violation ??= `${INVARIANTS.workingVoterKept}: ${id} goes`;
 }
 
 /** Call it when a plan has changed this listing. */

@@ -11,6 +11,7 @@ export const INVARIANTS = {
   withheld: 'a restore serves nothing before it commits',
   oldStopped: 'a group with copies has stopped for good when it is replaced',
   moveKeepsVoters: 'a move keeps the number of voters',
+  workingVoterKept: 'a working voter is not given up for a silent one',
   plannedChange: 'a plan replaces one host of a group with copies',
   refillKeepsVoters: 'a refill leaves two voters',
   underReplicated: 'missing voters are reported',

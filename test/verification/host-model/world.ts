@@ -4,6 +4,7 @@ import type { HostEffect, HostFacts, HostInput, HostRequest, NameEvent } from '.
 import type { MembershipView } from '../../../src/core/membership/membership-view.js';
 import type { Operation } from './calls.js';
 import type { Interned } from './interned.js';
+import { checkRemoval } from './invariants.js';
 import type { Catalogue, Machines } from './machines.js';
 import { INVARIANTS, type Situation } from './properties.js';
 import {
@@ -239,6 +240,8 @@ export class World {
   }
 
   send(host: Host, owner: Owner, request: HostRequest): void {
+    if (request.kind === 'changeMember' && request.number !== 0 && request.step.action === 'remove')
+      checkRemoval(this, host, request.step.id);
     const lag = request.kind === 'read' ? this.lagOf(host) : undefined;
     const flight = { owner, request: this.context.machines.requests.idOf(request), lag, isRefused: false };
     host.flights = [...host.flights, flight].sort((one, other) => (one.owner < other.owner ? -1 : 1));

@@ -19,6 +19,7 @@ export const HOST_INVARIANTS = {
   'a failed restore serves nothing': { kind: 'safety', source: 'rule G27' },
   'a restored group is replicated': { kind: 'safety', source: 'rule G27' },
   'a move keeps the copies': { kind: 'safety', source: 'rule G23' },
+  'a move keeps the voters connected': { kind: 'safety', source: 'rule G17' },
   'a call runs at most once': { kind: 'safety', source: 'rule G28' },
   'a call says whether it ran': { kind: 'safety', source: 'rule G28' },
   'a lost host is replaced': { kind: 'liveness', source: 'rule G25' },

@@ -1,7 +1,7 @@
 import { derivedRng, PlanRandom } from '../../../../../src/testing/random.js';
 import { action } from '../operator/stories.js';
 import { LARGE_DISK_BYTES, SPARSE_TIMINGS } from '../plan.js';
-import { type Defect, drawPlacementPlan, type PlacementWorldPlan, placementStory } from './plan.js';
+import { type Defect, type PlacementWorldPlan, placementStory } from './plan.js';
 import type { ServiceLimits } from './service-watch.js';
 
 const { electionTimeoutMinMs: MIN_MS, heartbeatIntervalMs: HEARTBEAT_MS } = SPARSE_TIMINGS;
@@ -29,13 +29,8 @@ function degradedStory(
   };
 }
 
-/** Every fourth seed has degraded hosts instead of an operator. */
-export function drawAnyPlacementPlan(seed: number): PlacementWorldPlan {
-  return seed % 4 === 0 ? drawDegradedPlan(seed) : drawPlacementPlan(seed);
-}
-
 /** The network is reliable and nobody moves a group, so an interruption is due to a known fault or to an automatic action. */
-function drawDegradedPlan(seed: number): PlacementWorldPlan {
+export function drawDegradedPlan(seed: number): PlacementWorldPlan {
   const random = new PlanRandom(derivedRng(seed, 'degraded plan'));
   // The defects take turns, so that the few seeds of CI have them all.
   const first = DEFECTS[(seed / 4) % DEFECTS.length];

@@ -23,6 +23,8 @@ export type PlacementFault =
   | Degradation
   /** The host stays down after the healing. */
   | { readonly kind: 'loseHost'; readonly whom: Whom }
+  /** The catalogue's leader hands over to this host. */
+  | { readonly kind: 'leadCatalogue'; readonly whom: string }
   /** Clients read and write a group, through `call()`. */
   | {
       readonly kind: 'work';
@@ -36,6 +38,7 @@ export interface PlacementWorldPlan extends HostPlan<PlacementFault> {
   /** Whether the lost hosts are removed after the repair. Otherwise they return with their old disks. */
   readonly removesLost: boolean;
   readonly hasDegradedHosts?: boolean;
+  readonly hasCutNewcomer?: boolean;
 }
 
 const OPERATIONS = { move: 10, refill: 6, refillAll: 3, restore: 6, recreate: 2, removeHost: 10, cancelRemoval: 5 };
@@ -164,6 +167,7 @@ export function drawLargePlan(seed: number): PlacementWorldPlan {
 export function describePlacementFault(fault: PlacementFault, nameOf = (whom: Whom) => whom): string {
   if (fault.kind === 'degrade')
     return `${fault.whom} is ${fault.defect} (severity ${fault.severity.toFixed(2)}) for ${formatMs(fault.forMs)}`;
+  if (fault.kind === 'leadCatalogue') return `${fault.whom} takes over the catalogue`;
   if (fault.kind === 'work') return `${nameOf(fault.whom)} and others call ${fault.name} for ${formatMs(fault.forMs)}`;
   return fault.kind === 'loseHost' ? `${nameOf(fault.whom)} is lost` : describeOperatorFault(fault, nameOf);
 }

@@ -4,9 +4,16 @@ import type { HostEvent } from '../machine.js';
 import { failed } from '../operator/scenario.js';
 import { HOST_SCENARIO } from '../scenario.js';
 import type { HostView } from '../world.js';
-import { DEFECTS, drawAnyPlacementPlan } from './degraded-plan.js';
+import { CutWorld, drawCutPlan } from './cut-world.js';
+import { DEFECTS, drawDegradedPlan } from './degraded-plan.js';
 import { DegradedWorld } from './degraded-world.js';
-import { describePlacementFault, describePlacementPlan, drawLargePlan, type PlacementWorldPlan } from './plan.js';
+import {
+  describePlacementFault,
+  describePlacementPlan,
+  drawLargePlan,
+  drawPlacementPlan,
+  type PlacementWorldPlan,
+} from './plan.js';
 import { CountingWorld, PlacementWorld } from './world.js';
 
 const COMMON_COVERAGE = [
@@ -21,6 +28,17 @@ const COMMON_COVERAGE = [
   noted('removeHost succeeds', 'rule G26'),
 ];
 
+/** Instead of an operator, every fourth seed has degraded hosts, and every sixteenth a new host with cut links. */
+function drawAnyPlacementPlan(seed: number): PlacementWorldPlan {
+  if (seed % 4 === 0) return drawDegradedPlan(seed);
+  return seed % 16 === 2 ? drawCutPlan(seed) : drawPlacementPlan(seed);
+}
+
+function worldClassOf({ hasDegradedHosts, hasCutNewcomer }: PlacementWorldPlan): typeof PlacementWorld {
+  if (hasDegradedHosts) return DegradedWorld;
+  return hasCutNewcomer ? CutWorld : PlacementWorld;
+}
+
 /** Four to nine hosts in zones, whose groups have `copies`. */
 export const PLACEMENT_SCENARIO: Scenario<PlacementWorldPlan, HostEvent, HostView> = {
   coverage: [
@@ -32,6 +50,7 @@ export const PLACEMENT_SCENARIO: Scenario<PlacementWorldPlan, HostEvent, HostVie
     noted('a restore is abandoned', 'rule G27'),
     noted('a disk is lost', 'rule G3'),
     ...DEFECTS.map((defect) => noted(`a host is ${defect}`)),
+    noted('a host with cut links votes', 'rule G17'),
     noted('a disk is full', 'rule 51'),
     noted('a group is served after a fault', 'rule G28'),
   ],
@@ -40,7 +59,7 @@ export const PLACEMENT_SCENARIO: Scenario<PlacementWorldPlan, HostEvent, HostVie
   describeFault: (fault) => describePlacementFault(fault),
   describeEvent: HOST_SCENARIO.describeEvent,
   start(plan, observers, untilStep) {
-    const world = plan.hasDegradedHosts ? new DegradedWorld(plan, observers) : new PlacementWorld(plan, observers);
+    const world = new (worldClassOf(plan))(plan, observers);
     return { world, done: world.play(untilStep) };
   },
 };

@@ -39,8 +39,15 @@ export class PlacementWorld extends OperatorWorld {
     if (isAction(fault)) this.copies.onAction(fault);
     if (fault.kind === 'loseHost') this.#lose(this.machine(fault.whom));
     else if (fault.kind === 'work') this.#work(fault);
+    else if (fault.kind === 'leadCatalogue') this.#transferCatalogue(fault.whom);
     else return super.inject(fault);
     return undefined;
+  }
+
+  #transferCatalogue(to: string): void {
+    const leader = this.#leader;
+    if (leader !== undefined && leader.id !== to)
+      void this.call(leader, 'transfer', (host) => host.election.transfer({ to }));
   }
 
   #lose(machine: HostMachine): void {

@@ -34,6 +34,11 @@ test('seed 1077: a group keeps its copies when a restore replaces it', OPTIONS, 
   expect((await runScenario(PLACEMENT_SCENARIO, 1_077)).breach).toBeUndefined();
 });
 
+test('the simulation notices if balancing gives up a working voter for a cut one (rule G17)', OPTIONS, async () => {
+  vi.spyOn(LeaderRules.prototype, 'isStillNeeded').mockReturnValue(false);
+  expect((await runScenario(PLACEMENT_SCENARIO, 2)).breach?.invariant).toBe('a move keeps the voters connected');
+});
+
 test.each([
   {
     mutant: 'a planned move removes before it adds (rule G23)',
