@@ -45,7 +45,7 @@ export async function main(args: readonly string[], provider: Provider): Promise
 }
 
 async function perform(options: ChaosOptions, provider: Provider): Promise<number> {
-  const { transport, pool, jetstream, replica, seed, minutes, trustsEvents, groups } = options;
+  const { transport, pool, jetstream, replica, seed, minutes, trustsEvents, groups, relaxed } = options;
   const cast = drawCast(options);
   if (groups === undefined) console.log(introduction(cast, options));
   const prefix = groups === undefined ? (replica ? 'replica-' : '') : 'hosts-';
@@ -54,7 +54,8 @@ async function perform(options: ChaosOptions, provider: Provider): Promise<numbe
   rmSync(join(directory, 'histories'), { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   const natsServer = transport === 'nats' ? await findServer(provider, jetstream) : undefined;
-  if (groups !== undefined) return await runHosts({ transport, groups, seed, directory, signal: provider.signal });
+  if (groups !== undefined)
+    return await runHosts({ transport, groups, relaxed, seed, directory, signal: provider.signal });
   const clock = await provider.clock();
   if ('missing' in clock) console.log(`The wall clock of ${cast.clockMember} will not jump: ${clock.missing}`);
   const record = await run({

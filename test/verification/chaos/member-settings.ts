@@ -58,6 +58,7 @@ export interface ReplicaMemberSettings extends LeaderSettings, Pick<VoterProcess
 /** Settings of a host of many groups. */
 export interface HostMemberSettings extends ProcessSettings, Pick<ReplicaMemberSettings, 'founders' | 'directory'> {
   readonly groups: number;
+  readonly relaxed: boolean | undefined;
 }
 
 /** Returns the option `join` for a process that is no founder. */

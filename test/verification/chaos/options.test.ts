@@ -53,6 +53,8 @@ describe('The command line of a chaos run', () => {
     expect(parseOptions(['--hosts', '--transport', 'grpc'], draw)).toMatchObject({ transport: 'grpc', groups: 3_000 });
     expect(parseOptions(['--hosts', '--groups', '40'], draw)).toMatchObject({ groups: 40 });
     expect(() => parseOptions(['--hosts', '--groups', '9'], draw)).toThrow('--groups is 9: give a number from 10 to');
+    expect(parseOptions(['--hosts', '--relaxed'], draw)).toMatchObject({ relaxed: true });
+    expect(() => parseOptions(['--relaxed'], draw)).toThrow('--relaxed needs --hosts');
     expect(() => parseOptions(['--groups', '40'], draw)).toThrow('--groups needs --hosts');
     for (const other of [['--replica'], ['--minutes', '1'], ['--trust-events']]) {
       expect(() => parseOptions(['--hosts', ...other], draw)).toThrow('--hosts goes only with');

@@ -11,6 +11,7 @@ npm run chaos -- --hosts                 three hosts with many groups, on a fixe
 
 --minutes N       0.4 to 60, default 5
 --groups N        for --hosts: 10 to 20000, default 3000
+--relaxed         for --hosts: use the timings 'relaxed' instead of the default ones
 --seed N          the faults: what, on whom, when. A whole number from 0 to 4294967295
 --out DIR         where report.json, timeline.svg and the histories go; default .cache/chaos/<what plays>-<seed>
 --trust-events    the twin: members believe their last event and ask no clock, and the register has no guard.
@@ -31,6 +32,8 @@ export interface ChaosOptions {
   readonly replica: boolean;
   /** Set if hosts play: the number of their groups. */
   readonly groups: number | undefined;
+  /** Whether the hosts use the timings `'relaxed'`. */
+  readonly relaxed: boolean | undefined;
   readonly out: string | undefined;
   readonly trustsEvents: boolean;
 }
@@ -48,6 +51,7 @@ export function parseOptions(args: readonly string[], drawSeed: () => number): C
       replica: { type: 'boolean', default: false },
       hosts: { type: 'boolean', default: false },
       groups: { type: 'string' },
+      relaxed: { type: 'boolean' },
       out: { type: 'string' },
       'trust-events': { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
@@ -63,10 +67,12 @@ export function parseOptions(args: readonly string[], drawSeed: () => number): C
   if (replica && (pool || jetstream)) throw new Error('--replica excludes --pool and --jetstream');
   const { hosts, groups = '3000' } = values;
   if (hosts && (pool || jetstream || replica || values['trust-events'] || args.some((arg) => /^--minutes/.test(arg)))) {
-    throw new Error('--hosts goes only with --groups, --transport, --seed and --out');
+    throw new Error('--hosts goes only with --groups, --relaxed, --transport, --seed and --out');
   }
   if (!hosts && values.groups !== undefined) throw new Error('--groups needs --hosts');
+  if (!hosts && values.relaxed) throw new Error('--relaxed needs --hosts');
   return {
+    relaxed: values.relaxed,
     groups: hosts ? wholeNumber('--groups', groups, { least: 10, most: 20_000 }) : undefined,
     minutes: number('--minutes', values.minutes, { least: 0.4, most: 60 }),
     seed: values.seed === undefined ? drawSeed() : wholeNumber('--seed', values.seed),

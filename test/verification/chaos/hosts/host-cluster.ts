@@ -22,6 +22,7 @@ const RETRY_MS = 100;
 export interface HostClusterOptions {
   readonly transport: Transport;
   readonly groups: number;
+  readonly relaxed: boolean | undefined;
   /** Where the histories, and what the processes print on stderr, stay. */
   readonly directory: string;
   readonly signal: AbortSignal;
@@ -142,10 +143,11 @@ export class HostCluster implements AsyncDisposable {
   }
 
   #spawn(id: string, name: string, network: Network): MemberLife {
-    const { directory, groups } = this.#options;
+    const { directory, groups, relaxed } = this.#options;
     const file = join(directory, 'histories', name.replace('#', '-'));
     const settings = {
       ...{ id, groups, driver: network.driverOf(id), history: `${file}.jsonl`, directory: join(this.#scratch, id) },
+      relaxed,
       founders: id === SPARE ? undefined : FOUNDERS,
     };
     const plan = { program: 'hosts/host-member', settings } as const;

@@ -23,7 +23,8 @@ interface Step {
 /** Plays the schedule, prints the verdict and writes it to report.json. @returns the exit code. */
 export async function runHosts(options: HostClusterOptions & { readonly seed: number }): Promise<number> {
   const { groups, transport, seed, directory, signal } = options;
-  console.log(`Chaos: three hosts keep ${groups} groups over ${transport}, seed ${seed}.`);
+  const timings = options.relaxed ? 'relaxed' : 'default';
+  console.log(`Chaos: three hosts keep ${groups} groups over ${transport} with ${timings} timings, seed ${seed}.`);
   const cluster = new HostCluster(options);
   const steps: PlayedStep[] = [];
   let stuck: string | undefined;
