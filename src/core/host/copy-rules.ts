@@ -196,9 +196,8 @@ export class CopyRules {
    * Rule G3: a founding voter must be the first copy under its storage id. An earlier one may have voted and acknowledged
    * entries, and has then raised the high-water mark.
    */
-  protected mayFound({ number, seats }: Listing): boolean {
-    const { id, log } = this.facts;
-    return number > log.mark && seats.some(({ voter, storageId }) => voter === id && storageId === log.storageId);
+  protected mayFound(listing: Listing): boolean {
+    return awaitsFounding(this.facts, listing);
   }
 
   /** Rule G24: a recovery drops a group whose log is corrupt, although its database may be intact and the last copy of the data. */
@@ -245,4 +244,9 @@ function stopOf(number: GroupNumber): string {
 function backoffMs(retry: Retry, failures: number): number {
   if (retry === 'withBackoff') return Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** failures);
   return retry === 'soon' ? FIRST_BACKOFF_MS : Number.POSITIVE_INFINITY;
+}
+
+/** Whether this host is a voter of the group's first configuration, and has never had a copy of it. */
+export function awaitsFounding({ id, log }: HostFacts, { number, seats }: Listing): boolean {
+  return number > log.mark && seats.some(({ voter, storageId }) => voter === id && storageId === log.storageId);
 }

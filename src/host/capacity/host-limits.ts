@@ -4,9 +4,9 @@ import type { ReplicaLimits } from '../../replica/limits/limits.js';
 import { TransferPermits } from '../../replica/limits/transfer-permits.js';
 import type { Clock } from '../../runtime/clock.js';
 import { Permits } from '../../runtime/concurrency.js';
-import { ApplyTurns } from './apply-turns.js';
 import { CacheSweeper } from './cache-sweeper.js';
 import { HostHeaps } from './host-heaps.js';
+import { TimeSlice } from './time-slice.js';
 
 /** How many snapshots a host writes at once, and how many it sends. */
 const MAX_SNAPSHOTS = 2;
@@ -23,7 +23,7 @@ export class HostLimits implements ReplicaLimits {
   /** Rises with the calls, proposals and waiting reads of its groups. Balancing slows down while it does (rule G23). */
   clientRequests = 0;
   readonly load: ApplyLoad;
-  readonly turns: ApplyTurns;
+  readonly turns: TimeSlice;
   readonly taking = new Permits(MAX_SNAPSHOTS);
   readonly sending = new TransferPermits(MAX_SNAPSHOTS);
   readonly caches: CacheSweeper;
@@ -34,6 +34,6 @@ export class HostLimits implements ReplicaLimits {
     this.caches = new CacheSweeper(clock);
     this.heaps = new HostHeaps(clock, this.caches);
     this.load = new ApplyLoad(clock);
-    this.turns = new ApplyTurns(clock);
+    this.turns = new TimeSlice(clock);
   }
 }

@@ -67,7 +67,7 @@ export class HostPace {
     this.#peers.delete(id);
   }
 
-  /** Records that a timer of this host was late. */
+  /** Records that this host has handled a timer or a frame late. */
   delayed(delayMs: number): void {
     this.#longestDelayMs = Math.max(this.#longestDelayMs, delayMs);
   }

@@ -1,10 +1,12 @@
 import type { GraftError } from '../../base/errors.js';
+import { awaitsFounding } from '../../core/host/copy-rules.js';
 import { HostCore } from '../../core/host/host-core.js';
 import type { HostCoreOptions, HostEffect, HostFacts, HostInput, HostRequest } from '../../core/host/host-io.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
 import { deferred } from '../../runtime/deferred.js';
 import { StepLoop } from '../../runtime/step-loop.js';
 import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import { RANK, RationedQueue } from '../capacity/rationed-queue.js';
 
 export type CopyEffect = Exclude<HostEffect, { readonly kind: 'request' | 'cancelRequest' }>;
 
@@ -42,6 +44,8 @@ export class Reconciler {
   /** The subject of the current step. */
   #subject: Subject;
   readonly #dirty = new Set<Subject>();
+  /** The names that wait for a time slice after a change that concerns all groups. */
+  readonly #sweep: RationedQueue<string>;
   readonly #deadlines = new Map<Subject, Timer>();
   readonly #requests = new Map<Subject, AbortController>();
   readonly #waiters = new Map<Subject, Set<() => void>>();
@@ -53,6 +57,14 @@ export class Reconciler {
     this.#facts = facts;
     this.#clock = options.clock;
     this.#performer = performer;
+    this.#sweep = new RationedQueue(options.clock, {
+      pace: { slots: 1 },
+      turnMs: Number.POSITIVE_INFINITY,
+      begin: (name) => {
+        this.#sweep.release(name);
+        this.post({ kind: 'changed', name });
+      },
+    });
     this.#loop = new StepLoop<HostInput, HostEffect>(options.clock, {
       // Each subject has a deadline of its own, so the loop has none.
       handle: (input) => ({
@@ -93,9 +105,16 @@ export class Reconciler {
     });
   }
 
+  /** Reconciles the listed groups in time slices, since thousands at once would delay the beats. */
   allChanged(): void {
-    const { listings, reservations } = this.#facts.catalogue;
-    for (const known of [listings, reservations, this.core.names, this.#waiters]) {
+    const { catalogue } = this.#facts;
+    for (const [name, listing] of catalogue.listings) {
+      // A group that this host has yet to found cannot wait: a newer one would raise the high-water mark past it (rule G3).
+      if (awaitsFounding(this.#facts, listing)) this.changed(name);
+      else this.#sweep.request(name, RANK.normal);
+    }
+    for (const name of this.core.names.keys()) if (!catalogue.listings.has(name)) this.changed(name);
+    for (const known of [catalogue.reservations, this.#waiters]) {
       for (const subject of known.keys()) this.changed(subject);
     }
     this.changed(undefined);
@@ -145,6 +164,7 @@ export class Reconciler {
   stop(): void {
     this.#isStopped = true;
     this.#loop.stop();
+    this.#sweep.close();
     this.#confirmation?.cancel();
     for (const timer of this.#deadlines.values()) timer.cancel();
     for (const request of this.#requests.values()) request.abort();

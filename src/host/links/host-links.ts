@@ -13,6 +13,7 @@ import { type Bundle, SESSION_FRAMES } from '../../wire/host/codec.js';
 import type { HostHeaps } from '../capacity/host-heaps.js';
 import { HostPace } from '../capacity/pace.js';
 import { BundleLane, type BundleLaneOptions, type LaneName } from './bundles.js';
+import { FrameInbox } from './frame-inbox.js';
 import { HostRequests } from './host-requests.js';
 
 /** Receives what the other hosts mean for this one's groups. */
@@ -57,6 +58,7 @@ export class HostLinks {
   peers: readonly NodeId[] = [];
   readonly #options: HostLinksOptions;
   readonly #loop: StepLoop<BeatsInput, BeatsEffect>;
+  readonly #inboxes: Readonly<Record<LaneName, FrameInbox>>;
   readonly #early = new Map<
     GroupNumber,
     { readonly from: NodeId; readonly payload: Uint8Array; readonly atMs: number }
@@ -72,6 +74,9 @@ export class HostLinks {
     this.beats = beats;
     this.pace = new HostPace(beats.shortestLeaseMs);
     this.lanes = { beats: lane('beats'), groups: lane('groups') };
+    const inbox = (name: LaneName): FrameInbox =>
+      new FrameInbox(clock, this.pace, (from, { group, payload }) => this.#deliver(name, from, group, payload));
+    this.#inboxes = { beats: inbox('beats'), groups: inbox('groups') };
     this.requests = new HostRequests({
       ...{ id, incarnation, clock, lane: this.lanes.groups },
       electionTimeoutMinMs: timings.electionTimeoutMinMs,
@@ -139,6 +144,7 @@ export class HostLinks {
 
   async close(): Promise<void> {
     this.#loop.stop();
+    for (const inbox of Object.values(this.#inboxes)) inbox.close();
     this.requests.close();
     await Promise.all([this.lanes.beats.close(), this.lanes.groups.close()]);
   }
@@ -155,7 +161,7 @@ export class HostLinks {
       this.#loop.post({ kind: 'answer', from, answer });
       this.#options.listener.onAnswer();
     }
-    for (const { group, payload } of frames) this.#deliver(lane, from, group, payload);
+    if (frames.length > 0) this.#inboxes[lane].receive(from, frames);
   }
 
   #deliver(lane: LaneName, from: NodeId, group: GroupNumber, payload: Uint8Array): void {

@@ -1,12 +1,12 @@
 import { APPLY_TURN_MS } from '../../replica/limits/limits.js';
 import type { Clock } from '../../runtime/clock.js';
 
-/** One time slice for applying entries in each turn of the event loop, which the groups use in rotation. */
-export class ApplyTurns {
+/** One time slice in each turn of the event loop, which its users, such as the groups that apply entries, take in rotation. */
+export class TimeSlice {
   readonly #clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>;
   #spentMs = 0;
   #isTurnRequested = false;
-  /** The groups that have found the slice used up. They go before those that have used it. */
+  /** The users that have found the slice used up. They go before those that have used it. */
   #passedOver: (() => void)[] = [];
   #interrupted: (() => void)[] = [];
 
@@ -15,14 +15,14 @@ export class ApplyTurns {
   }
 
   /**
-   * Calls `apply` with the end of the slice, if some of it is left. `apply` returns whether it is done.
+   * Calls `work` with the end of the slice, if some of it is left. `work` returns whether it is done.
    * @returns undefined if it is done. Otherwise a promise that resolves when it is time to call again.
    */
-  use(apply: (endsAtMs: number) => boolean): Promise<void> | undefined {
+  use(work: (endsAtMs: number) => boolean): Promise<void> | undefined {
     this.#requestTurn();
     if (this.#spentMs >= APPLY_TURN_MS) return new Promise((resolve) => this.#passedOver.push(resolve));
     const startMs = this.#clock.nowMs();
-    const isDone = apply(startMs + APPLY_TURN_MS - this.#spentMs);
+    const isDone = work(startMs + APPLY_TURN_MS - this.#spentMs);
     this.#spentMs += this.#clock.nowMs() - startMs;
     return isDone ? undefined : new Promise((resolve) => this.#interrupted.push(resolve));
   }

@@ -1,0 +1,76 @@
+import type { NodeId } from '../../base/names.js';
+import type { Clock } from '../../runtime/clock.js';
+import type { GroupFrame } from '../../wire/host/codec.js';
+import type { HostPace } from '../capacity/pace.js';
+import { TimeSlice } from '../capacity/time-slice.js';
+
+interface QueuedFrame extends GroupFrame {
+  readonly from: NodeId;
+  readonly receivedAtMs: number;
+}
+
+/** Beyond either limit, the oldest frames are delivered at once, which slows down reading from the transport. */
+const MAX_QUEUED = { frames: 16_384, bytes: 8 * 1_024 * 1_024 } as const;
+
+/**
+ * Delivers the frames of one lane in order, for one time slice in each turn of the event loop (docs/internals/groups.md, rule
+ * G11, rationing). After a pause, thousands arrive at once, and would delay the beats until the leases are lost again.
+ */
+export class FrameInbox {
+  readonly #clock: Clock;
+  readonly #pace: Pick<HostPace, 'delayed'>;
+  readonly #deliver: (from: NodeId, frame: GroupFrame) => void;
+  readonly #slice: TimeSlice;
+  readonly #queued = new Set<QueuedFrame>();
+  #bytes = 0;
+
+  constructor(clock: Clock, pace: Pick<HostPace, 'delayed'>, deliver: (from: NodeId, frame: GroupFrame) => void) {
+    this.#clock = clock;
+    this.#pace = pace;
+    this.#deliver = deliver;
+    this.#slice = new TimeSlice(clock);
+  }
+
+  /** The payloads need to be valid only during the call. */
+  receive(from: NodeId, frames: readonly GroupFrame[]): void {
+    let delivered = 0;
+    if (this.#queued.size === 0) {
+      this.#deliverInSlice(frames, (frame) => {
+        delivered += 1;
+        this.#deliver(from, frame);
+      });
+    }
+    for (const { group, payload } of frames.slice(delivered)) {
+      this.#queued.add({ from, group, payload: new Uint8Array(payload), receivedAtMs: this.#clock.nowMs() });
+      this.#bytes += payload.length;
+    }
+    for (const frame of this.#queued) {
+      if (this.#queued.size <= MAX_QUEUED.frames && this.#bytes <= MAX_QUEUED.bytes) break;
+      this.#dequeue(frame);
+    }
+  }
+
+  close(): void {
+    this.#queued.clear();
+  }
+
+  /** If the slice ends first, the next one continues with the queue. */
+  #deliverInSlice<Frame>(frames: Iterable<Frame>, deliver: (frame: Frame) => void): void {
+    const nextTurn = this.#slice.use((endsAtMs) => {
+      for (const frame of frames) {
+        if (this.#clock.nowMs() >= endsAtMs) return false;
+        deliver(frame);
+      }
+      return true;
+    });
+    void nextTurn?.then(() => this.#deliverInSlice(this.#queued, (frame) => this.#dequeue(frame)));
+  }
+
+  #dequeue(frame: QueuedFrame): void {
+    this.#queued.delete(frame);
+    this.#bytes -= frame.payload.length;
+    // Beats overtake this queue, so their round trips do not show that the host is overloaded.
+    this.#pace.delayed(this.#clock.nowMs() - frame.receivedAtMs);
+    this.#deliver(frame.from, frame);
+  }
+}
