@@ -115,6 +115,20 @@ export class ReplicaControl {
     return this.shell.parts.queue.applied >= this.#lastIndexAtStart;
   }
 
+  get commitIndex(): LogIndex {
+    return this.shell.group.replicator?.commitIndex ?? 0;
+  }
+
+  /**
+   * Whether it has yet to apply that entry. A leader's own entries do not count: overload would follow the leadership, and
+   * drive it from host to host.
+   */
+  lagsBehind(index: LogIndex): boolean {
+    const { elector, replicator } = this.shell.group;
+    const { applied } = this.shell.parts.queue;
+    return applied < index && !(this.isElected && replicator?.termOf(applied) === elector.term);
+  }
+
   /** Whether it has begun to take messages. */
   get hasJoined(): boolean {
     return this.shell.hasJoined;

@@ -20,6 +20,7 @@ const FIRST_PRIORITY = 255;
 export class GroupCovers implements CoverPort {
   received = NO_COVERS;
   preferredLeader: NodeId | undefined;
+  isBehind = false;
   readonly #beats: BeatState;
   readonly #group: GroupNumber;
   readonly #turn: number;
@@ -48,7 +49,7 @@ export class GroupCovers implements CoverPort {
 
   priorityAmong(voters: readonly NodeId[]): number {
     const place = preferenceOrder(voters, this.#turn, this.preferredLeader).indexOf(this.#beats.id);
-    return place < 0 ? 1 : FIRST_PRIORITY - place;
+    return place < 0 || this.isBehind ? 1 : FIRST_PRIORITY - place;
   }
 
   /** Ends the covers in both directions, even if the replica has failed and cannot do that itself. */

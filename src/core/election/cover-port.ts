@@ -40,6 +40,8 @@ export interface CoverPort {
   readonly ownSupport: BeatSupport;
   /** The catalogue's choice, on which {@link priorityAmong} depends. */
   readonly preferredLeader: NodeId | undefined;
+  /** Whether the state machine has a backlog, which lowers {@link priorityAmong}. */
+  readonly isBehind: boolean;
   /** Begins a cover. Undefined if the two hosts have no epoch, or too many notices are waiting. */
   give(leader: NodeId, term: Term, incarnation: Incarnation): GivenCover | undefined;
   /** Whether that host answers beats. */

@@ -48,6 +48,7 @@ export class CoverRole {
   #checked: { readonly covers: unknown; readonly by: unknown; readonly seats: unknown } | undefined;
   #prioritySeats: Seats | undefined;
   #preferredLeader: CoverPort['preferredLeader'];
+  #isBehind = false;
 
   constructor(state: ElectionState, leader: LeaderRole, port: CoverPort) {
     this.state = state;
@@ -79,8 +80,14 @@ export class CoverRole {
   after(input: Input): void {
     const { state } = this;
     const { deadlines, leaderState } = state;
-    if (state.seats !== this.#prioritySeats || this.port.preferredLeader !== this.#preferredLeader) {
-      this.#preferredLeader = this.port.preferredLeader;
+    const { preferredLeader, isBehind } = this.port;
+    if (
+      state.seats !== this.#prioritySeats ||
+      preferredLeader !== this.#preferredLeader ||
+      isBehind !== this.#isBehind
+    ) {
+      this.#preferredLeader = preferredLeader;
+      this.#isBehind = isBehind;
       this.#prioritySeats = state.seats;
       state.preference = this.port.priorityAmong(state.electorate.voters ?? []);
     }

@@ -111,8 +111,9 @@ export class CallServer<Group> {
       return notRun('has too many running calls');
     }
     try {
-      const refusal =
-        replica.isLeader && replica.reader?.migrations?.isOpen !== false ? undefined : await this.tryRead(replica);
+      const isUpToDate = replica.isLeader && !copy.run?.isBehind;
+      const isReady = isUpToDate && replica.reader?.migrations?.isOpen !== false;
+      const refusal = isReady ? undefined : await this.tryRead(replica, { isUpToDate });
       if (refusal !== undefined) return notRun(refusal);
       return { kind: 'answer', payload: this.#codec.encodeResponse(await serve(handle, request, name)) };
     } catch (error) {
@@ -124,15 +125,18 @@ export class CallServer<Group> {
   }
 
   /**
-   * A linearizable read shows that a copy is up to date and migrated. A follower that is behind must leave the caller time to
-   * try another, whereas a leader only waits for its migrations, which would be no faster elsewhere.
+   * A linearizable read shows that a copy is up to date and migrated. One that is behind must leave the caller time to try
+   * another, whereas an up-to-date leader only waits for its migrations, which would be no faster elsewhere.
    * @returns the reason to refuse the call, if the read fails.
    */
-  protected async tryRead(replica: ReplicaControl): Promise<string | undefined> {
+  protected async tryRead(
+    replica: ReplicaControl,
+    { isUpToDate }: { readonly isUpToDate: boolean },
+  ): Promise<string | undefined> {
     const { clock, settings } = this.#host;
     const { electionTimeoutMinMs } = settings.catalogue.settings.timings;
     const timeout = new AbortController();
-    const timer = replica.isLeader ? undefined : clock.setTimer(electionTimeoutMinMs, () => timeout.abort());
+    const timer = isUpToDate ? undefined : clock.setTimer(electionTimeoutMinMs, () => timeout.abort());
     try {
       await replica.reader?.read({ signal: timeout.signal });
       return undefined;

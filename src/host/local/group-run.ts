@@ -23,6 +23,9 @@ const POLICY: ReplicaPolicy = Object.freeze({
   joinsWithBackoff: true,
 });
 
+/** A copy is behind if a committed entry waits this long to be applied. That must show before balancing begins, after 3 s. */
+const MAX_APPLY_LAG_MS = 1_000;
+
 /** What all runs of a host share. */
 export interface RunContext {
   readonly id: NodeId;
@@ -84,6 +87,9 @@ export class GroupRun implements DriverOwner {
   hasNoPredecessor = false;
   #slots: LeaderSlots | undefined;
   #isPreferenceQueued = false;
+  /** A copy with a backlog to apply is the last choice for leading and for calls (rule G13, balance). */
+  isBehind = false;
+  #backlogCheck: Timer | undefined;
 
   constructor(context: RunContext, listener: RunListener, stoppedAtMs: number) {
     this.#context = context;
@@ -120,18 +126,32 @@ export class GroupRun implements DriverOwner {
     return this.#listener.mayBeOn(host);
   }
 
-  /** Follows the catalogue's choice of a leader. A new priority wakes the group, so a resting one waits for a slot. */
+  /** Follows the catalogue's choice of a leader, and the backlog. A new priority wakes the group, so a resting one waits for a slot. */
   updatePreference(): void {
-    if (this.#isPreferenceQueued || this.covers.preferredLeader === this.#listener.preferredLeader) return;
+    const { preferredLeader, isBehind } = this.covers;
+    const isCurrent = preferredLeader === this.#listener.preferredLeader && isBehind === this.isBehind;
+    if (this.#isPreferenceQueued || isCurrent) return;
     const update = (): void => {
       this.#isPreferenceQueued = false;
       this.covers.preferredLeader = this.#listener.preferredLeader;
+      this.covers.isBehind = this.isBehind;
       if (this.replica?.hasJoined) this.replica.post('covers');
       this.#listener.onChange();
     };
     this.#isPreferenceQueued = true;
-    if (this.replica?.isResting) void this.slots?.run(RANK.last, undefined, update);
+    if (this.replica?.isResting) void this.slots?.run(this.isBehind ? RANK.first : RANK.last, undefined, update);
     else update();
+  }
+
+  #watchBacklog(replica: ReplicaControl): void {
+    const { commitIndex } = replica;
+    if (this.#backlogCheck !== undefined || !(this.isBehind || replica.lagsBehind(commitIndex))) return;
+    this.#backlogCheck = this.#context.clock.setTimer(MAX_APPLY_LAG_MS, () => {
+      this.#backlogCheck = undefined;
+      this.isBehind = replica.lagsBehind(commitIndex);
+      this.#watchBacklog(replica);
+      this.updatePreference();
+    });
   }
 
   /** The group's restore is committed. */
@@ -196,6 +216,7 @@ export class GroupRun implements DriverOwner {
     if (replica === undefined || this.#state === 'closed') return true;
     this.#listener.onStep(replica);
     this.#slots?.onStep();
+    this.#watchBacklog(replica);
     if (replica.takeChange()) this.#listener.onChange();
     const { elections, clock, headStartMs } = this.#context;
     // A leader's timers always run, since the loss of a lease must not wait.
@@ -254,6 +275,7 @@ export class GroupRun implements DriverOwner {
 
   onDriverClosed(): void {
     this.#leaveQueue('closed');
+    this.#backlogCheck?.cancel();
     this.#context.links.beats.detach(this.#listener.number);
     this.#slots?.release();
     void this.#listener.onClosing(this);
