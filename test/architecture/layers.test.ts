@@ -60,7 +60,7 @@ const INNER_LAYERS: Readonly<Record<string, readonly string[]>> = {
     ],
   ],
   host: [
-    ...['catalogue', 'options.ts', 'capacity', 'links', 'local', 'host-parts.ts', 'operations', 'calls', 'backup'],
+    ...['capacity', 'catalogue', 'options.ts', 'links', 'local', 'host-parts.ts', 'operations', 'calls', 'backup'],
     ...['host-shell.ts', 'replica-host.ts', 'index.ts'],
   ],
 };
