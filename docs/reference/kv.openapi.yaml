@@ -15,7 +15,8 @@ info:
     | concurrent listings | 128, and at most a quarter of the connections | `BUSY` |
     | concurrent change streams | three quarters of the connections, less the listings | `BUSY` |
     | change streams that are sending their first listing | as many as listings | the others wait |
-    | request bodies that are being received | 64 MiB | `BUSY` |
+    | request bodies that are being received, and batches in progress with 4 KiB more for each call | 64 MiB | `BUSY` |
+    | values in the response to a batch | 1 MiB and one line; none while slow readers are at their limit | further reads get `COMMAND_TOO_LARGE`: repeat them with `GET` |
     | responses that wait for slow readers | 64 MiB | streams pause, and reading a value of over 4,096 characters gets `BUSY`. After a second, the slowest readers are disconnected |
     | lag of a change stream | `--history-size` | it ends with `VERSION_TOO_OLD`, or without `since` with `CHANGES_MISSED` |
     | keys that change when the node loads a snapshot, for a stream without `since` | 10,000 | it ends with `CHANGES_MISSED` |
@@ -127,44 +128,43 @@ paths:
   /txn:
     post:
       operationId: transact
-      summary: Makes all writes if all conditions hold, and otherwise none.
+      summary: Makes all writes if all conditions hold, and otherwise none. Or carries out a batch of independent calls.
+      description: |
+        A body with `batch` is not a transaction. Its calls run concurrently, in any order, and each succeeds or fails alone, also if
+        it is invalid. `get` stands for `GET /kv/{key}`, and `write` for `PUT` or `DELETE`. For a condition, use `transaction`.
+
+        ```json
+        {"batch": [{"write": {"key": "a", "value": "1"}}, {"get": "b"}]}
+        ```
+
+        The response has one line for each call, which is sent as soon as that call has ended:
+
+        ```text
+        {"index":1,"status":404,"error":"NO_SUCH_KEY","message":"there is no key \"b\""}
+        {"index":0,"status":200,"version":538100702}
+        ```
+
+        A write whose line never arrives may have been applied. If the node rejects the request as a whole, no call was applied.
+
+        A node that takes batches has the header `graft-batch: 1` in its responses. Releases 0.3 to 0.5 reject a batch with `BAD_REQUEST`,
+        and earlier ones with `NO_SUCH_ROUTE`. Send its calls one by one then.
       requestBody:
         required: true
         description: Up to 256 KiB, whatever the Content-Type.
         content:
           application/json:
             schema:
-              type: object
-              required: [writes]
-              additionalProperties: false
-              properties:
-                conditions: { type: array, maxItems: 128, items: { $ref: "#/components/schemas/KeyVersion" } }
-                writes:
-                  description: At most one for each key.
-                  type: array
-                  maxItems: 128
-                  items:
-                    oneOf:
-                      - type: object
-                        required: [key, value]
-                        additionalProperties: false
-                        properties:
-                          key: { $ref: "#/components/schemas/Key" }
-                          value: { type: string, maxLength: 131072 }
-                          ttl: { oneOf: [{ $ref: "#/components/schemas/Ttl" }, { type: "null" }] }
-                          delete: { enum: [false, null] }
-                      - type: object
-                        required: [key, delete]
-                        additionalProperties: false
-                        properties:
-                          key: { $ref: "#/components/schemas/Key" }
-                          value: { type: "null" }
-                          ttl: { type: "null" }
-                          delete: { const: true }
+              oneOf:
+                - $ref: "#/components/schemas/Transaction"
+                - $ref: "#/components/schemas/Batch"
       responses:
         "200":
-          description: The version of every key that was set.
+          description: The version of every key that the transaction has set, or the results of a batch.
+          headers:
+            graft-batch: { description: The node takes batches., schema: { type: string, const: "1" } }
           content:
+            application/x-ndjson:
+              schema: { $ref: "#/components/schemas/BatchResult" }
             application/json:
               schema: { type: object, required: [version], properties: { version: { $ref: "#/components/schemas/Version" } } }
         "412": { $ref: "#/components/responses/ConditionFailed" }
@@ -237,7 +237,8 @@ components:
       type: http
       scheme: bearer
       description: >-
-        A token from --token-file. One that is marked read-only there gets 403 WRONG_TOKEN for PUT, PATCH, DELETE and POST.
+        A token from --token-file. One that is marked read-only there gets 403 WRONG_TOKEN for PUT, PATCH, DELETE and transactions,
+        and for each call of a batch other than get.
         Without that flag or --client-ca, only local programs are served, and they need no token.
     certificate:
       type: mutualTLS
@@ -346,6 +347,61 @@ components:
       properties:
         key: { $ref: "#/components/schemas/Key" }
         version: { type: integer, minimum: 0, description: 0 for a key that does not exist. }
+    Transaction:
+      type: object
+      required: [writes]
+      additionalProperties: false
+      properties:
+        conditions: { type: array, maxItems: 128, items: { $ref: "#/components/schemas/KeyVersion" } }
+        writes:
+          description: At most one for each key.
+          type: array
+          maxItems: 128
+          items: { $ref: "#/components/schemas/Write" }
+    Write:
+      oneOf:
+        - type: object
+          required: [key, value]
+          additionalProperties: false
+          properties:
+            key: { $ref: "#/components/schemas/Key" }
+            value: { type: string, maxLength: 131072 }
+            ttl: { oneOf: [{ $ref: "#/components/schemas/Ttl" }, { type: "null" }] }
+            delete: { enum: [false, null] }
+        - type: object
+          required: [key, delete]
+          additionalProperties: false
+          properties:
+            key: { $ref: "#/components/schemas/Key" }
+            value: { type: "null" }
+            ttl: { type: "null" }
+            delete: { const: true }
+    Batch:
+      type: object
+      required: [batch]
+      additionalProperties: false
+      properties:
+        batch:
+          type: array
+          maxItems: 128
+          items:
+            oneOf:
+              - { type: object, required: [get], additionalProperties: false, properties: { get: { $ref: "#/components/schemas/Key" } } }
+              - { type: object, required: [write], additionalProperties: false, properties: { write: { $ref: "#/components/schemas/Write" } } }
+              - { type: object, required: [transaction], additionalProperties: false, properties: { transaction: { $ref: "#/components/schemas/Transaction" } } }
+    BatchResult:
+      description: One line of the response to a batch.
+      type: object
+      required: [index, status]
+      properties:
+        index: { type: integer, minimum: 0, description: The position of the call in the batch. }
+        status: { type: integer, description: The status that the call would get alone. Any but 200 comes with error and message. }
+        value: { $ref: "#/components/schemas/Value" }
+        version: { $ref: "#/components/schemas/Version" }
+        expiresAtMs: { type: integer }
+        error: { $ref: "#/components/schemas/Error/properties/error" }
+        message: { type: string }
+        conflicts: { $ref: "#/components/schemas/Error/properties/conflicts" }
     Set:
       type: object
       required: [kind, key, value, version]

@@ -87,21 +87,43 @@ export function forManyCalls(signal: AbortSignal): AbortSignal {
   return Object.assign(signal, { [LISTENERS]: listeners });
 }
 
+/** An `AbortController` and its signal in one, for the functions of this file. A real signal costs more than a batched call. */
+export class Cancellation {
+  readonly [LISTENERS]: (() => void)[] = [];
+  aborted = false;
+  reason: Error | undefined;
+
+  readonly abort = (): void => {
+    this.aborted = true;
+    this.reason ??= new Error('the call was given up');
+    while (this[LISTENERS].length > 0) this[LISTENERS].shift()?.();
+  };
+
+  throwIfAborted(): void {
+    if (this.aborted) throw this.reason;
+  }
+}
+
+export type StopSignal = ReusedSignal | Cancellation;
+
+function addListener(listeners: (() => void)[], listener: () => void): () => void {
+  listeners.push(listener);
+  return () => {
+    const at = listeners.indexOf(listener);
+    if (at !== -1) listeners.splice(at, 1);
+  };
+}
+
 /**
  * Calls `listener` when `signal` aborts. Any number of callers may share one signal: Node warns of a leak at eleven
  * listeners, so all but the first listen to a derived signal. That costs more than the rest of a replicated read.
  * @returns a function that removes the listener.
  */
-export function onAbort(signal: ReusedSignal | undefined, listener: () => void): () => void {
+export function onAbort(signal: StopSignal | undefined, listener: () => void): () => void {
   if (signal === undefined) return () => undefined;
+  if (signal instanceof Cancellation) return addListener(signal[LISTENERS], listener);
   const listeners = signal[LISTENERS];
-  if (listeners !== undefined) {
-    listeners.push(listener);
-    return () => {
-      const at = listeners.indexOf(listener);
-      if (at !== -1) listeners.splice(at, 1);
-    };
-  }
+  if (listeners !== undefined) return addListener(listeners, listener);
   // `AbortSignal.any` accepts only Node's own signals.
   const isShared = signal instanceof AbortSignal && getEventListeners(signal, 'abort').length > 0;
   const own = isShared ? AbortSignal.any([signal]) : signal;
@@ -110,7 +132,7 @@ export function onAbort(signal: ReusedSignal | undefined, listener: () => void):
 }
 
 /** Settles as `promise` does, but rejects with the reason of `signal` as soon as that aborts. */
-export async function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+export async function untilAborted<T>(promise: Promise<T>, signal: StopSignal | undefined): Promise<T> {
   if (signal === undefined) return await promise;
   return await new Promise<T>((resolve, reject) => {
     const abort = (): void => reject(signal.reason);
@@ -159,7 +181,7 @@ export class TimeLimit {
 }
 
 /** Resolves after `ms` (at most 24.8 days, the longest timer), or as soon as `signal` aborts. */
-export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
+export async function pause(ms: number, signal?: StopSignal): Promise<void> {
   if (signal?.aborted === true) return;
   let stopListening = (): void => undefined;
   await new Promise<void>((resolve) => {

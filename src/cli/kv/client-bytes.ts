@@ -43,6 +43,16 @@ export class BodyBuffer {
     return parts.length === 1 && parts[0] ? parts[0] : Buffer.concat(parts);
   }
 
+  /**
+   * Counts further bytes until {@link release}.
+   * @throws KvError `BUSY` if they do not fit.
+   */
+  reserve(bytes: number): void {
+    if (bytes > this.#budget.freeBytes) throw nodeBusy('no call was applied, because too many are in progress');
+    this.#bytes += bytes;
+    this.#budget.freeBytes -= bytes;
+  }
+
   /** Idempotent. */
   release(): void {
     this.#budget.freeBytes += this.#bytes;
@@ -76,10 +86,12 @@ export class UnsentBytes {
   /** Call it after a write. Less than the socket's high-water mark is not counted, since no `drain` would follow. */
   count(response: ServerResponse): void {
     const { writableLength: bytes, writableHighWaterMark, destroyed } = response;
-    if (bytes < writableHighWaterMark || destroyed || this.#held.has(response)) return;
+    if (bytes < writableHighWaterMark || destroyed) return;
+    const counted = this.#held.get(response);
     const release = (): void => this.#release(response.off('drain', release).off('close', release));
-    this.#held.set(response.on('drain', release).on('close', release), bytes);
-    this.#bytes += bytes;
+    if (counted === undefined) response.on('drain', release).on('close', release);
+    this.#held.set(response, bytes);
+    this.#bytes += bytes - (counted ?? 0);
     if (this.#bytes < this.#limits.maxUnsentBytes) return;
     this.#full ??= { ...deferred(), timer: new TimeLimit(this.#limits.slowReadersMs, () => this.#disconnectSlowest()) };
   }

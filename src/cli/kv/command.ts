@@ -89,6 +89,7 @@ export const kvCommand: Command = {
     '  GET /kv          lists all values in key order, as JSON lines; takes ?prefix=P, ?limit=N and ?after=KEY',
     '  GET /changes     lists the same, then streams every change; ?since=VERSION resumes without a listing',
     '  POST /txn        writes several keys at once, if conditions on their versions hold',
+    '                   or, with {"batch":[...]}, carries out independent reads and writes',
     '',
     'At the first start all --voters must be running. After that a majority is enough, and further nodes can --join.',
     'Then set --initial-cluster-state existing, so that missing volumes cannot become a new, empty cluster.',

@@ -11,13 +11,15 @@ import type { KvRequest } from './kv-request.js';
 import type { ServedCertificate } from './served-certificate.js';
 import { mayHaveLoneToken, writeMarker } from './token-comments.js';
 
-type Permission = 'read' | 'write';
+export type Permission = 'read' | 'write';
 
 /** A renewal is a change, since it keeps another client's lock alive. A transaction is logged even if it has no writes. */
 const REQUIRED: Readonly<Record<KvRequest['kind'], Permission>> = {
   get: 'read',
   list: 'read',
   changes: 'read',
+  // Each of its calls is authorized too.
+  batch: 'read',
   change: 'write',
   transaction: 'write',
 };

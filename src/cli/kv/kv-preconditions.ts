@@ -11,6 +11,8 @@ export interface Preconditions {
   readonly noneMatch: Etags | undefined;
 }
 
+export const NO_PRECONDITIONS: Preconditions = { match: undefined, noneMatch: undefined };
+
 /** One member of a list. The quotes of a version are optional, since a shell easily strips them. */
 const MEMBER = /[ \t,]*(?:W\/)?(?:"([^"\s]*)"|(\d{1,16}))[ \t]*(?:,[ \t,]*|$)/gy;
 
@@ -70,8 +72,6 @@ export function answerIfUnmodified(
 
 export function conditionFailed(version: number | 'unversioned' | undefined): KvError {
   if (version === 'unversioned') return new KvError('CONDITION_FAILED', 'a listing has no ETag');
-  return new KvError(
-    'CONDITION_FAILED',
-    `the key ${version === undefined ? 'does not exist' : `has version ${version}`}`,
-  );
+  if (version === undefined) return new KvError('CONDITION_FAILED', 'the key does not exist');
+  return new KvError('CONDITION_FAILED', `the key has version ${version}`, { headers: { etag: `"${version}"` } });
 }

@@ -1,13 +1,14 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
+import { isRecord } from '../../base/json.js';
 import { describe } from '../../base/names.js';
-import { MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES } from '../../client/kv/kv-protocol.js';
+import { MAX_BATCH_CALLS, MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES } from '../../client/kv/kv-protocol.js';
 import { MAP_LIMITS, type TransactionCommand } from '../../replica/map/commands.js';
 import { readBody } from '../../transport/http/server.js';
 import type { BodyBuffer } from './client-bytes.js';
 import { badRequest, KvError } from './kv-error.js';
-import { type Preconditions, parseEtags } from './kv-preconditions.js';
-import { checkKeyLength, parseTransactionBody, parseTtl } from './kv-transaction.js';
+import { NO_PRECONDITIONS, type Preconditions, parseEtags } from './kv-preconditions.js';
+import { checkKeyLength, parseJson, parseTtl, readFields, readList, readTransaction } from './kv-transaction.js';
 
 interface KvRead {
   readonly isStale: boolean;
@@ -47,7 +48,14 @@ export interface KvTransactionRequest {
   readonly command: TransactionCommand<string>;
 }
 
-export type KvRequest = KvGetRequest | KvChangeRequest | KvTransactionRequest | KvStreamRequest;
+export interface KvBatchRequest {
+  readonly kind: 'batch';
+  /** Not checked yet, since an invalid call fails alone. */
+  readonly calls: readonly unknown[];
+}
+
+export type KvBatchCall = KvGetRequest | KvChangeRequest | KvTransactionRequest;
+export type KvRequest = KvBatchCall | KvStreamRequest | KvBatchRequest;
 
 interface BodyOptions {
   readonly buffer: BodyBuffer;
@@ -107,14 +115,17 @@ async function readTransactionRequest(
   request: IncomingMessage,
   search: string,
   options: BodyOptions,
-): Promise<KvTransactionRequest> {
+): Promise<KvTransactionRequest | KvBatchRequest> {
   checkMethod(request, ['POST']);
   readQuery(search, []);
   const { match, noneMatch } = readPreconditions(request);
   if ((match ?? noneMatch) !== undefined) throw badRequest('a transaction has no ETag: give conditions in the body');
   const body = await readText(request, 'transaction', options);
   // Editors on Windows begin a file with a byte order mark, which a JSON parser may ignore (RFC 8259, 8.1).
-  return { kind: 'transaction', command: parseTransactionBody(body.replace(/^\uFEFF/, '')) };
+  const json = parseJson(body.replace(/^\uFEFF/, ''));
+  if (!(isRecord(json) && 'batch' in json)) return { kind: 'transaction', command: readTransaction(json, 'the body') };
+  const { batch } = readFields(json, 'the body', ['batch']);
+  return { kind: 'batch', calls: readList(batch, Array.isArray(batch) ? 'calls' : 'batch', MAX_BATCH_CALLS) };
 }
 
 function isRead({ method }: IncomingMessage): boolean {
@@ -186,8 +197,6 @@ function decode(what: 'key' | 'prefix' | 'after', encoded: string): string {
     throw badRequest(`${name} is ${describe(encoded)}: give UTF-8, and write % as %25`);
   }
 }
-
-const NO_PRECONDITIONS: Preconditions = { match: undefined, noneMatch: undefined };
 
 /** A read ignores a malformed header, as in release 03c27d7. A write must not, or it would overwrite a newer value. */
 function readPreconditions(request: IncomingMessage): Preconditions {

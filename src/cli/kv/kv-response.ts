@@ -1,6 +1,7 @@
 // The headers that all responses of `graft kv` have, and the two responses that make up nearly all of its traffic. Those
 // pass their headers in one list: after any `setHeader`, Node.js validates and stores each header twice.
 import type { ServerResponse } from 'node:http';
+import { BATCH_HEADER } from '../../client/kv/kv-protocol.js';
 import type { MapEntry } from '../../replica/map/map-state.js';
 import { JSON_TYPE } from '../../transport/http/protocol.js';
 
@@ -13,7 +14,10 @@ interface KeyState {
 
 /** Call it before any response that this module does not write. */
 export function setCommonHeaders(response: ServerResponse): ServerResponse {
-  return response.setHeader('cache-control', 'no-store').setHeader('x-content-type-options', 'nosniff');
+  return response
+    .setHeader('cache-control', 'no-store')
+    .setHeader('x-content-type-options', 'nosniff')
+    .setHeader(BATCH_HEADER, '1');
 }
 
 /** For an error or a 304. */
@@ -39,7 +43,7 @@ export function answerChanged(response: ServerResponse, state: KeyState): void {
 
 /** Returns names and values in turn. */
 function headersFor(type: string, body: string, version: number | undefined): string[] {
-  const headers = ['cache-control', 'no-store', 'x-content-type-options', 'nosniff'];
+  const headers = ['cache-control', 'no-store', 'x-content-type-options', 'nosniff', BATCH_HEADER, '1'];
   if (version !== undefined) headers.push('etag', `"${version}"`);
   headers.push('content-type', type, 'content-length', `${Buffer.byteLength(body)}`);
   return headers;

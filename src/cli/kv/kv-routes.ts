@@ -4,9 +4,10 @@ import type { KeyCommand, MapResult, TransactionCommand } from '../../replica/ma
 import type { MapEntry } from '../../replica/map/map-state.js';
 import type { MapStore } from '../../replica/map/map-store.js';
 import { answerJson } from '../../transport/http/server.js';
+import type { CallResult } from './kv-batch.js';
 import { KvError, nodeBusy } from './kv-error.js';
 import { answerIfUnmodified, asOneCondition, conditionFailed, failedPrecondition } from './kv-preconditions.js';
-import type { KvChangeRequest, KvGetRequest, KvRequest, KvStreamRequest } from './kv-request.js';
+import type { KvBatchCall, KvChangeRequest, KvGetRequest, KvStreamRequest } from './kv-request.js';
 import { answerChanged, answerValue, setCommonHeaders, setKeyHeaders } from './kv-response.js';
 import { type KvCapacity, KvStreams } from './kv-streams.js';
 
@@ -31,7 +32,7 @@ export class KvRoutes {
    * @param signal aborts when the client has disconnected, and for a stream also when the response has ended.
    * @throws KvError, or an error of the replica.
    */
-  answer(request: KvRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
+  answer(request: KvBatchCall | KvStreamRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
     if (request.kind === 'change') return this.#change(request, response, signal);
     if (request.kind === 'get') return this.#get(request, response, signal);
     setCommonHeaders(response);
@@ -39,19 +40,30 @@ export class KvRoutes {
     return this.#stream(request, response, signal);
   }
 
+  /** Carries out one call of a batch, and rejects as {@link answer} does. */
+  carryOut(call: KvBatchCall, signal: AbortSignal): Promise<CallResult> {
+    if (call.kind === 'get') return this.#read(call, signal);
+    return call.kind === 'change' ? this.#write(call, signal) : this.#commit(call.command, signal);
+  }
+
   close(): void {
     this.#streams.close();
   }
 
   async #get(request: KvGetRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
-    const { key, isStale, preconditions } = request;
+    const { isStale, preconditions } = request;
     if (isStale) await this.#checkLocalState(response, signal);
-    const found = isStale ? this.#store.machine.get(key) : await this.#store.get(key, { signal });
-    if (found === undefined) throw noSuchKey(key);
+    const found = await this.#read(request, signal);
     if (failedPrecondition(preconditions, found.version) === undefined)
       return this.#respond(() => this.#sendValue(response, found));
     setKeyHeaders(setCommonHeaders(response), found);
     await this.#respond(() => answerIfUnmodified(preconditions, found.version, response));
+  }
+
+  async #read({ key, isStale }: KvGetRequest, signal: AbortSignal): Promise<MapEntry<unknown>> {
+    const found = isStale ? this.#store.machine.get(key) : await this.#store.get(key, { signal });
+    if (found === undefined) throw noSuchKey(key);
+    return found;
   }
 
   #sendValue(response: ServerResponse, entry: MapEntry<unknown>): void {
@@ -91,16 +103,18 @@ export class KvRoutes {
   }
 
   async #change(request: KvChangeRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
-    const { key } = request;
+    const { version, expiresAtMs } = await this.#write(request, signal);
+    return this.#respond(() => answerChanged(response, { key: request.key, version, expiresAtMs }));
+  }
+
+  async #write(request: KvChangeRequest, signal: AbortSignal): Promise<CallResult> {
     const simple = asOneCondition(request.preconditions);
     const result = await (simple === undefined
       ? this.#writeIfMet(request, signal)
       : this.#store.write(commandFor(request, simple.only), { signal }));
     const version = versionAfter(result);
-    if (result.outcome === 'changed')
-      return this.#respond(() => answerChanged(response, { key, version, expiresAtMs: result.expiresAtMs }));
-    setKeyHeaders(response, { version });
-    throw result.outcome === 'noSuchKey' ? noSuchKey(key) : conditionFailed(version);
+    if (result.outcome === 'changed') return { version, expiresAtMs: result.expiresAtMs };
+    throw result.outcome === 'noSuchKey' ? noSuchKey(request.key) : conditionFailed(version);
   }
 
   /**
@@ -119,10 +133,15 @@ export class KvRoutes {
   }
 
   async #transact(command: TransactionCommand<string>, response: ServerResponse, signal: AbortSignal): Promise<void> {
+    const result = await this.#commit(command, signal);
+    return this.#respond(() => answerJson(response, result));
+  }
+
+  async #commit(command: TransactionCommand<string>, signal: AbortSignal): Promise<CallResult> {
     const single = this.#store.machine.hasTransactions ? undefined : asKeyCommand(command);
     const result = await this.#store.write(single ?? command, { signal });
     const { outcome, version } = result;
-    if (outcome !== 'conditionFailed') return this.#respond(() => answerJson(response, { version }));
+    if (outcome !== 'conditionFailed') return { version };
     const conflicts = single === undefined ? result.conflicts : [{ key: single.key, version: version ?? 0 }];
     throw new KvError('CONDITION_FAILED', 'these keys have other versions', { fields: { conflicts } });
   }

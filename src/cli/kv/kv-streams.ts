@@ -17,7 +17,7 @@ import { LineWriter, lineOf } from './line-writer.js';
 import type { Turns } from './turns.js';
 
 /** nginx buffers a response unless it has the second header, and would hold changes back. */
-const STREAM_HEADERS = { 'content-type': 'application/x-ndjson', 'x-accel-buffering': 'no' } as const;
+export const STREAM_HEADERS = { 'content-type': 'application/x-ndjson', 'x-accel-buffering': 'no' } as const;
 /** The share of the size limit that a view may keep alive after the map has dropped it, and the least that it may. */
 const RETAINED_SHARE = 1 / 8;
 const MIN_RETAINED_BYTES = 1_048_576;

@@ -1,6 +1,6 @@
 // The body of `POST /txn`, and the limits on keys, values and lifetimes that it shares with the other routes.
 import { causeText } from '../../base/errors.js';
-import { isCount, isRecord } from '../../base/json.js';
+import { isCount, isRecord, type JsonObject } from '../../base/json.js';
 import { describe } from '../../base/names.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES, typeOfValue } from '../../client/kv/kv-protocol.js';
 import { type KeyVersion, MAP_LIMITS, type MapWrite, type TransactionCommand } from '../../replica/map/commands.js';
@@ -26,20 +26,22 @@ export function parseTtl(ttl: unknown, name = 'ttl'): number {
  * which a failed lookup gives in jq or Python. An unused field of a write may be null, as typed languages write it.
  * @throws KvError `BAD_REQUEST` or `COMMAND_TOO_LARGE`.
  */
-export function parseTransactionBody(body: string): TransactionCommand<string> {
-  const fields = readFields(parseJson(body), 'the body', ['conditions', 'writes']);
+export function readTransaction(transaction: unknown, name: string): TransactionCommand<string> {
+  const fields = readFields(transaction, name, ['conditions', 'writes']);
   const conditions = readList(
-    fields.has('conditions') ? fields.get('conditions') : [],
+    'conditions' in fields ? fields['conditions'] : [],
     'conditions',
     MAP_LIMITS.maxConditions,
   );
-  const writes = readList(fields.get('writes'), 'writes', MAP_LIMITS.maxWrites).map(readWrite);
+  const writes = readList(fields['writes'], 'writes', MAP_LIMITS.maxWrites).map((write, at) =>
+    readWrite(write, `writes[${at}]`),
+  );
   const repeated = writes.find(({ key }, at) => writes.findIndex((other) => other.key === key) < at);
   if (repeated !== undefined) throw badRequest(`${describe(repeated.key)} is written twice: write each key once`);
   return { conditions: conditions.map(readCondition), writes };
 }
 
-function parseJson(body: string): unknown {
+export function parseJson(body: string): unknown {
   try {
     return JSON.parse(body);
   } catch (error) {
@@ -52,28 +54,27 @@ function parseJson(body: string): unknown {
 function readCondition(condition: unknown, at: number): KeyVersion {
   const name = `conditions[${at}]`;
   const fields = readFields(condition, name, ['key', 'version']);
-  const [key, version] = [readKey(fields, name), fields.get('version')];
+  const [key, version] = [readKey(fields['key'], `${name}.key`), fields['version']];
   if (isCount(version)) return { key, version };
   throw badRequest(`${name}.version is ${describe(version)}: give a version, or 0 for a key that must not exist`);
 }
 
-function readWrite(write: unknown, at: number): MapWrite<string> {
-  const name = `writes[${at}]`;
+export function readWrite(write: unknown, name: string): MapWrite<string> {
   const fields = readFields(write, name, ['key', 'value', 'ttl', 'delete']);
-  const key = readKey(fields, name);
-  const ttl = fields.get('ttl') ?? null;
-  if ((fields.get('delete') ?? false) !== false) {
-    if (fields.get('delete') === true && (fields.get('value') ?? ttl) === null) return { key };
+  const key = readKey(fields['key'], `${name}.key`);
+  const ttl = fields['ttl'] ?? null;
+  if ((fields['delete'] ?? false) !== false) {
+    if (fields['delete'] === true && (fields['value'] ?? ttl) === null) return { key };
     throw badRequest(`${name} has delete: give it as true, and without value or ttl`);
   }
-  const value = readText(fields.get('value'), `${name}.value`);
+  const value = readText(fields['value'], `${name}.value`);
   if (Buffer.byteLength(value) > MAX_VALUE_BYTES)
     throw new KvError('COMMAND_TOO_LARGE', `${name}.value may have at most ${MAX_VALUE_BYTES} bytes`);
   return ttl === null ? { key, value } : { key, value, ttlMs: parseTtl(ttl, `${name}.ttl`) };
 }
 
-function readKey(fields: ReadonlyMap<string, unknown>, owner: string): string {
-  return checkKeyLength(readText(fields.get('key'), `${owner}.key`), `${owner}.key`);
+export function readKey(key: unknown, name: string): string {
+  return checkKeyLength(readText(key, name), name);
 }
 
 /** JSON can escape half of a surrogate pair. No URL could name such a key, and no response could return such a value. */
@@ -83,15 +84,15 @@ function readText(text: unknown, name: string): string {
   return text;
 }
 
-function readFields(object: unknown, name: string, known: readonly string[]): ReadonlyMap<string, unknown> {
-  const advice = `give an object with ${known.join(', ')}`;
-  if (!isRecord(object)) throw badRequest(`${name} is ${typeOfValue(object)}: ${advice}`);
+export function readFields(object: unknown, name: string, known: readonly string[]): JsonObject {
+  const advice = (): string => `give an object with ${known.join(', ')}`;
+  if (!isRecord(object)) throw badRequest(`${name} is ${typeOfValue(object)}: ${advice()}`);
   const unknown = Object.keys(object).find((field) => !known.includes(field));
-  if (unknown !== undefined) throw badRequest(`${name} has ${describe(unknown)}: ${advice}`);
-  return new Map(Object.entries(object));
+  if (unknown !== undefined) throw badRequest(`${name} has ${describe(unknown)}: ${advice()}`);
+  return object;
 }
 
-function readList(list: unknown, name: string, maxLength: number): readonly unknown[] {
+export function readList(list: unknown, name: string, maxLength: number): readonly unknown[] {
   if (!Array.isArray(list)) throw badRequest(`${name} is ${typeOfValue(list)}: give an array`);
   if (list.length > maxLength) throw badRequest(`there are ${list.length} ${name}: give at most ${maxLength}`);
   return list;

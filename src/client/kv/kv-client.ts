@@ -5,6 +5,7 @@
 // KvEndpoints   chooses the node, and decides what may be retried
 // KvQueue       decides which calls are in flight
 // KvEndpoint    one node, and where its address leads
+// KvBatches     lets concurrent calls to one node share a request
 // KvExchange    one request and its response
 // KvTransport   connections, on `fetch` or `node:http`
 // KvWatcher     follows and resumes a change stream
@@ -34,7 +35,9 @@ import {
 import { checkWaiting, type Waiting, type WaitingGroups } from '../../runtime/timeouts.js';
 import { HTTP, parseUrl } from '../../transport/peers/addresses.js';
 import type { HttpTlsOptions } from '../../transport/peers/credentials.js';
+import { batchedGet } from './kv-batches.js';
 import { KvEndpoints } from './kv-endpoints.js';
+import type { KvExchange } from './kv-exchange.js';
 import { isDotSegment, keyPath, LONE_SURROGATE, percentEncode, survivesNormalization } from './kv-paths.js';
 import { checkBodySize, MAX_VALUE_BYTES, readEntryLine, readKvVersion, typeOfValue } from './kv-protocol.js';
 import { KV_TLS_GROUP, KvTls } from './kv-tls.js';
@@ -109,11 +112,16 @@ export class KvClient implements AsyncDisposable {
   async getEntry(key: string, options: Waiting = {}): Promise<MapEntry<string> | undefined> {
     const signal = checkCall('get', options);
     const path = keyPath(key);
-    if (!survivesNormalization(key))
-      return (await this.list({ prefix: key, limit: 1, signal })).entries.find((entry) => entry.key === key);
+    const batched = batchedGet(key);
+    if (!survivesNormalization(key)) {
+      const read = async (exchange: KvExchange) =>
+        (await readPage(exchange)).entries.find((entry) => entry.key === key);
+      return await this.#endpoints.call({ path: pagePath({ prefix: key, limit: 1 }), signal, batched, read });
+    }
     return await this.#endpoints.call({
       path,
       signal,
+      batched,
       async read(exchange) {
         if (exchange.status !== 200) return await exchange.json('NO_SUCH_KEY').then(() => undefined);
         const [version, expiresAtMs] = ['etag', 'graft-expires-at-ms'].map((name) => exchange.numberHeader(name));
@@ -193,19 +201,7 @@ export class KvClient implements AsyncDisposable {
   /** Returns a page of keys in the order of `<`. */
   async list(options: ListOptions = {}): Promise<MapPage<string>> {
     const signal = checkCall('list', options, LIST_OPTIONS);
-    const { prefix = '', after, limit = MAP_LIMITS.defaultPageKeys } = options;
-    const start = after === undefined ? '' : `&after=${percentEncode('after', after)}`;
-    return await this.#endpoints.call({
-      path: `/kv?prefix=${percentEncode('prefix', prefix)}&limit=${limit}${start}`,
-      signal,
-      async read(exchange) {
-        const entries: MapEntry<string>[] = [];
-        for (let line = await exchange.line(); line !== undefined; line = await exchange.line())
-          entries.push(readEntryLine(line));
-        const next = exchange.header('link').includes('rel="next"') ? entries.at(-1)?.key : undefined;
-        return { entries, next, version: readKvVersion(exchange.numberHeader('graft-version')) };
-      },
-    });
+    return await this.#endpoints.call({ path: pagePath(options), signal, read: readPage });
   }
 
   /** Yields every page of a listing. Each is a read of its own, so watch from the `version` of the first. */
@@ -245,6 +241,19 @@ export class KvClient implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+function pagePath({ prefix = '', after, limit = MAP_LIMITS.defaultPageKeys }: ListOptions): string {
+  const start = after === undefined ? '' : `&after=${percentEncode('after', after)}`;
+  return `/kv?prefix=${percentEncode('prefix', prefix)}&limit=${limit}${start}`;
+}
+
+async function readPage(exchange: KvExchange): Promise<MapPage<string>> {
+  const entries: MapEntry<string>[] = [];
+  for (let line = await exchange.line(); line !== undefined; line = await exchange.line())
+    entries.push(readEntryLine(line));
+  const next = exchange.header('link').includes('rel="next"') ? entries.at(-1)?.key : undefined;
+  return { entries, next, version: readKvVersion(exchange.numberHeader('graft-version')) };
 }
 
 function parseEndpoint(name: string, address: unknown, tls: KvTls | undefined): string {

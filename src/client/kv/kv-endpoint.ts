@@ -1,8 +1,9 @@
 import { systemClock } from '../../runtime/clock.js';
 import { nextTurn, onAbort } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
-import { KvExchange } from './kv-exchange.js';
-import { readKvVersion } from './kv-protocol.js';
+import { type BatchCall, batchedGet, KvBatches } from './kv-batches.js';
+import { type KvAttempt, KvExchange } from './kv-exchange.js';
+import { BATCH_HEADER, readKvVersion } from './kv-protocol.js';
 import type { KvHttpRequest, KvTransport } from './kv-transport.js';
 
 /** After this time, a gateway that has not forwarded `/txn` is tried again. */
@@ -15,14 +16,10 @@ export interface KvOperation<Result> extends KvHttpRequest {
   readonly read: (exchange: KvExchange) => Promise<Result>;
 }
 
-export interface KvAttempt {
-  readonly silenceMs: number;
-  readonly stop: AbortSignal;
-}
-
+const PROBE_KEY = 'graft-probe';
 /** A linearizable read of an arbitrary key. It succeeds only on a node that reaches a leader. */
 const PROBE: KvOperation<unknown> = {
-  path: '/kv/graft-probe',
+  path: `/kv/${PROBE_KEY}`,
   async read(exchange) {
     if (exchange.status !== 200) return await exchange.json('NO_SUCH_KEY');
     readKvVersion(exchange.numberHeader('etag'));
@@ -48,6 +45,7 @@ const FIND_TXN_ROUTE: KvOperation<TxnRoute> = {
 /** One address of a node or a gateway, and what the client has learned about it. Methods reject with a `KvFailure`. */
 export class KvEndpoint {
   readonly url: string;
+  readonly batches: KvBatches;
   /** The time of the last success, unless a failure has followed. */
   respondedAtMs = -Infinity;
   /** Whether a response has had a header that only gateways add. Some add none. */
@@ -60,6 +58,7 @@ export class KvEndpoint {
 
   constructor(url: string, transport: KvTransport) {
     this.url = url;
+    this.batches = new KvBatches(url, transport);
     this.#transport = transport;
   }
 
@@ -71,6 +70,7 @@ export class KvEndpoint {
       await exchange.send(operation, this.#transport);
       this.isGateway ||= exchange.header('server') + exchange.header('via') !== '';
       this.isDirect = !this.isGateway && exchange.header('keep-alive') === NODE_KEEP_ALIVE;
+      this.batches.isAnnounced = exchange.header(BATCH_HEADER) !== '';
       const result = await operation.read(exchange);
       this.respondedAtMs = performance.now();
       // `fetch` frees a connection one turn after its response. Before that, the next request would take another one from
@@ -83,6 +83,16 @@ export class KvEndpoint {
     } finally {
       stopListening();
     }
+  }
+
+  async sendInBatch<Result>(call: BatchCall<Result>, attempt: KvAttempt): Promise<Result> {
+    const result = call.read(await this.batches.send(call, attempt));
+    this.respondedAtMs = performance.now();
+    return result;
+  }
+
+  async probeInBatch(attempt: KvAttempt): Promise<void> {
+    await this.sendInBatch(batchedGet(PROBE_KEY), attempt);
   }
 
   async probe(attempt: KvAttempt): Promise<void> {

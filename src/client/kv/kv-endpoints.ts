@@ -1,14 +1,26 @@
 import { BackOff } from '../../base/backoff.js';
 import { GraftError } from '../../base/errors.js';
 import { deferred } from '../../runtime/deferred.js';
-import { forManyCalls, onAbort, pause, TimeLimit, untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import {
+  Cancellation,
+  forManyCalls,
+  onAbort,
+  pause,
+  TimeLimit,
+  untilAborted,
+  type Waiting,
+} from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
-import { type KvAttempt, KvEndpoint, type KvOperation } from './kv-endpoint.js';
+import type { BatchCall } from './kv-batches.js';
+import { KvEndpoint, type KvOperation } from './kv-endpoint.js';
+import type { KvAttempt } from './kv-exchange.js';
 import { KvFailure, silenceFailure } from './kv-protocol.js';
 import { KvQueue, type QueuedKvCall } from './kv-queue.js';
 import { isStream, type KvTransport } from './kv-transport.js';
 
 const MAX_PENDING = 10_000;
+/** The reads, and the writes, that are in flight in batches. A node that fails leaves all those writes in doubt. */
+const MAX_BATCHED = 256;
 /** How long a call waits for a silent node. It doubles with each round, so that a slow cluster is still served. */
 const FIRST_SILENCE_MS = 2_000;
 /** How long a response vouches for its node. Far less than the keep-alive timeout of a node or a gateway. */
@@ -17,8 +29,8 @@ const BACKOFF = { firstMs: 50, maxMs: 1_000, resetAfterMs: Infinity };
 const WARN_EVERY_MS = 60_000;
 
 export interface KvCall<Result> extends KvOperation<Result>, Waiting {
-  /** The request is not sent before this resolves. */
-  readonly notBefore?: Promise<unknown> | undefined;
+  /** Sent instead, as part of a batch, while other calls are pending. */
+  readonly batched?: BatchCall<Result> | undefined;
   /** Sent instead to an endpoint that does not forward `/txn`. */
   readonly withoutTxn?: KvOperation<Result>;
   /** Sent instead to a node that is reached without a gateway. */
@@ -30,11 +42,12 @@ export interface KvCall<Result> extends KvOperation<Result>, Waiting {
 /** The state of one call across its attempts. */
 interface PendingCall<Result> extends QueuedKvCall {
   readonly call: KvCall<Result>;
-  readonly queue: KvQueue;
+  /** Where it waits, or has a slot. */
+  queue: KvQueue | undefined;
   /** The last one of each endpoint. */
   readonly failures: Map<string, KvFailure>;
   /** Completes the call with the response of a node that it has already left. */
-  readonly resolve: (result: Result) => void;
+  resolve: ((result: Result) => void) | undefined;
   silenceMs: number;
   /** The copies of a write that were sent, and are not known to be rejected. */
   copiesInDoubt: number;
@@ -48,44 +61,48 @@ export class KvEndpoints {
   readonly #endpoints: Map<string, KvEndpoint>;
   readonly #transport: KvTransport;
   readonly #timeoutMs: number;
-  readonly #queue: KvQueue;
-  /** Separate, so that a client does not lose its lock behind the writes that it makes under it. */
-  readonly #renewals: KvQueue;
-  #pending = 0;
+  /** Separate, so that reads pass writes that hang, and a client does not lose its lock behind the writes under it. */
+  readonly #queues: Readonly<Record<'reads' | 'writes' | 'renewals', KvQueue>>;
+  readonly #batchQueues: Readonly<Record<'reads' | 'writes', KvQueue>>;
+  readonly #pending = new Set<Cancellation>();
   #warnedAtMs = -Infinity;
 
   constructor(urls: readonly string[], transport: KvTransport, timeoutMs: number) {
     this.#endpoints = new Map(urls.map((url) => [url, new KvEndpoint(url, transport)]));
     this.#transport = transport;
     this.#timeoutMs = timeoutMs;
-    this.#queue = new KvQueue({ timeoutMs, endpoints: this.#endpoints.size });
-    this.#renewals = new KvQueue({ timeoutMs, endpoints: this.#endpoints.size });
+    const single = { timeoutMs, endpoints: this.#endpoints.size };
+    const batched = { ...single, maxInFlight: MAX_BATCHED };
+    this.#queues = { reads: new KvQueue(single), writes: new KvQueue(single), renewals: new KvQueue(single) };
+    this.#batchQueues = { reads: new KvQueue(batched), writes: new KvQueue(batched) };
   }
 
   get hasGateway(): boolean {
     return [...this.#endpoints.values()].some(({ isGateway }) => isGateway);
   }
 
-  /** @throws GraftError, whose `cause` is the deciding {@link KvFailure} if there is one; the reason of the signal. */
-  async call<Result>(call: KvCall<Result>): Promise<Result> {
+  /**
+   * @param notBefore the request is not sent before this resolves.
+   * @throws GraftError, whose `cause` is the deciding {@link KvFailure} if there is one; the reason of the signal.
+   */
+  async call<Result>(call: KvCall<Result>, notBefore?: Promise<unknown>): Promise<Result> {
     const { signal, renewal } = call;
     signal?.throwIfAborted();
     this.closed.throwIfAborted();
-    if (this.#pending >= MAX_PENDING)
+    if (this.#pending.size >= MAX_PENDING)
       throw new GraftError('BUSY', `${MAX_PENDING} calls are pending, which is the maximum: await some of them first`);
-    this.#pending += 1;
-    const stop = new AbortController();
-    const limit = new TimeLimit(this.#timeoutMs, () => stop.abort());
-    const listeners = [signal, this.closed].map((each) => onAbort(each, () => stop.abort()));
-    const late = deferred<Result>();
+    const stop = new Cancellation();
+    this.#pending.add(stop);
+    const limit = new TimeLimit(this.#timeoutMs, stop.abort);
+    const stopListening = onAbort(signal, stop.abort);
     const pending: PendingCall<Result> = {
       call,
       signal,
       startMs: performance.now(),
-      stop: stop.signal,
-      queue: renewal === undefined ? this.#queue : this.#renewals,
+      stop,
+      queue: undefined,
       failures: new Map(),
-      resolve: late.resolve,
+      resolve: undefined,
       silenceMs: Math.min(
         FIRST_SILENCE_MS,
         this.#timeoutMs / (this.#endpoints.size + 1),
@@ -94,17 +111,29 @@ export class KvEndpoints {
       copiesInDoubt: 0,
     };
     try {
-      if (call.notBefore !== undefined) await untilAborted(call.notBefore, stop.signal);
-      await pending.queue.enter(pending);
+      // This yields even without `notBefore`, so that the first of several calls that are made together does not seem alone.
+      await (notBefore && untilAborted(notBefore, stop));
+      const endpoint = await this.#admit(pending);
+      if (endpoint !== undefined && call.batched !== undefined) {
+        try {
+          return await this.#attemptInBatch(pending, call.batched, endpoint);
+        } catch (cause) {
+          this.#onFailure(pending, endpoint, cause);
+        }
+        // Retries are sent by themselves, so whatever keeps batches from working cannot make a call fail again.
+        await moveTo(this.#queueOf(call), pending);
+      }
+      const late = deferred<Result>();
+      pending.resolve = late.resolve;
       return await Promise.race([this.#failOver(pending), late.promise]);
     } catch (error) {
       signal?.throwIfAborted();
       throw this.#errorOf(pending, error);
     } finally {
-      this.#pending -= 1;
+      this.#pending.delete(stop);
       limit.end();
-      for (const remove of listeners) remove();
-      pending.queue.leave(pending);
+      stopListening();
+      pending.queue?.leave(pending);
       if (renewal?.isRepeatable) stop.abort();
     }
   }
@@ -127,6 +156,7 @@ export class KvEndpoints {
 
   close(): void {
     this.#closing.abort(new GraftError('DRIVER_CLOSED', 'the client is closed: create a new one'));
+    for (const stop of this.#pending) stop.abort();
     this.#transport.close();
   }
 
@@ -136,6 +166,29 @@ export class KvEndpoints {
     if (error instanceof KvFailure) return new GraftError(error.code, error.message, { cause: error });
     if (error !== stop.reason) return error;
     return this.closed.reason ?? notServed(failures, `no endpoint served the request within ${this.#timeoutMs} ms`);
+  }
+
+  /**
+   * Waits for a slot, and returns the endpoint if that slot is in a batch. The choice is made again after waiting, since a
+   * new client learns of batches only with its first responses.
+   */
+  async #admit<Result>(pending: PendingCall<Result>): Promise<KvEndpoint | undefined> {
+    const { call, silenceMs, stop } = pending;
+    for (;;) {
+      stop.throwIfAborted();
+      const [endpoint] = this.#endpoints.values();
+      const batched = this.#pending.size > 1 ? call.batched : undefined;
+      if (batched !== undefined) endpoint?.batches.open({ silenceMs, stop: this.closed });
+      const isBatched = batched !== undefined && endpoint?.batches.accepts(batched);
+      const queue = isBatched ? this.#batchQueues[batched.lane] : this.#queueOf(call);
+      if (queue === pending.queue) return isBatched ? endpoint : undefined;
+      await moveTo(queue, pending);
+    }
+  }
+
+  #queueOf({ renewal, method }: KvCall<unknown>): KvQueue {
+    if (renewal !== undefined) return this.#queues.renewals;
+    return method === undefined ? this.#queues.reads : this.#queues.writes;
   }
 
   async #failOver<Result>(pending: PendingCall<Result>): Promise<Result> {
@@ -166,6 +219,7 @@ export class KvEndpoints {
     cause: unknown,
   ): void {
     if (!(cause instanceof KvFailure) || cause.kind === 'final') throw cause;
+    if (cause.kind === 'unbatched') return;
     // Also after the caller's abort. A caller with a short deadline would otherwise never leave a frozen node.
     this.demote(url);
     // An attempt that the deadline has cut short says less than the one before it.
@@ -179,7 +233,7 @@ export class KvEndpoints {
       const limit = new TimeLimit(pending.silenceMs, () => reject(silenceFailure()));
       const succeed = (result: Result): void => {
         resolve(result);
-        pending.resolve(result);
+        pending.resolve?.(result);
       };
       this.#attempt(pending, endpoint, this.#timeoutMs)
         .then(succeed, reject)
@@ -209,15 +263,37 @@ export class KvEndpoints {
     }
     if (isCold || call.renewal?.isRepeatable === false) await endpoint.probe(attempt);
     const operation = await operationFor(call, endpoint, attempt);
+    return await this.#write(pending, endpoint, silenceMs, (write) => endpoint.send(operation, write));
+  }
+
+  /** As {@link #attempt}. Gateways do not repeat a batch, so its calls need no other form for them. */
+  async #attemptInBatch<Result>(
+    pending: PendingCall<Result>,
+    call: BatchCall<Result>,
+    endpoint: KvEndpoint,
+  ): Promise<Result> {
+    if (call.lane === 'reads') return await endpoint.sendInBatch(call, pending);
+    if (performance.now() - endpoint.respondedAtMs > HEALTHY_MS) await endpoint.probeInBatch(pending);
+    return await this.#write(pending, endpoint, pending.silenceMs, (write) => endpoint.sendInBatch(call, write));
+  }
+
+  /** Sends one copy of a write, which is in doubt unless its failure proves otherwise. */
+  async #write<Result>(
+    pending: PendingCall<Result>,
+    endpoint: KvEndpoint,
+    silenceMs: number,
+    send: (attempt: KvAttempt) => Promise<Result>,
+  ): Promise<Result> {
+    const { stop } = pending;
     stop.throwIfAborted();
     const overdue = new TimeLimit(silenceMs, () => {
       if (performance.now() - endpoint.respondedAtMs < silenceMs / 2) return;
       this.demote(endpoint.url);
-      pending.queue.markStalled(pending);
+      pending.queue?.markStalled(pending);
     });
     pending.copiesInDoubt += 1;
     try {
-      return await endpoint.send(operation, { silenceMs: this.#timeoutMs, stop });
+      return await send({ silenceMs: this.#timeoutMs, stop });
     } catch (cause) {
       if (cause instanceof KvFailure && cause.isDefinite) pending.copiesInDoubt -= 1;
       throw cause;
@@ -225,6 +301,12 @@ export class KvEndpoints {
       overdue.end();
     }
   }
+}
+
+function moveTo<Result>(queue: KvQueue, pending: PendingCall<Result>): Promise<void> {
+  pending.queue?.leave(pending);
+  pending.queue = queue;
+  return queue.enter(pending);
 }
 
 async function operationFor<Result>(

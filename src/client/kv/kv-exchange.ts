@@ -1,11 +1,19 @@
-import { type JsonObject, parseJsonObject } from '../../base/json.js';
-import { TimeLimit, untilAborted } from '../../runtime/timeouts.js';
+import { fieldsOf, type JsonObject, parseJsonObject, tryParseJson } from '../../base/json.js';
+import { type StopSignal, TimeLimit, untilAborted } from '../../runtime/timeouts.js';
 import { KvFailure, responseFailure, silenceFailure } from './kv-protocol.js';
 import { connectionFailure, type KvHttpRequest, type KvHttpResponse, type KvTransport } from './kv-transport.js';
 
 /** The limit of a body that is read as a whole, and of one line of a stream. */
 const MAX_TEXT_BYTES = 64 * 1_048_576;
 const LINE_FEED = 10;
+
+/** Whether a read ends at the first line feed of a chunk, or at its last. */
+type LineSearch = 'indexOf' | 'lastIndexOf';
+
+export interface KvAttempt {
+  readonly silenceMs: number;
+  readonly stop: StopSignal;
+}
 
 /** One request to one node, and its response. Its methods reject with a {@link KvFailure}. */
 export class KvExchange {
@@ -53,14 +61,17 @@ export class KvExchange {
 
   /** Returns the next complete line of a stream, or undefined at its end. */
   async line(): Promise<JsonObject | undefined> {
-    if (this.status !== 200 || !this.header('content-type').startsWith('application/x-ndjson'))
-      throw responseFailure(this.status, await this.json());
-    const bytes = await this.#readThrough(LINE_FEED);
+    const bytes = await this.#readLines('indexOf');
     if (bytes.length === 0) return undefined;
-    if (bytes.at(-1) !== LINE_FEED) throw new KvFailure('transient', 'DRIVER_FAILED', 'the response was cut short');
     const line = parseJsonObject(bytes);
     if (line === undefined || line['kind'] === 'error') throw responseFailure(this.status, line);
     return line;
+  }
+
+  /** Returns the complete lines that have arrived, and none only at the end. A line that is no JSON object has no fields. */
+  async lines(): Promise<JsonObject[]> {
+    const lines = (await this.#readLines('lastIndexOf')).toString().split('\n');
+    return lines.slice(0, -1).map((line) => fieldsOf(tryParseJson(line)));
   }
 
   /** Closes the connection, unless the response is complete. */
@@ -68,12 +79,20 @@ export class KvExchange {
     this.#stop.abort();
   }
 
-  async #readThrough(delimiter: number | undefined): Promise<Buffer> {
+  async #readLines(findEnd: LineSearch): Promise<Buffer> {
+    if (this.status !== 200 || !this.header('content-type').startsWith('application/x-ndjson'))
+      throw responseFailure(this.status, await this.json());
+    const bytes = await this.#readThrough(findEnd);
+    if (bytes.length === 0 || bytes.at(-1) === LINE_FEED) return bytes;
+    throw new KvFailure('transient', 'DRIVER_FAILED', 'the response was cut short');
+  }
+
+  async #readThrough(findEnd: LineSearch | undefined): Promise<Buffer> {
     const parts: Uint8Array[] = [];
     for (let length = 0; length <= MAX_TEXT_BYTES; ) {
       const chunk = this.#unread ?? (this.#response && (await this.#wait(this.#response.read())));
       if (chunk === undefined) return Buffer.concat(parts);
-      const end = delimiter === undefined ? 0 : chunk.indexOf(delimiter) + 1;
+      const end = findEnd === undefined ? 0 : chunk[findEnd](LINE_FEED) + 1;
       this.#unread = end > 0 ? chunk.subarray(end) : undefined;
       if (end > 0) return Buffer.concat([...parts, chunk.subarray(0, end)]);
       parts.push(chunk);

@@ -18,6 +18,9 @@ export const MAX_KEY_BYTES = 1_024;
 /** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */
 export const MAX_VALUE_BYTES = 128 * 1_024;
 export const MAX_TRANSACTION_BYTES = 256 * 1_024;
+export const MAX_BATCH_CALLS = 128;
+/** A node that takes batches has this header in its responses. */
+export const BATCH_HEADER = 'graft-batch';
 
 /** A node closes the connection under a body that is too large, which would look like an unknown outcome. */
 export function checkBodySize(name: string, text: string, maxBytes: number): string {
@@ -36,8 +39,9 @@ export function typeOfValue(value: unknown): string {
  * - `refused`: this node will not serve the request, but another one may.
  * - `unreachable`: no connection was made.
  * - `transient`: a retry may succeed.
+ * - `unbatched`: a batch has not served the call, which says nothing against the node.
  */
-type FailureKind = 'final' | 'refused' | 'unreachable' | 'transient';
+type FailureKind = 'final' | 'refused' | 'unreachable' | 'transient' | 'unbatched';
 
 /** The failure of one request to one node. */
 export class KvFailure extends Error {

@@ -1,4 +1,4 @@
-import { onAbort } from '../../runtime/timeouts.js';
+import { onAbort, type StopSignal } from '../../runtime/timeouts.js';
 
 /**
  * Each request takes a connection. Without a limit, one `Promise.all` would exhaust the file descriptors, and a node drops
@@ -11,12 +11,19 @@ export interface QueuedKvCall {
   /** The caller's signal, which may stand for a deadline that is shorter than the client's. */
   readonly signal: AbortSignal | undefined;
   /** Aborts when the call is given up for any reason. */
-  readonly stop: AbortSignal;
+  readonly stop: StopSignal;
+}
+
+interface KvQueueOptions {
+  readonly timeoutMs: number;
+  readonly endpoints: number;
+  readonly maxInFlight?: number;
 }
 
 /** Decides which calls of a client are in flight. Its owner limits the number of those that wait. */
 export class KvQueue {
   readonly #timeoutMs: number;
+  readonly #maxInFlight: number;
   readonly #maxStalled: number;
   readonly #waiting: { readonly call: QueuedKvCall; readonly admit: () => void }[] = [];
   /** Each with the time at which it was admitted. */
@@ -28,15 +35,16 @@ export class KvQueue {
   /** When a call was last given up, in flight or while it waited. */
   #givenUpAtMs = -Infinity;
 
-  constructor({ timeoutMs, endpoints }: { readonly timeoutMs: number; readonly endpoints: number }) {
+  constructor({ timeoutMs, endpoints, maxInFlight = MAX_IN_FLIGHT }: KvQueueOptions) {
+    this.#maxInFlight = maxInFlight;
     this.#timeoutMs = timeoutMs;
-    this.#maxStalled = MAX_IN_FLIGHT * (endpoints - 1);
+    this.#maxStalled = maxInFlight * (endpoints - 1);
   }
 
   /** Resolves when the call may be sent, or rejects with the reason of `stop`. */
   async enter(call: QueuedKvCall): Promise<void> {
     call.stop.throwIfAborted();
-    if (this.#inFlight.size < MAX_IN_FLIGHT) return void this.#inFlight.set(call, performance.now());
+    if (this.#inFlight.size < this.#maxInFlight) return void this.#inFlight.set(call, performance.now());
     await new Promise<void>((resolve, reject) => {
       const admit = (): void => {
         stopListening();

@@ -3,8 +3,10 @@
 // so a single key is written as a transaction too, unless the map or the gateway cannot take that transaction.
 // A plain set or delete that goes straight to a node needs none. An update takes no such risk, since a proxy can be invisible.
 import { causeText, directCause, GraftError } from '../../base/errors.js';
+import type { JsonObject } from '../../base/json.js';
 import type { KeyVersion, MapWrite, TransactionResult } from '../../runtime/map-calls.js';
 import type { Waiting } from '../../runtime/timeouts.js';
+import { type BatchCall, hasSucceeded } from './kv-batches.js';
 import type { KvOperation } from './kv-endpoint.js';
 import { type KvCall, type KvEndpoints, writeInDoubt } from './kv-endpoints.js';
 import { isDotSegment, keyPath, percentEncode } from './kv-paths.js';
@@ -36,7 +38,7 @@ interface VersionReader {
 export class KvWrites {
   readonly #endpoints: KvEndpoints;
   readonly #reader: VersionReader;
-  #notBefore: Promise<unknown> = Promise.resolve();
+  #notBefore: Promise<unknown> | undefined;
   #upgradeNeededAtMs = -Infinity;
   #hasTransacted = false;
 
@@ -47,7 +49,10 @@ export class KvWrites {
 
   /** Makes all later writes wait for `ready`, which must not reject. */
   holdUntil(ready: Promise<unknown>): void {
-    this.#notBefore = this.#notBefore.then(() => ready);
+    const all = Promise.all([this.#notBefore, ready]).then(() => {
+      if (this.#notBefore === all) this.#notBefore = undefined;
+    });
+    this.#notBefore = all;
   }
 
   transact(
@@ -96,7 +101,11 @@ export class KvWrites {
     const startMs = performance.now();
     try {
       const request = transactionRequest(conditions, [write]);
-      const result = await this.#call<KeyResult | TransactionResult>({ ...request, withoutTxn, direct, signal });
+      const { method, path, body, read } = request;
+      const batched = direct === undefined ? request.batched : batchedWrite(write);
+      // Spreading `request` would take longer than the rest of a batched call.
+      const call = { method, path, body, read, batched, withoutTxn, direct, signal };
+      const result = await this.#call<KeyResult | TransactionResult>(call);
       this.#hasTransacted ||= typeof result === 'object';
       return result;
     } catch (error) {
@@ -149,7 +158,7 @@ export class KvWrites {
   }
 
   #call<Result>(call: KvCall<Result>): Promise<Result> {
-    return this.#endpoints.call({ ...call, notBefore: this.#notBefore });
+    return this.#endpoints.call(call, this.#notBefore);
   }
 }
 
@@ -157,22 +166,39 @@ export class KvWrites {
 function transactionRequest(
   conditions: readonly KeyVersion[],
   writes: readonly MapWrite<string>[],
-): KvOperation<TransactionResult> {
-  const body = JSON.stringify({
-    conditions,
-    writes: writes.map(({ key, value, ttlMs }) =>
-      value === undefined ? { key, delete: true } : { key, value, ttl: ttlMs && ttlText(ttlMs) },
-    ),
-  });
+): KvCall<TransactionResult> & { readonly method: 'POST' } {
+  const body = JSON.stringify({ conditions, writes: writes.map(writeFields) });
   return {
     method: 'POST',
     path: '/txn',
     body: checkBodySize('transaction', body, MAX_TRANSACTION_BYTES),
+    batched: { lane: 'writes', json: `{"transaction":${body}}`, read: readTransactionResult },
     async read(exchange) {
       const { version, conflicts } = await exchange.json('CONDITION_FAILED');
       if (exchange.status !== 200) return { succeeded: false, conflicts: readConflicts(conflicts) };
       if (!exchange.header('content-type').startsWith('application/json')) throw responseFailure(exchange.status);
       return { succeeded: true, version: readKvVersion(version) };
+    },
+  };
+}
+
+function writeFields({ key, value, ttlMs }: MapWrite<string>): object {
+  return value === undefined ? { key, delete: true } : { key, value, ttl: ttlMs && ttlText(ttlMs) };
+}
+
+function readTransactionResult(result: JsonObject): TransactionResult {
+  if (hasSucceeded(result, 'CONDITION_FAILED')) return { succeeded: true, version: readKvVersion(result['version']) };
+  return { succeeded: false, conflicts: readConflicts(result['conflicts']) };
+}
+
+/** A set or a delete without a condition. */
+function batchedWrite(write: MapWrite<string>): BatchCall<KeyResult> {
+  return {
+    lane: 'writes',
+    json: JSON.stringify({ write: writeFields(write) }),
+    read(result) {
+      if (!hasSucceeded(result, 'NO_SUCH_KEY')) return undefined;
+      return write.value === undefined ? 0 : readKvVersion(result['version']);
     },
   };
 }

@@ -85,6 +85,9 @@ test('every response is as described, and every described response occurs', asyn
     { key: 'm', delete: true },
   ];
   for (const version of [1, 99]) await send('POST /txn', {}, { conditions: [{ key: 'k', version }], writes });
+  const conflict = { conditions: [{ key: 'k', version: 99 }], writes };
+  const batch = [{ get: 'k' }, { get: 'none' }, { transaction: conflict }, ...writes.map((write) => ({ write }))];
+  await send('POST /txn', {}, { batch });
   for (const line of ['GET /kv/k', 'GET /kv?limit=1', 'POST /txn']) await send(line);
   await send('DELETE /kv/k');
   await send('DELETE /kv/k');

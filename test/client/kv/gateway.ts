@@ -25,7 +25,7 @@ interface GatewayOptions {
 
 /** A proxy in front of the node at `port`. Requests whose line matches `only` meet `fault`. */
 export async function gateway(port: number, fault: Fault, only = /./, { tls, listen = 0 }: GatewayOptions = {}) {
-  const state = { fault, requests: [] as string[], url: '' };
+  const state = { fault, port, requests: [] as string[], url: '' };
   const server = (tls ? createTlsServer(tls) : createServer())
     .on('request', (incoming, response) => {
       const { method, url: path } = incoming;
@@ -35,7 +35,10 @@ export async function gateway(port: number, fault: Fault, only = /./, { tls, lis
       state.requests.push(line);
       const forward = () =>
         new Promise<IncomingMessage>((resolve) => {
-          const outgoing = request({ host: '127.0.0.1', port, method, path, headers, agent: false }, resolve);
+          const outgoing = request(
+            { host: '127.0.0.1', port: state.port, method, path, headers, agent: false },
+            resolve,
+          );
           incoming.pipe(outgoing.on('error', () => response.destroy()));
           response.on('close', () => outgoing.destroy());
         });

@@ -1,6 +1,5 @@
 // KvClient behind a real nginx and a real Caddy, which compress, keep their upstream connections, and serve under /kv.
 import { execFile } from 'node:child_process';
-import { chmod } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -14,30 +13,19 @@ import { compiledSourceDir } from '../../support/compiled.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { clientOf, failureOf, gateway, relay } from './gateway.js';
+import { startNginx } from './nginx.js';
+import { recordBatches, untilBatching } from './sent-batches.js';
 
 vi.setConfig({ testTimeout: 180_000 });
 const OPTIONS = { token: 'the-token-of-this-test', timeoutMs: 60_000 };
 
-let nginx: string;
 let path: string;
 let release: string;
 beforeAll(async () => {
-  nginx = await ensureNginx();
+  await ensureNginx();
   path = (await promisify(execFile)(process.execPath, ['scripts/ensure-tools.mjs', 'caddy'])).stdout.trim();
   release = join(await builtRelease('d0b6a89'), 'dist');
 }, 600_000);
-
-const nginxConfig = (port: number, upstream: string) => `
-  daemon off; master_process off; pid nginx.pid; error_log stderr;
-  events {}
-  http {
-    access_log off;
-    ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`).join(' ')}
-    gzip on; gzip_types text/plain application/json application/x-ndjson;
-    upstream kv { server ${upstream}; keepalive 8; }
-    proxy_http_version 1.1; proxy_set_header Connection "";
-    server { listen 127.0.0.1:${port}; location /kv/ { proxy_pass http://kv/; } }
-  }`;
 
 const caddyConfig = (port: number, upstream: string) => `{
     admin off
@@ -55,21 +43,16 @@ const caddyConfig = (port: number, upstream: string) => `{
 async function behindGateways(folder: string) {
   const write = await temporaryFiles();
   const cwd = dirname(await write('tokens', OPTIONS.token));
-  // Started by root, nginx hands its temporary folders to another user.
-  await chmod(cwd, 0o755);
   const [peerPort, port, ...ports] = await freePorts(4);
   const line = `kv -c x --voters a --id a --dir a --peers a=http://127.0.0.1:${peerPort} --serve ${port} --token-file tokens`;
   const node = GraftProcess.startProgram(join(folder, 'cli/main.js'), [...line.split(' '), ...PATIENT_FLAGS], { cwd });
   onTestFinished(() => node.end('SIGKILL'));
   const link = await gateway(port, relay, /^(?!GET)/);
   const { host } = new URL(link.url);
-  await write('nginx.conf', nginxConfig(ports[0], host));
+  await startNginx(ports[0], [link]);
   await write('Caddyfile', caddyConfig(ports[1], host));
-  const gateways = [
-    new Subprocess(nginx, ['-p', cwd, '-c', 'nginx.conf']),
-    new Subprocess('caddy', ['run'], { cwd, env: { PATH: path, HOME: cwd } }),
-  ];
-  for (const each of gateways) onTestFinished(() => each.stop());
+  const caddy = new Subprocess('caddy', ['run'], { cwd, env: { PATH: path, HOME: cwd } });
+  onTestFinished(() => caddy.stop());
   return { link, urls: ports.map((each) => `http://127.0.0.1:${each}/kv`) };
 }
 
@@ -88,6 +71,7 @@ const append = (now = '') => `${now}x`;
 describe.each(['this release', 'release 0.4'])('with a node of %s', (name) => {
   test('every method works through nginx and Caddy, and no write is applied twice', async () => {
     const warnings = recordWarnings();
+    const batches = recordBatches();
     const { link, urls } = await behindGateways(name === 'release 0.4' ? release : await compiledSourceDir());
     for (const url of urls) {
       const kv = clientOf([{ url }], OPTIONS);
@@ -114,6 +98,11 @@ describe.each(['this release', 'release 0.4'])('with a node of %s', (name) => {
       }
       for (const length of [128 * 1_024, 1, 2, undefined])
         expect((await watcher.next()).value.changes[0].value?.length).toBe(length);
+      if (name === 'this release') {
+        await untilBatching(kv, batches);
+        const version = await Promise.all([kv.set('a', 'v'), kv.set('b', 'v')]).then(([first]) => first);
+        expect([batches.at(-1).status, (await kv.getEntry('a')).version]).toEqual([200, version]);
+      }
       await kv.close();
     }
     expect(await warnings()).toEqual([]);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { builtRelease } from '../../../scripts/built-release.mjs';
-import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
+import { freePorts, ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { GraftProcess } from '../../cli/graft-process.js';
 import { serve } from '../../cli/kv/served-map.js';
 import { codeBlocks } from '../../docs/code-blocks.js';
@@ -22,8 +22,12 @@ import { checkMapHistory, type MapCall, type MapOperation } from '../../verifica
 import { carryOut, operateOn } from '../../verification/histories/map-workload.js';
 import { checkWatchers, type WatchHistory } from '../../verification/histories/watch-history.js';
 import { clientOf, frozen, gateway, relay } from './gateway.js';
+import { startNginx } from './nginx.js';
+import { recordBatches, untilBatching } from './sent-batches.js';
 
 const WAIT = { timeout: 90_000, interval: 50 };
+/** The concurrent calls of each client. Pairs of them use the same keys. */
+const CALLERS = [0, 1, 2, 3];
 vi.setConfig({ testTimeout: 300_000 });
 
 async function startCluster(program: string, ids: readonly string[]) {
@@ -33,7 +37,7 @@ async function startCluster(program: string, ids: readonly string[]) {
   for (const port of ports.all) await ports.take(port);
   const nodes = ids.map((id, at) => {
     const line = `kv -c flags --voters ${ids} --peers ${peers} --id ${id} --dir ${id} --serve ${ports.all[at]}`;
-    const start = () => GraftProcess.startProgram(program, [...line.split(' '), ...PATIENT_FLAGS], { cwd });
+    const start = (main = program) => GraftProcess.startProgram(main, [...line.split(' '), ...PATIENT_FLAGS], { cwd });
     return { url: `http://127.0.0.1:${ports.all[at]}`, peerUrl: peers[at].split('=')[1], start, process: start() };
   });
   onTestFinished(async () => {
@@ -46,26 +50,29 @@ async function startCluster(program: string, ids: readonly string[]) {
 
 const untilServing = (node: { url: string }) => clientOf([node], { timeoutMs: WAIT.timeout }).get('k');
 
-/** Runs the workload of the map's simulations, with a client and a watcher that begin at each node. */
-async function startWorkload(nodes: readonly { url: string }[]) {
+/** Runs the workload of the map's simulations, with a client and a watcher that begin at each node, and one for each gateway. */
+async function startWorkload(nodes: readonly { url: string }[], gateways: readonly { url: string }[] = []) {
+  const orders = [
+    ...nodes.map((_, at) => [...nodes.slice(at), ...nodes.slice(0, at)]),
+    ...gateways.map((each) => [each]),
+  ];
   const history: MapOperation[] = [];
   const watchers: WatchHistory[] = [];
   const rejected: string[] = [];
   const problems: unknown[] = [];
-  const answered = nodes.map(() => 0);
+  const answered = orders.map(() => 0);
   let [values, isRunning] = [0, true];
   onTestFinished(() => {
     isRunning = false;
   });
-  const clientAt = (at: number, timeoutMs = 8_000) =>
-    clientOf([...nodes.slice(at), ...nodes.slice(0, at)], { timeoutMs });
+  const clientAt = (at: number, timeoutMs = 8_000) => clientOf(orders[at % orders.length], { timeoutMs });
   const listing = await clientAt(0, WAIT.timeout).list();
   const watch = async (at: number) => {
     watchers[at] = { prefix: '', listing, batches: [] };
     for await (const batch of clientAt(at, WAIT.timeout).watch({ after: listing.version }))
       watchers[at].batches.push(batch);
   };
-  const workers = nodes.map(async (_, at) => {
+  const workers = orders.map(async (_, at) => {
     watch(at).catch((error) => problems.push(error));
     const kv = clientAt(at);
     const random = { next: seededRandom(at + 1) };
@@ -84,9 +91,12 @@ async function startWorkload(nodes: readonly { url: string }[]) {
       }
     };
     while (isRunning) {
-      await operateOn(`${Math.floor(history.length / 60)}/`, { random, newValue: () => `v${++values}`, call });
+      const client = { random, newValue: () => `v${++values}`, call };
+      await Promise.all(
+        CALLERS.map((caller) => operateOn(`${Math.floor(history.length / 120)}.${caller % 2}/`, client)),
+      );
       // A client that is ahead slows down, so that waiting for the others costs little CPU time.
-      await sleep(answered[at] > 40 ? 200 : 1);
+      await sleep(answered[at] > 40 ? 500 : 1);
     }
   });
   /** Waits until every watcher has seen a new write, and every client has had more answers. */
@@ -106,29 +116,51 @@ async function startWorkload(nodes: readonly { url: string }[]) {
     // The log's time has whole milliseconds, and the wall clock may be slewed.
     expect(checkMapHistory(history, { dueAt: ({ calledAt }, ttlMs) => calledAt + ttlMs - 5 })).toBeUndefined();
     expect(checkWatchers(watchers, history)).toBeUndefined();
-    expect(rejected.filter((code) => !['NO_ANSWER', 'NO_LEADER'].includes(code))).toEqual([]);
+    // A gateway whose nodes have all been slow responds with an error page.
+    const outages = ['NO_ANSWER', 'NO_LEADER', ...gateways.map(() => 'DRIVER_FAILED')];
+    expect(rejected.filter((code) => !outages.includes(code))).toEqual([]);
     const written = watchers[0].batches.flatMap(({ changes }) => changes.flatMap(({ value }) => value ?? []));
     expect(written, 'no write is applied twice').toEqual([...new Set(written)]);
   };
   return { history, watchers, progress, check };
 }
 
-test('the history is linearizable and watchers have no gaps, while a node is frozen and each is killed in turn', async () => {
-  const nodes = await startCluster(`${await compiledSourceDir()}/cli/main.js`, ['a', 'b', 'c']);
-  const { history, watchers, progress, check } = await startWorkload(nodes);
-  await progress();
-  nodes[0].process.signal('SIGSTOP');
-  await progress();
-  nodes[0].process.signal('SIGCONT');
-  await untilServing(nodes[0]);
-  // Clients move to the next node, so in this order each kill hits some of them.
-  for (const node of [nodes[1], nodes[2], nodes[0]]) {
-    await progress();
+test('histories of batching clients are linearizable through an upgrade by kills, a frozen node and a rollback, also behind nginx', async () => {
+  const [old, current] = [
+    join(await builtRelease('9d60578c'), 'dist/cli/main.js'),
+    `${await compiledSourceDir()}/cli/main.js`,
+  ];
+  const nodes = await startCluster(old, ['a', 'b', 'c']);
+  const [port] = await freePorts(1);
+  const nginx = await startNginx(port, nodes, 'proxy_set_header Host 127.0.0.1; proxy_read_timeout 1500ms;');
+  const batches = recordBatches();
+  const { history, watchers, progress, check } = await startWorkload(nodes, [nginx]);
+  const replace = async (node, program: string) => {
     await node.process.end('SIGKILL');
     await progress();
-    node.process = node.start();
+    node.process = node.start(program);
     await untilServing(node);
-  }
+    await progress();
+  };
+  /** Waits for shared writes, both through nginx and directly, and returns the node that has taken the last of those. */
+  const untilShared = async () => {
+    batches.length = 0;
+    const shared = () => batches.filter(({ status, calls }) => status === 200 && calls.length > 1 && !calls[0].get);
+    const isDirect = ({ url }) => !url.startsWith(nginx.url);
+    await vi.waitUntil(() => new Set(shared().map(isDirect)).size === 2, WAIT);
+    return nodes.find(({ url }) => shared().findLast(isDirect).url === `${url}/txn`);
+  };
+  await progress();
+  expect(batches).toEqual([]);
+  // Clients move to the next node, so in this order each kill hits some of them.
+  for (const node of nodes) await replace(node, current);
+  const stopped = await untilShared();
+  stopped.process.signal('SIGSTOP');
+  await progress();
+  stopped.process.signal('SIGCONT');
+  await untilServing(stopped);
+  await replace(await untilShared(), old);
+  await vi.waitUntil(() => batches.some(({ status }) => status === 400), WAIT);
   await check();
 
   // Mutant: the check notices a watcher that has skipped a batch.
@@ -158,7 +190,7 @@ test('a program with idle TLS connections and an abandoned read exits without cl
   const node = await gateway((await serve()).port, frozen, /silent/, { tls });
   const program = `import { KvClient } from 'graft-election/client';
     const kv = new KvClient(${JSON.stringify({ endpoints: [node.url], tls: { ca: `${tls.ca}` } })});
-    await Promise.all([kv.set('a', 'v'), kv.set('b', 'v')]);
+    for (let round = 0; round < 10; round++) await Promise.all([kv.set('a', 'v'), kv.set('b', 'v')]);
     await kv.get('silent', { signal: AbortSignal.timeout(100) }).catch(() => undefined);
     await new Promise((resolve) => setImmediate(resolve));
     console.log(process.getActiveResourcesInfo().filter((name) => /TCP|Timeout/.test(name)));`;
@@ -166,7 +198,7 @@ test('a program with idle TLS connections and an abandoned read exits without cl
   expect([await service.end(), service.output]).toEqual([0, '[]\n']);
 });
 
-test.each(Object.entries({ '0.3': '413ddf5', '0.4': 'd0b6a89' }))(
+test.each(Object.entries({ '0.3': '413ddf5', '0.4': 'd0b6a89', '0.5': '9d60578c' }))(
   'the client works with a node of release %s',
   async (_, commit) => {
     const nodes = await startCluster(join(await builtRelease(commit), 'dist/cli/main.js'), ['a']);
@@ -177,6 +209,17 @@ test.each(Object.entries({ '0.3': '413ddf5', '0.4': 'd0b6a89' }))(
       expect(await kv.getEntry(key)).toEqual({ key, value: 'v', version, expiresAtMs: expect.any(Number) });
       expect(await kv.delete(key)).toBe(true);
     }
+
+    // A node is rolled back between two requests, and gets batches of the largest size.
+    const [node, batches] = [await gateway((await serve()).port, relay), recordBatches()];
+    const surprised = clientOf([node], { timeoutMs: WAIT.timeout });
+    await untilBatching(surprised, batches);
+    node.port = Number(new URL(nodes[0].url).port);
+    const writes = Array.from({ length: 8 }, (_, at) => surprised.set(`big/${at}`, 'x'.repeat(8_000)));
+    const [versions] = await Promise.all([Promise.all(writes), surprised.get('k')]);
+    expect((await kv.list({ prefix: 'big/' })).entries.map(({ version }) => version)).toEqual(versions);
+    expect(new Set(batches.map(({ status }) => status))).toEqual(new Set([400]));
+
     const { progress, check } = await startWorkload(nodes);
     await progress();
     await check();
