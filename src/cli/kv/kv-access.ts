@@ -11,7 +11,7 @@ import type { KvRequest } from './kv-request.js';
 import type { ServedCertificate } from './served-certificate.js';
 import { mayHaveLoneToken, writeMarker } from './token-comments.js';
 
-export type Permission = 'read' | 'write';
+type Permission = 'read' | 'write';
 
 /** A renewal is a change, since it keeps another client's lock alive. A transaction is logged even if it has no writes. */
 const REQUIRED: Readonly<Record<KvRequest['kind'], Permission>> = {

@@ -52,6 +52,7 @@ export interface KvBatchRequest {
   readonly kind: 'batch';
   /** Not checked yet, since an invalid call fails alone. */
   readonly calls: readonly unknown[];
+  readonly bodyBytes: number;
 }
 
 export type KvBatchCall = KvGetRequest | KvChangeRequest | KvTransactionRequest;
@@ -125,7 +126,8 @@ async function readTransactionRequest(
   const json = parseJson(body.replace(/^\uFEFF/, ''));
   if (!(isRecord(json) && 'batch' in json)) return { kind: 'transaction', command: readTransaction(json, 'the body') };
   const { batch } = readFields(json, 'the body', ['batch']);
-  return { kind: 'batch', calls: readList(batch, Array.isArray(batch) ? 'calls' : 'batch', MAX_BATCH_CALLS) };
+  const calls = readList(batch, Array.isArray(batch) ? 'calls' : 'batch', MAX_BATCH_CALLS);
+  return { kind: 'batch', calls, bodyBytes: Buffer.byteLength(body) };
 }
 
 function isRead({ method }: IncomingMessage): boolean {

@@ -6,7 +6,7 @@ import { answerJson } from '../../transport/http/server.js';
 import type { ListenAddress } from '../flags/flags.js';
 import { HttpListener } from '../http/listener.js';
 import { BodyBuffer, UnsentBytes } from './client-bytes.js';
-import type { KvAccess, Permission } from './kv-access.js';
+import type { KvAccess } from './kv-access.js';
 import { BATCH_CALL_BYTES, BatchResponse } from './kv-batch.js';
 import { badRequest, KvError } from './kv-error.js';
 import { type KvLimits, kvLimits } from './kv-limits.js';
@@ -99,11 +99,6 @@ export class KvServer implements AsyncDisposable {
       this.#access.authorize(permission, parsed);
       // Discard an unneeded body. Left unread, it would hide that the reader of a stream has disconnected.
       request.resume();
-      if (parsed.kind === 'batch') {
-        buffer.reserve(parsed.calls.length * BATCH_CALL_BYTES);
-        await turns.requests.run(() => this.#answerBatch(parsed, permission, response));
-        return buffer.release();
-      }
       await turns.requests.run(() => {
         buffer.release();
         return this.#route(parsed, request.socket, response);
@@ -114,27 +109,27 @@ export class KvServer implements AsyncDisposable {
     }
   }
 
-  get #openRoutes(): KvRoutes {
-    if (this.#routes !== undefined) return this.#routes;
-    throw new KvError('NODE_CLOSED', 'this node is starting or shutting down: use another one');
-  }
-
-  #answerBatch(batch: KvBatchRequest, permission: Permission, response: ServerResponse): Promise<void> {
-    const routes = this.#openRoutes;
-    const signal = this.#disconnectOf(response.req.socket);
-    return new BatchResponse(setCommonHeaders(response), this.#capacity).answer(batch, (call) => {
-      this.#access.authorize(permission, call);
-      return routes.carryOut(call, signal);
-    });
-  }
-
-  #route(parsed: Exclude<KvRequest, KvBatchRequest>, socket: Socket, response: ServerResponse): Promise<void> {
+  #route(parsed: KvRequest, socket: Socket, response: ServerResponse): Promise<void> {
+    if (this.#routes === undefined)
+      throw new KvError('NODE_CLOSED', 'this node is starting or shutting down: use another one');
+    if (parsed.kind === 'batch') return this.#answerBatch(parsed, this.#routes, response);
     const isStream = parsed.kind === 'list' || parsed.kind === 'changes';
-    return this.#openRoutes.answer(
-      parsed,
-      response,
-      isStream ? this.#abortsOnClose(response) : this.#disconnectOf(socket),
-    );
+    return this.#routes.answer(parsed, response, isStream ? this.#abortsOnClose(response) : this.#disconnectOf(socket));
+  }
+
+  async #answerBatch(batch: KvBatchRequest, routes: KvRoutes, response: ServerResponse): Promise<void> {
+    const permission = this.#access.check(response.req);
+    const signal = this.#disconnectOf(response.req.socket);
+    const held = new BodyBuffer(this.#bodyBudget);
+    held.reserve(batch.bodyBytes + batch.calls.length * BATCH_CALL_BYTES);
+    try {
+      await new BatchResponse(setCommonHeaders(response), this.#capacity).answer(batch, (call) => {
+        this.#access.authorize(permission, call);
+        return routes.carryOut(call, signal);
+      });
+    } finally {
+      held.release();
+    }
   }
 
   #warnOfRefusal(reason: string): void {

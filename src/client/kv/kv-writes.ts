@@ -60,7 +60,7 @@ export class KvWrites {
     writes: readonly MapWrite<string>[],
     signal: AbortSignal | undefined,
   ): Promise<TransactionResult> {
-    return this.#call({ ...transactionRequest(conditions, writes), signal });
+    return this.#call({ ...transactionRequest(conditions, writes.map(writeJson).join(',')), signal });
   }
 
   async change(write: KeyWrite): Promise<KeyResult> {
@@ -100,10 +100,11 @@ export class KvWrites {
     if (performance.now() - this.#upgradeNeededAtMs < UPGRADE_RECHECK_MS) return await this.#writeByPath(write);
     const startMs = performance.now();
     try {
-      const request = transactionRequest(conditions, [write]);
+      const json = writeJson(write);
+      const request = transactionRequest(conditions, json);
       const { method, path, body, read } = request;
-      const batched = direct === undefined ? request.batched : batchedWrite(write);
-      // Spreading `request` would take longer than the rest of a batched call.
+      const batched = direct === undefined ? request.batched : batchedWrite(write, json);
+      // Written out, since adding fields to a spread object is slow in Node.js 20.
       const call = { method, path, body, read, batched, withoutTxn, direct, signal };
       const result = await this.#call<KeyResult | TransactionResult>(call);
       this.#hasTransacted ||= typeof result === 'object';
@@ -165,9 +166,9 @@ export class KvWrites {
 /** @throws GraftError `COMMAND_TOO_LARGE`. */
 function transactionRequest(
   conditions: readonly KeyVersion[],
-  writes: readonly MapWrite<string>[],
+  writesJson: string,
 ): KvCall<TransactionResult> & { readonly method: 'POST' } {
-  const body = JSON.stringify({ conditions, writes: writes.map(writeFields) });
+  const body = `{"conditions":${JSON.stringify(conditions)},"writes":[${writesJson}]}`;
   return {
     method: 'POST',
     path: '/txn',
@@ -182,8 +183,8 @@ function transactionRequest(
   };
 }
 
-function writeFields({ key, value, ttlMs }: MapWrite<string>): object {
-  return value === undefined ? { key, delete: true } : { key, value, ttl: ttlMs && ttlText(ttlMs) };
+function writeJson({ key, value, ttlMs }: MapWrite<string>): string {
+  return JSON.stringify(value === undefined ? { key, delete: true } : { key, value, ttl: ttlMs && ttlText(ttlMs) });
 }
 
 function readTransactionResult(result: JsonObject): TransactionResult {
@@ -192,10 +193,10 @@ function readTransactionResult(result: JsonObject): TransactionResult {
 }
 
 /** A set or a delete without a condition. */
-function batchedWrite(write: MapWrite<string>): BatchCall<KeyResult> {
+function batchedWrite(write: MapWrite<string>, json: string): BatchCall<KeyResult> {
   return {
     lane: 'writes',
-    json: JSON.stringify({ write: writeFields(write) }),
+    json: `{"write":${json}}`,
     read(result) {
       if (!hasSucceeded(result, 'NO_SUCH_KEY')) return undefined;
       return write.value === undefined ? 0 : readKvVersion(result['version']);
