@@ -18,6 +18,8 @@ const REQUIRED: Readonly<Record<KvRequest['kind'], Permission>> = {
   get: 'read',
   list: 'read',
   changes: 'read',
+  // Each of its calls is authorized too.
+  batch: 'read',
   change: 'write',
   transaction: 'write',
 };

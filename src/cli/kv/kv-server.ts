@@ -7,9 +7,10 @@ import type { ListenAddress } from '../flags/flags.js';
 import { HttpListener } from '../http/listener.js';
 import { BodyBuffer, UnsentBytes } from './client-bytes.js';
 import type { KvAccess } from './kv-access.js';
+import { BATCH_CALL_BYTES, BatchResponse } from './kv-batch.js';
 import { badRequest, KvError } from './kv-error.js';
 import { type KvLimits, kvLimits } from './kv-limits.js';
-import { type KvRequest, readKvRequest } from './kv-request.js';
+import { type KvBatchRequest, type KvRequest, readKvRequest } from './kv-request.js';
 import { setCommonHeaders } from './kv-response.js';
 import { KvRoutes } from './kv-routes.js';
 import type { KvCapacity } from './kv-streams.js';
@@ -111,8 +112,24 @@ export class KvServer implements AsyncDisposable {
   #route(parsed: KvRequest, socket: Socket, response: ServerResponse): Promise<void> {
     if (this.#routes === undefined)
       throw new KvError('NODE_CLOSED', 'this node is starting or shutting down: use another one');
+    if (parsed.kind === 'batch') return this.#answerBatch(parsed, this.#routes, response);
     const isStream = parsed.kind === 'list' || parsed.kind === 'changes';
     return this.#routes.answer(parsed, response, isStream ? this.#abortsOnClose(response) : this.#disconnectOf(socket));
+  }
+
+  async #answerBatch(batch: KvBatchRequest, routes: KvRoutes, response: ServerResponse): Promise<void> {
+    const permission = this.#access.check(response.req);
+    const signal = this.#disconnectOf(response.req.socket);
+    const held = new BodyBuffer(this.#bodyBudget);
+    held.reserve(batch.bodyBytes + batch.calls.length * BATCH_CALL_BYTES);
+    try {
+      await new BatchResponse(setCommonHeaders(response), this.#capacity).answer(batch, (call) => {
+        this.#access.authorize(permission, call);
+        return routes.carryOut(call, signal);
+      });
+    } finally {
+      held.release();
+    }
   }
 
   #warnOfRefusal(reason: string): void {
