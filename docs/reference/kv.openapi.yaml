@@ -390,7 +390,7 @@ components:
       required: [kind, error, message]
       properties:
         kind: { const: error }
-        error: { type: string, examples: [CHANGES_MISSED, VERSION_TOO_OLD, NO_LEADER, NODE_CLOSED] }
+        error: { type: string, examples: [CHANGES_MISSED, VERSION_TOO_OLD, NO_LEADER, NODE_CLOSED, WRONG_TOKEN] }
         message: { type: string }
     Error:
       type: object
@@ -426,7 +426,7 @@ components:
             | `NO_LEADER` | 503 | retry |
             | `NOT_LEADER` | 503 | with `--no-forward`: write to the leader, which the message names |
             | `NO_ANSWER` | 503 | the leader did not respond, or this node is far behind. Retry |
-            | `NODE_CLOSED` | 503 | use another node |
+            | `NODE_CLOSED` | 503 | use another node; after the removal of a client CA, reconnect |
             | `OUTCOME_UNKNOWN` | 504 | the write may be applied, now or later. Retrying is safe with a version in `If-Match` |
             | `MAP_FULL` | 507 | delete keys, or raise the limit |
           enum:

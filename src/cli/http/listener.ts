@@ -23,6 +23,8 @@ const LINGER_MS = 1_000;
 /** A draining server waits for a gap of this length between new connections, and then between requests. */
 const QUIET_MS = 100;
 const DRAIN_POLL_MS = 10;
+/** How long an eviction waits for busy connections to become idle. */
+const EVICTION_MS = 30_000;
 /** Node's default length of the accept queue. */
 const MIN_BACKLOG = 511;
 const HANG_UPS_PER_TURN = 64;
@@ -53,6 +55,7 @@ const SHUTTING_DOWN = [
   'SLOW_BODY',
   'this node shut down before it received the request: use another one',
 ] as const;
+const EVICTED = [408, 'SLOW_BODY', 'this connection was closed before the request arrived: reconnect'] as const;
 
 interface ListenerLimits {
   readonly maxConnections: number;
@@ -68,7 +71,14 @@ interface ListenerLimits {
 
 type RequestListener = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;
 
-export type ServerFactory = (options: ServerOptions, listener: RequestListener) => Server;
+type ConnectionFilter = (socket: Duplex) => boolean;
+
+/** `evict` ends the selected connections, each once it is idle. */
+export type ServerFactory = (
+  options: ServerOptions,
+  listener: RequestListener,
+  evict: (select: ConnectionFilter) => void,
+) => Server;
 
 /**
  * The HTTP listener under the status, dashboard and kv servers. It bounds what a client can hold, and answers 500 when
@@ -98,7 +108,7 @@ export class HttpListener {
   ) {
     this.#maxConnections = maxConnections;
     const full = `${maxConnections} connections are open, which is the maximum`;
-    this.#server = create({ ...SERVER_OPTIONS, requestTimeout: requestTimeoutMs }, async (request, response) => {
+    const onRequest: RequestListener = async (request, response) => {
       // The client has been told that this request is not carried out.
       if (request.socket.writableEnded) return void request.resume();
       this.#requestedAtMs = performance.now();
@@ -115,7 +125,10 @@ export class HttpListener {
         if (response.headersSent) response.destroy();
         else response.writeHead(500, { 'content-type': 'text/plain' }).end(`internal error: ${causeText(error)}\n`);
       }
-    });
+    };
+    const evict = (select: ConnectionFilter): void =>
+      void pollUntil(() => this.#endIdleConnections(select, EVICTED), EVICTION_MS);
+    this.#server = create({ ...SERVER_OPTIONS, requestTimeout: requestTimeoutMs }, onRequest, evict);
     this.#server.on('connection', (socket) => this.#onAccepted(socket));
     this.#server.on(this.#server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Duplex) => {
       keepWhileOpen(this.#connections, socket);
@@ -190,17 +203,16 @@ export class HttpListener {
     await closed;
   }
 
-  /** Returns whether all connections have been ended. It stops early, since thousands would hold up the heartbeats. */
-  #endIdleConnections(): boolean {
+  /** Returns whether all selected connections have been ended. It stops early, since thousands would hold up the heartbeats. */
+  #endIdleConnections(select: ConnectionFilter = () => true, error: RawError = SHUTTING_DOWN): boolean {
     const endMs = performance.now() + DRAIN_POLL_MS;
     let isDone = true;
     for (const socket of this.#connections) {
       if (!socket.writable) continue;
+      if (performance.now() > endMs) return false;
+      if (!select(socket)) continue;
       if (this.#lastResponses.get(socket)?.writableFinished === false) isDone = false;
-      else {
-        endWithError(socket, SHUTTING_DOWN);
-        if (performance.now() > endMs) return false;
-      }
+      else endWithError(socket, error);
     }
     return isDone;
   }

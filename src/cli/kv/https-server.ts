@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { TimeLimit } from '../../runtime/timeouts.js';
 import { CredentialWatch } from '../../transport/peers/credentials.js';
 import { endWithError, type ServerFactory } from '../http/listener.js';
+import type { ClientTrust } from './client-trust.js';
 import type { ServedCertificate } from './served-certificate.js';
 
 /** For a connection's first byte, and again for its handshake. */
@@ -24,19 +25,25 @@ export function httpsServers(
   warn: (text: string) => void,
   handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS,
 ): ServerFactory {
-  return (options, listener) => {
+  return (options, listener, evict) => {
     // The handshake has to reject. A check of each request would not do, since Node.js reports a resumed TLS 1.3
     // session as authorized even if it began without a certificate.
     const clients = { requestCert: certificate.verifiesClients, rejectUnauthorized: true };
     const tls = { ...certificate.pem, ...clients, handshakeTimeout: handshakeTimeoutMs };
     const server = createServer({ ...options, ...tls, noDelay: true }, listener);
-    queueHandshakes(server, handshakeTimeoutMs);
+    const trust = certificate.clients;
+    trust.update(tls.ca);
+    queueHandshakes(server, trust, handshakeTimeoutMs);
     closeFailedHandshakes(server, warn);
     return server.once('listening', () => {
       const watch = new CredentialWatch({
         credentials: certificate,
-        // This also replaces the session ticket keys, so no client of a removed CA can resume its session.
-        renewed: () => server.setSecureContext(certificate.pem),
+        renewed: () => {
+          // This also replaces the session ticket keys, so no client of a removed CA can resume its session.
+          server.setSecureContext(certificate.pem);
+          // A client that has a new certificate would otherwise spend one retry on each of its pooled connections.
+          if (trust.update(certificate.pem.ca)) evict((socket) => !trust.isTrusted(socket));
+        },
         report: (error) => warn(error.message),
       });
       server.once('close', () => watch.end());
@@ -45,7 +52,7 @@ export function httpsServers(
 }
 
 /** Starts each handshake in its turn, once the first byte shows that the client speaks TLS. */
-function queueHandshakes(server: Server, timeoutMs: number): void {
+function queueHandshakes(server: Server, trust: ClientTrust, timeoutMs: number): void {
   const tlsListeners = server.listeners('connection');
   // Bounded by the server's `maxConnections`.
   const waiting = new Set<Socket>();
@@ -58,7 +65,10 @@ function queueHandshakes(server: Server, timeoutMs: number): void {
     let started = 0;
     for (const socket of waiting) {
       waiting.delete(socket);
-      if (socket.writable) for (const listener of tlsListeners) listener.call(server, socket);
+      if (socket.writable) {
+        trust.onHandshake(socket);
+        for (const listener of tlsListeners) listener.call(server, socket);
+      }
       if (++started === HANDSHAKES_PER_TURN) break;
     }
     isScheduled = false;

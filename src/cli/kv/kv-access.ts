@@ -44,6 +44,8 @@ export class KvAccess implements Disposable {
   readonly #watch: CredentialWatch;
   readonly #credentials: Credentials;
   readonly #options: KvAccessOptions;
+  /** The tokens after the last change of the file. Undefined until then, since none can have been revoked. */
+  #remainingTokens: ReadonlySet<string> | undefined;
 
   /** @throws UsageError if other machines would have access without credentials, or the token file is unusable. */
   static async open(options: KvAccessOptions): Promise<KvAccess> {
@@ -75,7 +77,10 @@ export class KvAccess implements Disposable {
     this.#authentication = new PeerAuthentication(settings, credentials);
     this.#watch = new CredentialWatch({
       credentials,
-      renewed: () => void this.persist(),
+      renewed: () => {
+        this.#remainingTokens = new Set(credentials.current.secrets);
+        void this.persist();
+      },
       report: (error) => warn(error.message),
     });
   }
@@ -91,7 +96,7 @@ export class KvAccess implements Disposable {
     const { tokenFile, directory, warn } = this.#options;
     if (tokenFile === undefined || directory === undefined || this.#credentials.acceptsLoneToken) return;
     await writeMarker(directory, 'token-comments').catch((cause: Error) =>
-      warn(`--dir cannot be written (${cause.message}): to retire the last token, put # and a blank before it`),
+      warn(`--dir cannot be written (${cause.message}): to retire the last token, put # and a space before it`),
     );
   }
 
@@ -101,6 +106,7 @@ export class KvAccess implements Disposable {
    * @throws KvError unless the client is admitted.
    */
   check(request: IncomingMessage): Permission {
+    this.#checkConnection(request);
     const { tokenFile, certificate } = this.#options;
     if (tokenFile === undefined && certificate?.verifiesClients) {
       // A browser presents its user's certificate on behalf of any page.
@@ -108,19 +114,29 @@ export class KvAccess implements Disposable {
       throw new KvError('NOT_LOCAL', 'without --token-file no web page is served: send the request from a program');
     }
     const rejection = this.#authentication.check(callerOf(request));
-    if (rejection === undefined) {
-      const token = request.headers.authorization?.split(' ').at(-1) ?? '';
-      return this.#credentials.current.readOnly?.has(token) ? 'read' : 'write';
-    }
-    if (rejection === 'wrongSecret') {
-      throw new KvError('WRONG_TOKEN', 'give the header authorization: Bearer <token>', {
-        headers: { 'www-authenticate': 'Bearer' },
-      });
-    }
+    if (rejection === undefined) return this.#credentials.current.readOnly?.has(tokenOf(request)) ? 'read' : 'write';
+    if (rejection === 'wrongSecret') throw wrongToken('give the header authorization: Bearer <token>');
     throw new KvError(
       'NOT_LOCAL',
       'without --token-file only programs on this machine are served: no browser, no proxy',
     );
+  }
+
+  /**
+   * For a request that has passed {@link check}, and is still running. Cheap enough for each chunk of a stream.
+   * @throws KvError if its token or its client's CA has been removed since.
+   */
+  checkNotRevoked(request: IncomingMessage): void {
+    this.#checkConnection(request);
+    if (this.#remainingTokens?.has(tokenOf(request)) === false) throw wrongToken('the token has been revoked');
+  }
+
+  /** Clients retry after this code, which is right: they may have a new certificate by now, and the handshake decides. */
+  #checkConnection({ socket }: IncomingMessage): void {
+    if (this.#options.certificate?.clients.isTrusted(socket) !== false) return;
+    throw new KvError('NODE_CLOSED', 'a client CA has been removed: reconnect with a certificate from a current one', {
+      headers: { connection: 'close' },
+    });
   }
 
   /** @throws KvError if the request needs more than `permission`. */
@@ -135,4 +151,12 @@ export class KvAccess implements Disposable {
   [Symbol.dispose](): void {
     this.#watch.end();
   }
+}
+
+function tokenOf({ headers }: IncomingMessage): string {
+  return headers.authorization?.split(' ').at(-1) ?? '';
+}
+
+function wrongToken(message: string): KvError {
+  return new KvError('WRONG_TOKEN', message, { headers: { 'www-authenticate': 'Bearer' } });
 }

@@ -50,7 +50,7 @@ export class KvServer implements AsyncDisposable {
     const slice = (): Turns => new Turns(() => this.#listener.isAccepting);
     const turns = { requests: slice(), responses: slice(), listings: slice(), changes: slice() };
     const onFull = (reason: string): void => this.#warnOfRefusal(reason);
-    this.#capacity = { limits, turns, unsent: new UnsentBytes(limits), onFull };
+    this.#capacity = { access, limits, turns, unsent: new UnsentBytes(limits), onFull };
     this.#bodyBudget = { freeBytes: limits.maxBodyBytes };
     this.#listener = new HttpListener(
       { ...limits, idleTimeoutMs: limits.stalledMs, requestTimeoutMs: 15_000, onFull },
@@ -100,6 +100,7 @@ export class KvServer implements AsyncDisposable {
       request.resume();
       await turns.requests.run(() => {
         buffer.release();
+        this.#access.checkNotRevoked(request);
         return this.#route(parsed, request.socket, response);
       });
     } catch (error) {

@@ -9,6 +9,7 @@ import { pause } from '../../runtime/timeouts.js';
 import type { UnsentBytes } from './client-bytes.js';
 import { Confirmations } from './confirmations.js';
 import { type IdleWatcher, IdleWatchers } from './idle-watchers.js';
+import type { KvAccess } from './kv-access.js';
 import { KvError, nodeBusy } from './kv-error.js';
 import type { KvLimits } from './kv-limits.js';
 import { answerIfUnmodified } from './kv-preconditions.js';
@@ -28,6 +29,7 @@ const MAX_AFTER_LENGTH = 4_096;
 
 /** What the clients of a node share. */
 export interface KvCapacity {
+  readonly access: KvAccess;
   readonly limits: KvLimits;
   /** Each kind of work has its own time slice, so that none can crowd out another. */
   readonly turns: Readonly<Record<'requests' | 'responses' | 'listings' | 'changes', Turns>>;
@@ -73,7 +75,7 @@ export class KvStreams {
    */
   async answer(request: KvStreamRequest, response: ServerResponse, closed: AbortSignal): Promise<void> {
     this.#checkRoom(request);
-    const writer = new LineWriter(response, this.#capacity.unsent, closed);
+    const writer = new LineWriter(response, this.#capacity, closed);
     const stream = new KvStream({ request, response, writer, ...this.#shared });
     const { listeners } = this.#shared.store.machine.history;
     this.#open[request.kind].add(stream);

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { onAbort } from '../../runtime/timeouts.js';
 import type { UnsentBytes } from './client-bytes.js';
+import type { KvAccess } from './kv-access.js';
 import type { Turns } from './turns.js';
 
 /** In characters. A reader that takes nothing holds one chunk, which ends with the line that reaches this length. */
@@ -11,17 +12,24 @@ export function lineOf(fields: object): string {
   return `${JSON.stringify(fields)}\n`;
 }
 
-/** Writes lines to a response, and asks for them only as fast as the client reads. */
+interface LineWriterParts {
+  readonly unsent: UnsentBytes;
+  readonly access: KvAccess;
+}
+
+/** Writes lines to a response, and asks for them only as fast as the client reads, and while it has access. */
 export class LineWriter {
   readonly #response: ServerResponse;
   readonly #unsent: UnsentBytes;
+  readonly #access: KvAccess;
   readonly #stop = new AbortController();
   #isWoken = false;
   #wake: (() => void) | undefined;
 
-  constructor(response: ServerResponse, unsent: UnsentBytes, closed: AbortSignal) {
+  constructor(response: ServerResponse, { unsent, access }: LineWriterParts, closed: AbortSignal) {
     this.#response = response;
     this.#unsent = unsent;
+    this.#access = access;
     if (closed.aborted) this.abort(closed.reason);
     else onAbort(closed, () => this.abort(closed.reason));
   }
@@ -87,6 +95,7 @@ export class LineWriter {
   /** Gives the next lines to `use`, and returns whether more may follow. */
   #takeChunk(lines: Iterator<string, undefined>, use: (chunk: string) => void): boolean {
     this.signal.throwIfAborted();
+    this.#access.checkNotRevoked(this.#response.req);
     let chunk = '';
     try {
       for (let line = lines.next().value; line !== undefined; line = lines.next().value) {

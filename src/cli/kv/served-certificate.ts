@@ -4,6 +4,7 @@ import { readCredentialFile } from '../../transport/credential-files.js';
 import { OwnCertificate } from '../../transport/peers/tls-warnings.js';
 import { UsageError } from '../exit.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
+import { ClientTrust } from './client-trust.js';
 
 /**
  * Separate from `--tlscert`, `--tlskey` and `--tlsca`: those name a node to its peers or to NATS, and whoever has a
@@ -29,6 +30,8 @@ interface TlsParts {
 /** The certificate that a node presents to clients, and the CA of theirs. The files may be replaced at any time. */
 export class ServedCertificate {
   readonly areInFiles = true;
+  /** Kept up to date by the server that uses this certificate. */
+  readonly clients = new ClientTrust();
   ownCertificate: OwnCertificate | undefined;
   readonly #files: TlsParts;
   #pem: TlsParts = { cert: '', key: '', ca: undefined };

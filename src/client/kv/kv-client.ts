@@ -49,7 +49,7 @@ export interface KvClientOptions {
    * for `https:`. They are first tried in this order.
    */
   readonly endpoints: readonly string[];
-  /** A line of the nodes' `--token-file`. */
+  /** A token from the nodes' `--token-file`, without `read-only` or a comment. */
   readonly token?: string | undefined;
   /**
    * For `https:` endpoints. `ca` replaces the system's authorities, and `cert` with `key` is a client certificate. Each is
@@ -91,7 +91,7 @@ export class KvClient implements AsyncDisposable {
     if (token !== undefined && !(typeof token === 'string' && /^[\x21-\x7e]{16,1024}$/.test(token.trim())))
       throw new GraftError(
         'INVALID_OPTION',
-        'the token is not 16 to 1024 visible ASCII characters: give one line of the token file',
+        'the token is not 16 to 1024 visible ASCII characters: give one token, without `read-only` or a comment',
       );
     const tls = options.tls === undefined ? undefined : new KvTls(options.tls);
     const urls = endpoints.map((address, at) => parseEndpoint(`endpoints[${at}]`, address, tls));

@@ -99,7 +99,10 @@ export function responseFailure(status: number, { error, message }: JsonObject =
       return new KvFailure('final', 'DRIVER_FAILED', problem, { isDefinite: true });
     }
     const rejection = REJECTIONS.get(error);
-    const text = error === 'WRONG_TOKEN' ? 'the token is missing or wrong: give a line of its token file' : message;
+    const text =
+      error === 'WRONG_TOKEN'
+        ? 'the token is missing or wrong: give one from its token file, without `read-only` or a comment'
+        : message;
     if (rejection !== undefined) return new KvFailure(...rejection, text, { isDefinite: true });
     if (error === 'OUTCOME_UNKNOWN') return new KvFailure('transient', 'NO_ANSWER', text);
     if (error === 'INTERNAL') return new KvFailure('refused', error, text);

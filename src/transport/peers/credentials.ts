@@ -252,7 +252,7 @@ export class Credentials {
       return { secrets: [text.trim()], warnings: [warning] };
     }
     if (this.#acceptsLoneToken && isSecret(text.trim()) && LONE_TOKEN.test(text)) {
-      const warning = `the only line of ${name} begins with #, and is accepted as a token, including the #. If it is a comment or a retired token, put a blank after the #`;
+      const warning = `the only line of ${name} begins with #, and is accepted as a token, including the #. If it is a comment or a retired token, put a space after the #`;
       return { secrets: [text.trim()], warnings: [warning] };
     }
     const found = parseSecrets(file, { hasTokens });
@@ -299,17 +299,30 @@ function parseSecrets({ name, text }: NamedText, { hasTokens }: { readonly hasTo
   const syntax = `A comment begins with #${hasTokens ? ', and a token that cannot write with `read-only `' : ''}`;
   // Keyed by the mistake, so that a long file causes few warnings.
   const warnings = new Map<string, string>();
-  for (const [index, line] of text.split('\n').entries()) {
+  const lines = text.split('\n');
+  for (const [index, line] of lines.entries()) {
     const entry = line.replace(/(?:^|\s)#.*/s, '').trim();
     const secret = hasTokens ? entry.replace(READ_ONLY, '') : entry;
     const where = `line ${index + 1} of ${name}`;
     if (secret !== '' && !isSecret(secret)) throw failed(`${where} is ${BAD_SECRET}. ${syntax}`);
     if (secret !== entry) readOnly.add(secret);
     if (secret !== '') secrets.push(secret);
-    const mistake = secretMistake(secret) ?? commentMistake(line);
+    const canWrite = hasTokens && secret !== '' && secret === entry;
+    const markMistake = canWrite ? readOnlyMistake(line, lines[index - 1]) : undefined;
+    const mistake = markMistake ?? secretMistake(secret) ?? commentMistake(line);
     if (mistake !== undefined && !warnings.has(mistake)) warnings.set(mistake, `${where} ${mistake}`);
   }
   return { secrets, readOnly, warnings: [...warnings.values()] };
+}
+
+/** `ro` counts only between characters that a random token lacks. */
+const READ_ONLY_ATTEMPT = /read[-_ ]?only|(?:^|[\s#:,;=([])ro(?:$|[\s:,;=)\]])/i;
+const READ_ONLY_HEADING = /^[#\s]+read[-_ ]?only(?: tokens?)?\W*$/i;
+
+/** Describes the line of a token that can write, if its author seems to have meant otherwise. */
+function readOnlyMistake(line: string, previous = ''): string | undefined {
+  if (!READ_ONLY_ATTEMPT.test(line) && !READ_ONLY_HEADING.test(previous)) return undefined;
+  return 'looks read-only, but its token can write: to restrict it, write the line as `read-only TOKEN`, with a space';
 }
 
 /** Describes a line that can be taken for either a comment or a secret. */

@@ -117,7 +117,7 @@ test('HTTPS alone authenticates nobody, and with a CA and tokens a client needs 
   expect(await status({ ...ours, headers, method: 'PUT' })).toBe(403);
 });
 
-test('certificate and CA are renewed without a restart: connections stay, but old sessions do not resume', async () => {
+test('certificate and CA are renewed without a restart: connections of the old CA end, and its sessions do not resume', async () => {
   const { status, paths, certificate } = await serveHttps(MUTUAL);
   const [open, resuming] = [new Agent({ keepAlive: true }), new Agent()];
   const old = { ...ours, ca: [ours.ca, foreign.ca] };
@@ -128,7 +128,7 @@ test('certificate and CA are renewed without a restart: connections stay, but ol
   await writeFile(paths.key, foreign.key);
   await writeFile(paths.ca, foreign.ca);
   await vi.waitUntil(async () => (await status(foreign)) === 404, { timeout: 30_000, interval: 100 });
-  expect(await status({ ...old, agent: open })).toBe(404);
+  expect(await status({ ...old, agent: open })).not.toBe(404);
   expect(await status({ ...old, agent: resuming })).toMatch(/^E/);
   expect(await status({ ca: foreign.ca })).toMatch(/^E/);
   open.destroy();

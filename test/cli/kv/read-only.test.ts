@@ -6,6 +6,7 @@ import { parse } from 'yaml';
 import { KvAccess } from '../../../src/cli/kv/kv-access.js';
 import { Credentials } from '../../../src/transport/peers/credentials.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
+import { recordWarnings } from '../../support/warnings.js';
 import { graftHere } from '../graft-here.js';
 import { serve, until } from './served-map.js';
 
@@ -63,6 +64,39 @@ test.each([
 ])('with the file %j, a write with %j gets %s', async (text, token, expected) => {
   const { ask } = await serve({}, fileOf(text));
   expect(await ask('PUT /kv/k', 'v', bearer(token))).toBe(expected);
+});
+
+test.each([
+  [`read-only:${READER}`, 1],
+  [`READ_ONLY=${READER}`, 1],
+  [`[readonly]${READER}`, 1],
+  [`ro:${READER}`, 1],
+  [`${READER},ro`, 1],
+  [`${READER}#read-only`, 1],
+  [`${READER} # read-only`, 1],
+  [`${READER} # ro`, 1],
+  [`${WRITER}\n${READER} # the dashboard (read only)\r\n`, 2],
+  [`# Read-only tokens:\n${READER}`, 2],
+  [`# read-only\nread-only ${READER} # read-only\n${WRITER}`, undefined],
+  [`# read-only ${READER}\n${WRITER}`, undefined],
+  [`ro-${READER}ro # from the euro zone`, undefined],
+])('the file %j causes a warning about read-only in line %s', async (text, line) => {
+  const warnings = recordWarnings();
+  await new Credentials({ secretFile: await (await temporaryFiles())('tokens', text) }, '--token-file').read();
+  const messages = (await warnings()).map(({ message }) => message);
+  expect(messages).toEqual(line ? [expect.stringMatching(`^line ${line} of .* can write.*read-only TOKEN`)] : []);
+  expect(messages.join()).not.toContain(READER);
+});
+
+test('the advice after a wrong token asks for the token alone', async () => {
+  const { server } = await serve({}, fileOf(`read-only:${READER}`));
+  for (const token of [READER, `read-only ${READER}`]) {
+    const { stderr } = await graftHere(['kv', 'get', 'k', '--endpoints', server.url], {
+      env: { GRAFT_KV_TOKEN: token },
+    });
+    expect(stderr).toContain('without `read-only`');
+    expect(stderr).not.toContain(READER);
+  }
 });
 
 test('a misspelt mark is an error, and so is a mark on a secret of peers', async () => {

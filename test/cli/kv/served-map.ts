@@ -5,15 +5,20 @@ import { onTestFinished, vi } from 'vitest';
 import { KvAccess } from '../../../src/cli/kv/kv-access.js';
 import { type KvLimits, kvLimits } from '../../../src/cli/kv/kv-limits.js';
 import { KvServer } from '../../../src/cli/kv/kv-server.js';
+import type { ServedCertificate } from '../../../src/cli/kv/served-certificate.js';
 import { loneStore, type StoreOptions } from '../../support/lone-store.js';
 
 export const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000, interval: 5 });
 
 /** Starts the HTTP side of graft kv over a state machine that stands alone. */
-export async function serve(limits: Partial<KvLimits> & StoreOptions = {}, tokenFile?: string) {
+export async function serve(
+  limits: Partial<KvLimits> & StoreOptions = {},
+  tokenFile?: string,
+  certificate?: ServedCertificate,
+) {
   const lone = loneStore(limits);
   const host = '127.0.0.1';
-  const access = await KvAccess.open({ host, tokenFile, warn: () => undefined });
+  const access = await KvAccess.open({ host, tokenFile, certificate, warn: () => undefined });
   const patient = { confirmEveryMs: 60_000, bodyTimeoutMs: 60_000, closingMs: 1 };
   const server = await KvServer.start({ host, port: 0 }, access, { ...kvLimits(), ...patient, ...limits });
   server.serve(lone.store);

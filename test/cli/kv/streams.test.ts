@@ -145,7 +145,8 @@ describe('changes since a version', () => {
 describe('writing lines', () => {
   test('asks for one chunk while the reader takes nothing', async () => {
     const closed = new AbortController();
-    const writer = new LineWriter(new Writable({ write: () => undefined }), new UnsentBytes(kvLimits()), closed.signal);
+    const parts = { unsent: new UnsentBytes(kvLimits()), access: { checkNotRevoked: () => undefined } };
+    const writer = new LineWriter(new Writable({ write: () => undefined }), parts, closed.signal);
     const next = vi.fn(() => ({ value: 'x'.repeat(1_024) }));
     const writing = writer.write({ next }, new Turns());
     for (let turn = 0; turn < 10; turn++) await nextTurn();

@@ -22,9 +22,20 @@ export class Authority implements AsyncDisposable {
     this.#folder = folder;
   }
 
-  static async create(): Promise<Authority> {
+  static async create(name = 'test authority'): Promise<Authority> {
     const authority = new Authority(await mkdtemp(join(tmpdir(), 'graft-ca-')));
-    await openssl(...authority.#newKey('ca'), '-x509', '-days', '2', '-subj', '/CN=test authority');
+    await openssl(...authority.#newKey('ca'), '-x509', '-days', '2', '-subj', `/CN=${name}`);
+    return authority;
+  }
+
+  /** Returns an authority whose certificate this one has signed. */
+  async intermediate(): Promise<Authority> {
+    const authority = new Authority(await mkdtemp(join(tmpdir(), 'graft-ca-')));
+    const [request, extension] = [authority.#path('ca.csr'), authority.#path('ca.ext')];
+    await writeFile(extension, 'basicConstraints=CA:TRUE\n');
+    await openssl(...authority.#newKey('ca', 'csr'), '-subj', '/CN=test intermediate');
+    const issuer = ['-CA', this.#path('ca.crt'), '-CAkey', this.#path('ca.key'), '-CAcreateserial'];
+    await openssl('x509', '-req', '-in', request, ...issuer, '-extfile', extension, '-out', authority.#path('ca.crt'));
     return authority;
   }
 
