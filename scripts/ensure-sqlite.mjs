@@ -1,7 +1,8 @@
 // Installs better-sqlite3 for the long tests and the benchmark of SQLite. It is no devDependency, because
 // `npm ci` and every install from git would then need a compiler wherever its prebuilt binaries cannot be downloaded.
-import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { ensureNpmPackage, installWithNpm } from './install-npm-package.mjs';
 import { run, toolFolder } from './install-package.mjs';
 
 /** Version 13 needs Node.js 22. */
@@ -17,16 +18,14 @@ export async function ensureSqlite({ optimized = false, log = (line) => console.
   const home = toolFolder(`better-sqlite3-${VERSION}-abi${process.versions.modules}${level}`);
   if (!existsSync(home)) {
     log(`Installing better-sqlite3 ${VERSION}: compiling with ${level} ...`);
-    await install(home, { 'better-sqlite3': VERSION }, (draft) => compile(draft, level));
+    await installWithNpm(home, { 'better-sqlite3': VERSION }, (draft) => compile(draft, level));
   }
   return join(home, 'node_modules/better-sqlite3');
 }
 
 /** Resolves with the folder of drizzle-orm, against which the guide's example is tested. */
-export async function ensureDrizzle() {
-  const home = toolFolder(`drizzle-orm-${DRIZZLE_VERSION}`);
-  if (!existsSync(home)) await install(home, { 'drizzle-orm': DRIZZLE_VERSION });
-  return join(home, 'node_modules/drizzle-orm');
+export function ensureDrizzle() {
+  return ensureNpmPackage('drizzle-orm', DRIZZLE_VERSION);
 }
 
 /** Copies the example into `folder`, and links the packages that it imports. */
@@ -35,22 +34,6 @@ export function installSqliteExample(folder, { library, sqlite }) {
   mkdirSync(join(folder, 'node_modules'));
   symlinkSync(library, join(folder, 'node_modules/graft-election'));
   symlinkSync(sqlite, join(folder, 'node_modules/better-sqlite3'));
-}
-
-async function install(home, dependencies, build) {
-  mkdirSync(dirname(home), { recursive: true });
-  const draft = mkdtempSync(`${home}-`);
-  try {
-    writeFileSync(join(draft, 'package.json'), JSON.stringify({ dependencies }));
-    await npm(['install', '--prefix', draft, '--ignore-scripts', '--no-audit', '--no-fund']);
-    await build?.(draft);
-    renameSync(draft, home);
-  } catch (error) {
-    // Another process may have finished first.
-    if (!existsSync(home)) throw error;
-  } finally {
-    rmSync(draft, { recursive: true, force: true });
-  }
 }
 
 async function compile(draft, level) {

@@ -2,17 +2,19 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureDependencies } from './ensure-dependencies.mjs';
-import { comparisonPlot } from './pictures/comparison.mjs';
+import { comparisonPlot, FROM_GO, FROM_NODE } from './pictures/comparison.mjs';
 import { overloadPlot } from './pictures/overload.mjs';
 
 const USAGE = `npm run pictures -- failover
     Starts three nodes and the dashboard, kills the leader, and takes a screenshot.
 
-npm run pictures -- kv|overload [FILE]
-    Plots the JSON that the benchmark of that name wrote (default .cache/bench/latest.json).`;
+npm run pictures -- kv|kv-node|overload [FILE]
+    Plots the JSON that the benchmark of that name wrote (default .cache/bench/latest.json).
+    kv plots the case "rates" of the benchmark kv, and kv-node its case "node".`;
 
 const PLOTS = new Map([
-  ['kv', { name: 'kv-etcd.svg', draw: comparisonPlot }],
+  ['kv', { name: 'kv-etcd.svg', draw: (run) => comparisonPlot(run, FROM_GO) }],
+  ['kv-node', { name: 'kv-node.svg', draw: (run) => comparisonPlot(run, FROM_NODE) }],
   ['overload', { name: 'overload.svg', draw: overloadPlot }],
 ]);
 

@@ -74,22 +74,12 @@ class NodeClient {
     return summaryOf(latencies, begunMs);
   }
 
-  async #request({ ports, operation, outstanding, ms, keys, valueBytes }) {
-    const value = 'v'.repeat(valueBytes);
-    const latencies = [];
-    const begunMs = performance.now();
-    let next = 0;
-    const work = async () => {
-      while (ms === 0 ? next < keys : next === 0 || performance.now() - begunMs < ms) {
-        next += 1;
-        const [port, key, sentMs] = [ports[next % ports.length], `key${next % keys}`, performance.now()];
-        if (operation === 'writes') await this.#store.put(port, key, value);
-        else if ((await this.#store.get(port, key)) !== value) throw new Error(`${key} has a wrong value`);
-        latencies.push(performance.now() - sentMs);
-      }
-    };
-    await Promise.all(Array.from({ length: outstanding }, work));
-    return summaryOf(latencies, begunMs);
+  #request(order) {
+    const stores = order.ports.map((port) => ({
+      set: (key, value) => this.#store.put(port, key, value),
+      get: (key) => this.#store.get(port, key),
+    }));
+    return sendRequests(stores, order);
   }
 
   async close() {
@@ -97,6 +87,25 @@ class NodeClient {
     this.#store.close();
     this.#store = new KvStore();
   }
+}
+
+/** Carries out an order of writes or reads, each on the next of `stores`. */
+export async function sendRequests(stores, { operation, outstanding, ms, keys, valueBytes }) {
+  const value = 'v'.repeat(valueBytes);
+  const latencies = [];
+  const begunMs = performance.now();
+  let next = 0;
+  const work = async () => {
+    while (ms === 0 ? next < keys : next === 0 || performance.now() - begunMs < ms) {
+      next += 1;
+      const [store, key, sentMs] = [stores[next % stores.length], `key${next % keys}`, performance.now()];
+      if (operation === 'writes') await store.set(key, value);
+      else if ((await store.get(key)) !== value) throw new Error(`${key} has a wrong value`);
+      latencies.push(performance.now() - sentMs);
+    }
+  };
+  await Promise.all(Array.from({ length: outstanding }, work));
+  return summaryOf(latencies, begunMs);
 }
 
 /** With the client in Node.js, any failure ends the run. */

@@ -12,7 +12,7 @@ const IDS = ['a', 'b', 'c'];
 /** The unit of the times in /proc/PID/stat. */
 const TICK_MS = 10;
 
-class Servers extends Cluster {
+export class Servers extends Cluster {
   /** What the client speaks. */
   protocol = 'http';
   operations = ['writes', 'reads'];

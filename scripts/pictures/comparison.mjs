@@ -1,13 +1,25 @@
-// Plots `graft kv` against etcd. Bars start at parity on a logarithmic axis, so that half as fast is as long as twice as fast.
+// Plots this library against etcd. Bars start at parity on a logarithmic axis, so that half as fast is as long as twice as fast.
 import { assertFullRun, plot, rect, text } from './svg.mjs';
 
 const CASES = ['writes', 'reads'].flatMap((operation) =>
   [1, 16, 256].map((count) => `${operation}, ${count} outstanding`),
 );
-const TRANSPORTS = [
-  { name: 'over NATS', color: '#0b5cad' },
-  { name: 'over HTTP', color: '#e69f00' },
-];
+const COLORS = ['#0b5cad', '#e69f00'];
+/** The `name` of a series is the one in the benchmark's figures. */
+export const FROM_GO = {
+  subject: 'graft kv from Go',
+  series: [
+    { name: 'over NATS', label: 'peers over NATS' },
+    { name: 'over HTTP', label: 'peers over HTTP' },
+  ],
+};
+export const FROM_NODE = {
+  subject: 'Node.js calls',
+  series: [
+    { name: 'ReplicatedMap', label: 'ReplicatedMap' },
+    { name: 'KvClient', label: 'KvClient' },
+  ],
+};
 /** `direction` puts the better side on the right in both panels. */
 const PANELS = [
   { title: 'Throughput ÷ etcd’s', suffix: '', direction: 1, center: 320 },
@@ -17,7 +29,7 @@ const [WIDTH, TOP, ROW, BAR, LONGEST_BAR] = [780, 112, 40, 14, 98];
 const BOTTOM = TOP + ROW * CASES.length;
 
 /** Returns an SVG of a run of `npm run bench -- kv`. */
-export function comparisonPlot(run) {
+export function comparisonPlot(run, { subject, series }) {
   assertFullRun(run);
   const rowOf = (figure) => {
     const row = run.results?.kv?.rows.find((each) => each.figure === figure);
@@ -26,26 +38,31 @@ export function comparisonPlot(run) {
   };
   const bars = PANELS.flatMap((panel) =>
     CASES.flatMap((title, line) =>
-      TRANSPORTS.map(({ name, color }, index) => {
+      series.map(({ name }, index) => {
         const { value, beside } = rowOf(`${title}, ${name}${panel.suffix}`);
-        return { panel, color, ratio: value / beside.value, y: TOP + line * ROW + 5 + index * (BAR + 2) };
+        return {
+          panel,
+          color: COLORS[index],
+          ratio: value / beside.value,
+          y: TOP + line * ROW + 5 + index * (BAR + 2),
+        };
       }),
     ),
   );
   const scale = LONGEST_BAR / Math.max(1, ...bars.map(({ ratio }) => Math.abs(Math.log2(ratio))));
-  const etcd = rowOf(`${CASES[0]}, ${TRANSPORTS[0].name}`).beside.name;
+  const etcd = rowOf(`${CASES[0]}, ${series[0].name}`).beside.name;
   const frame = {
-    title: 'Throughput and p99 latency of graft kv, relative to etcd',
-    caption: 'Logarithmic scale. Reads are linearizable.',
+    title: `Throughput and p99 latency of ${subject}, relative to etcd`,
+    caption: 'Log scale. Three nodes each, linearizable reads.',
     machine: run.machine,
     width: WIDTH,
     height: BOTTOM + 40,
   };
   return plot(frame, [
-    text(`graft kv beside ${etcd}, three nodes each`, { x: 18, y: 34, 'font-size': 17, 'font-weight': 'bold' }),
-    ...TRANSPORTS.flatMap(({ name, color }, index) => [
-      rect({ x: 490 + index * 142, y: 22, width: BAR, height: BAR, fill: color }),
-      text(`peers ${name}`, { x: 510 + index * 142, y: 34 }),
+    text(`${subject} beside ${etcd}`, { x: 18, y: 34, 'font-size': 17, 'font-weight': 'bold' }),
+    ...series.flatMap(({ label }, index) => [
+      rect({ x: 490 + index * 142, y: 22, width: BAR, height: BAR, fill: COLORS[index] }),
+      text(label, { x: 510 + index * 142, y: 34 }),
     ]),
     ...CASES.flatMap((title, line) => [
       rect({ x: 18, y: TOP + line * ROW, width: WIDTH - 36, height: 1, fill: '#d8dee4' }),
@@ -71,6 +88,6 @@ function drawBar({ panel: { center, direction }, color, ratio, y }, scale) {
   const [gap, anchor] = length < 0 ? [-5, 'end'] : [5, 'start'];
   return [
     rect({ x: center + Math.min(0, length), y, width: Math.abs(length), height: BAR, fill: color }),
-    text(`${ratio.toFixed(2)}×`, { x: center + length + gap, y: y + BAR - 2, 'text-anchor': anchor }),
+    text(`${ratio.toFixed(ratio < 10 ? 2 : 1)}×`, { x: center + length + gap, y: y + BAR - 2, 'text-anchor': anchor }),
   ];
 }

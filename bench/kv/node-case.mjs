@@ -1,0 +1,111 @@
+// The case `node` of the benchmark `kv`: what one Node.js process gets from this library, and from etcd through etcd3.
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { Subprocess } from '../../scripts/harness/subprocess.mjs';
+import { ensureNpmPackage } from '../../scripts/install-npm-package.mjs';
+import { builtEtcd } from '../go/build.mjs';
+import { eventually, reasonAgainstEtcd, urlOf } from '../membership/clusters.mjs';
+import { inOtherBuild, measureRates, rateRows } from './rates.mjs';
+import { Etcd, KvOverHttp, Servers } from './systems.mjs';
+
+const ETCD3_VERSION = '1.1.2';
+const SERVICE = fileURLToPath(new URL('node-service.mjs', import.meta.url));
+const TAKES_ORDERS = { messages: 'json-lines', stderr: 'inherit' };
+/** The least ratio of `KvClient`'s rate to that of etcd3, by the number of outstanding calls. */
+const CLIENT_AIMS = { 16: 2, 256: 4 };
+
+export async function measureFromNode({ library, beside, tiny, progress }) {
+  const whyNoEtcd = reasonAgainstEtcd(tiny);
+  const etcd3 = whyNoEtcd ? undefined : await ensureNpmPackage('etcd3', ETCD3_VERSION);
+  const etcdTitle = etcd3 && `${builtEtcd().title} with etcd3 ${ETCD3_VERSION}`;
+  const kvClient = (folder) =>
+    new ClientService(new KvOverHttp(join(folder, 'cli/main.js')), { kind: 'KvClient', folder });
+  const systems = {
+    ReplicatedMap: new MapServices(library.folder),
+    KvClient: kvClient(library.folder),
+    ...(beside && {
+      [inOtherBuild('ReplicatedMap')]: new MapServices(beside),
+      [inOtherBuild('KvClient')]: kvClient(beside),
+    }),
+    ...(etcd3 && { etcd: new ClientService(new Etcd(), { kind: 'etcd3', folder: etcd3 }) }),
+  };
+  const [rows, notes] = [[], whyNoEtcd ? [`etcd3 is left out: ${whyNoEtcd}`] : []];
+  try {
+    for (const system of Object.values(systems)) await system.start();
+    const load = (name, order) => systems[name].load(order);
+    for (const operation of ['writes', 'reads']) {
+      const { levels, note } = await measureRates(Object.keys(systems), load, { operation, tiny, progress });
+      notes.push(note);
+      for (const level of levels) {
+        const aimOf = (name) => (name === 'KvClient' ? CLIENT_AIMS[level.outstanding] : undefined);
+        rows.push(...rateRows(level, { etcdTitle, aimOf }));
+      }
+    }
+    return { rows, notes };
+  } finally {
+    for (const system of Object.values(systems)) await system.close();
+  }
+}
+
+/** Three servers, and a process with their client. */
+class ClientService {
+  #servers;
+  #config;
+  #child;
+
+  constructor(servers, config) {
+    this.#servers = servers;
+    this.#config = config;
+  }
+
+  async start() {
+    await this.#servers.start();
+    // KvClient uses the first endpoint. Its rate must not depend on who has won the election.
+    const leader = await this.#servers.leadingMember();
+    const endpoints = [...this.#servers.portsWithout(leader.id), leader.port].map(urlOf);
+    this.#child = new Subprocess(
+      process.execPath,
+      [SERVICE, JSON.stringify({ ...this.#config, endpoints })],
+      TAKES_ORDERS,
+    );
+  }
+
+  load(order) {
+    return this.#child.ask({ kind: 'load', ...order });
+  }
+
+  async close() {
+    await this.#child?.stop();
+    await this.#servers.close();
+  }
+}
+
+/** Three processes with a `ReplicatedMap`, of which a follower makes the calls. */
+class MapServices extends Servers {
+  #folder;
+
+  constructor(folder) {
+    super();
+    this.#folder = folder;
+  }
+
+  commandOf({ id, directory }) {
+    const peers = Object.fromEntries([...this.members.values()].map((peer) => [peer.id, urlOf(peer.peerPort)]));
+    const config = { kind: 'ReplicatedMap', folder: this.#folder, id, directory, peers };
+    return [process.execPath, [SERVICE, JSON.stringify(config)]];
+  }
+
+  spawn(member, program, args) {
+    super.spawn(member, program, args, TAKES_ORDERS);
+  }
+
+  async untilWritable() {
+    for (const { child } of this.members.values()) await eventually(() => child.ask({ kind: 'isWritable' }));
+  }
+
+  async load(order) {
+    const [first, second] = this.members.values();
+    const follower = (await first.child.ask({ kind: 'leads' })) ? second : first;
+    return await follower.child.ask({ kind: 'load', ...order });
+  }
+}

@@ -1,0 +1,12 @@
+import { expect, test } from 'vitest';
+import { warmUp } from '../../bench/kv/warm-up.mjs';
+
+test.each([
+  ['are constant', () => [100, 9_000], true, 6],
+  ['rise for ten rounds at the lightest load only', (round) => [2 ** Math.min(round, 10), 9_000], true, 15],
+  ['keep rising, with one slow round', (round) => [round === 7 ? 100 : 10 * 1.5 ** round], false, 20],
+])('a warm-up whose rates %s', async (_title, ratesIn, isSteady, expectedRounds) => {
+  let rounds = 0;
+  expect(await warmUp(async () => ratesIn(++rounds), 20)).toBe(isSteady);
+  expect(rounds).toBe(expectedRounds);
+});
