@@ -16,7 +16,7 @@ const overRealServers = [
   'test/verification/chaos/nats-network.test.ts',
   'test/verification/chaos/register.test.ts',
   'test/cli/flags/{secrets,wrong-values}.test.ts',
-  'test/cli/kv/{https,open-peers,tokens}.test.ts',
+  'test/cli/kv/{https,open-peers,revocation,tokens}.test.ts',
   'test/cli/backup/files.test.ts',
   'test/cli/live/**/*.test.ts',
   'test/cli/commands/hosts.test.ts',
