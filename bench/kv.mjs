@@ -77,8 +77,8 @@ async function measure(systems, client, options) {
   const [rows, notes] = [[], []];
   for (const [operation, aims] of Object.entries(AIMS)) {
     const names = Object.keys(systems).filter((name) => systems[name].operations.includes(operation));
-    const { levels, note } = await measureRates(names, load, { ...options, operation });
-    notes.push(note);
+    const { levels, notes: added } = await measureRates(names, load, { ...options, operation });
+    notes.push(...added);
     const better = betterTransport(levels);
     for (const level of levels) {
       const ratios = aims[level.outstanding];

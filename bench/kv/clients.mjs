@@ -89,26 +89,31 @@ class NodeClient {
   }
 }
 
-/** Carries out an order of writes or reads, each on the next of `stores`. */
+/** Carries out an order of writes or reads, each on the next of `stores`. Failures are counted. */
 export async function sendRequests(stores, { operation, outstanding, ms, keys, valueBytes }) {
   const value = 'v'.repeat(valueBytes);
   const latencies = [];
   const begunMs = performance.now();
+  const failures = { failed: 0 };
   let next = 0;
   const work = async () => {
     while (ms === 0 ? next < keys : next === 0 || performance.now() - begunMs < ms) {
       next += 1;
       const [store, key, sentMs] = [stores[next % stores.length], `key${next % keys}`, performance.now()];
-      if (operation === 'writes') await store.set(key, value);
-      else if ((await store.get(key)) !== value) throw new Error(`${key} has a wrong value`);
-      latencies.push(performance.now() - sentMs);
+      try {
+        if (operation === 'writes') await store.set(key, value);
+        else if ((await store.get(key)) !== value) throw new Error(`${key} has a wrong value`);
+        latencies.push(performance.now() - sentMs);
+      } catch (error) {
+        failures.failed += 1;
+        failures.failure = error.message;
+      }
     }
   };
   await Promise.all(Array.from({ length: outstanding }, work));
-  return summaryOf(latencies, begunMs);
+  return { ...summaryOf(latencies, begunMs), ...failures };
 }
 
-/** With the client in Node.js, any failure ends the run. */
 function summaryOf(latencies, begunMs) {
   const seconds = (performance.now() - begunMs) / 1_000;
   return {

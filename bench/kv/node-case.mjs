@@ -34,8 +34,8 @@ export async function measureFromNode({ library, beside, tiny, progress }) {
     for (const system of Object.values(systems)) await system.start();
     const load = (name, order) => systems[name].load(order);
     for (const operation of ['writes', 'reads']) {
-      const { levels, note } = await measureRates(Object.keys(systems), load, { operation, tiny, progress });
-      notes.push(note);
+      const { levels, notes: added } = await measureRates(Object.keys(systems), load, { operation, tiny, progress });
+      notes.push(...added);
       for (const level of levels) {
         const aimOf = (name) => (name === 'KvClient' ? CLIENT_AIMS[level.outstanding] : undefined);
         rows.push(...rateRows(level, { etcdTitle, aimOf }));

@@ -12,11 +12,18 @@ const rateOf = ({ count, seconds }) => count / seconds;
 /**
  * Warms up each system, and then measures them in alternating turns. Reads need the keys that writes leave behind.
  * @param load takes the name of a system and an order for its client.
- * @returns a summary of each system for each number of outstanding requests, and a note on the warm-up.
+ * @returns a summary of each system for each number of outstanding requests, and notes on failures and the warm-up.
  */
 export async function measureRates(names, load, { operation, tiny, progress }) {
   const { keys, warmUpTurnMs, maxWarmUpRounds, turns, turnMs } = tiny ? TINY : FULL;
-  const turn = (name, outstanding, ms) => load(name, { operation, outstanding, ms, keys, valueBytes: 256 });
+  const notes = [];
+  const turn = async (name, outstanding, ms) => {
+    const result = await load(name, { operation, outstanding, ms, keys, valueBytes: 256, countsFailures: true });
+    const { failed, failure } = result;
+    if (failed > 0)
+      notes.push(`${failed} ${operation} FAILED at ${outstanding} outstanding, ${name}: ${failure.trim()}`);
+    return result;
+  };
   const warmUps = [];
   for (const name of names) {
     progress(`warming up ${operation}, ${name}`);
@@ -39,7 +46,7 @@ export async function measureRates(names, load, { operation, tiny, progress }) {
     const summaries = Object.fromEntries(names.map((name, at) => [name, summaryOf(runs[at])]));
     levels.push({ title, outstanding, summaries });
   }
-  return { levels, note: `warm-up of ${operation}: ${warmUps.join('; ')}` };
+  return { levels, notes: [...notes, `warm-up of ${operation}: ${warmUps.join('; ')}`] };
 }
 
 /** @param aimOf returns the least ratio of a system's rate to etcd's, if there is an aim. */
