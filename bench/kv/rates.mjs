@@ -10,7 +10,7 @@ export const inOtherBuild = (name) => `${name}, the other build`;
 const rateOf = ({ count, seconds }) => count / seconds;
 
 /**
- * Warms up each system, and then measures them in alternating turns. Reads need the keys that writes leave behind.
+ * Warms up the systems, and then measures them, both in alternating turns. Reads need the keys that writes leave behind.
  * @param load takes the name of a system and an order for its client.
  * @returns a summary of each system for each number of outstanding requests, and notes on failures and the warm-up.
  */
@@ -24,20 +24,16 @@ export async function measureRates(names, load, { operation, tiny, progress }) {
       notes.push(`${failed} ${operation} FAILED at ${outstanding} outstanding, ${name}: ${failure.trim()}`);
     return result;
   };
-  const warmUps = [];
-  for (const name of names) {
-    progress(`warming up ${operation}, ${name}`);
-    const begunMs = performance.now();
-    // Without a time, a turn uses each key once.
-    await turn(name, 16, 0);
-    const round = async () => {
-      const rates = [];
-      for (const outstanding of OUTSTANDING) rates.push(rateOf(await turn(name, outstanding, warmUpTurnMs)));
-      return rates;
-    };
-    const isSteady = await warmUp(round, maxWarmUpRounds);
-    warmUps.push(`${name} ${Math.round((performance.now() - begunMs) / 1_000)} s${isSteady ? '' : ' (NOT STEADY)'}`);
-  }
+  progress(`warming up ${operation}`);
+  // Without a time, a turn uses each key once.
+  for (const name of names) await turn(name, 16, 0);
+  const round = async (name) => {
+    const rates = [];
+    for (const outstanding of OUTSTANDING) rates.push(rateOf(await turn(name, outstanding, warmUpTurnMs)));
+    return rates;
+  };
+  const { rounds, unsteady } = await warmUp(names, round, maxWarmUpRounds);
+  notes.push(`warm-up of ${operation}: ${rounds} rounds`, ...unsteady.map((name) => `NOT STEADY: ${name}`));
   const levels = [];
   for (const outstanding of OUTSTANDING) {
     const title = `${operation}, ${outstanding} outstanding`;
@@ -46,7 +42,7 @@ export async function measureRates(names, load, { operation, tiny, progress }) {
     const summaries = Object.fromEntries(names.map((name, at) => [name, summaryOf(runs[at])]));
     levels.push({ title, outstanding, summaries });
   }
-  return { levels, notes: [...notes, `warm-up of ${operation}: ${warmUps.join('; ')}`] };
+  return { levels, notes };
 }
 
 /** @param aimOf returns the least ratio of a system's rate to etcd's, if there is an aim. */

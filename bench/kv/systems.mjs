@@ -17,13 +17,6 @@ export class Servers extends Cluster {
   protocol = 'http';
   operations = ['writes', 'reads'];
   store = new KvStore();
-  #preload;
-
-  /** @param preload the URL of a module that each server imports first. It gets an IPC channel to this process. */
-  constructor({ preload } = {}) {
-    super();
-    this.#preload = preload;
-  }
 
   async start() {
     await this.launch();
@@ -32,11 +25,7 @@ export class Servers extends Cluster {
 
   async launch() {
     for (const id of IDS) this.members.set(id, await this.newMember(id));
-    for (const member of this.members.values()) {
-      const [program, args] = this.commandOf(member);
-      if (this.#preload === undefined) this.spawn(member, program, args);
-      else this.spawn(member, program, ['--import', this.#preload.href, ...args], { messages: 'ipc' });
-    }
+    for (const member of this.members.values()) this.spawn(member, ...this.commandOf(member));
   }
 
   /** Resolves when every server accepts writes. */
@@ -78,17 +67,15 @@ export class Servers extends Cluster {
 
 export class KvOverHttp extends Servers {
   #main;
-  #flags;
 
   /** @param main the path of the `graft` command. */
-  constructor(main, { preload, flags = [] } = {}) {
-    super({ preload });
-    this.#flags = flags;
+  constructor(main) {
+    super();
     this.#main = main;
   }
 
   commandOf({ id, port, directory }) {
-    const node = ['--cluster', 'bench', '--voters', IDS.join(), '--id', id, '--dir', directory, ...this.#flags];
+    const node = ['--cluster', 'bench', '--voters', IDS.join(), '--id', id, '--dir', directory];
     return [process.execPath, [this.#main, 'kv', ...node, '--serve', String(port), ...this.transportFlags]];
   }
 
@@ -152,20 +139,17 @@ export class Etcd extends Servers {
 
 export class FloorServers extends Servers {
   operations = ['writes'];
-  #script;
   #config;
 
-  /** @param script replaces floor-server.mjs. It gets the same configuration, and `config` as well. */
-  constructor({ tiny, preload, script = new URL('floor-server.mjs', import.meta.url), config }) {
-    super({ preload });
-    this.#script = fileURLToPath(script);
-    this.#config = { ...config, ids: IDS, fileBytes: (tiny ? 1 : 64) * 1_048_576 };
+  constructor({ tiny }) {
+    super();
+    this.#config = { ids: IDS, fileBytes: (tiny ? 1 : 64) * 1_048_576 };
   }
 
   commandOf({ id, port, directory }) {
     const peerPorts = [...this.members.values()].map(({ peerPort }) => peerPort);
     const config = { ...this.#config, place: IDS.indexOf(id), directory, port, peerPorts };
-    return [process.execPath, [this.#script, JSON.stringify(config)]];
+    return [process.execPath, [fileURLToPath(new URL('floor-server.mjs', import.meta.url)), JSON.stringify(config)]];
   }
 }
 

@@ -4,18 +4,27 @@ const STEADY_GROWTH = 1.05;
 
 /**
  * Repeats `round` until the rates stop rising. How long V8 compiles depends on the processor, so no fixed time would do.
- * @param round applies each load once, and resolves with the rates.
- * @returns whether the rates became steady within `maxRounds`.
+ * All systems take turns until the last one is steady, so that none is measured after less load or a longer pause.
+ * @param round applies each load once to the named system, and resolves with the rates.
+ * @returns the number of rounds, and the systems that have not become steady within `maxRounds`.
  */
-export async function warmUp(round, maxRounds) {
-  const rounds = [];
-  while (rounds.length < maxRounds) {
-    rounds.push(await round());
-    if (rounds.length < 2 * GROUP_ROUNDS) continue;
-    const earlier = geometricMean(rounds.slice(-2 * GROUP_ROUNDS, -GROUP_ROUNDS).flat());
-    if (geometricMean(rounds.slice(-GROUP_ROUNDS).flat()) <= STEADY_GROWTH * earlier) return true;
+export async function warmUp(names, round, maxRounds) {
+  const rising = new Map(names.map((name) => [name, []]));
+  let rounds = 0;
+  for (; rising.size > 0 && rounds < maxRounds; rounds++) {
+    for (const name of names) {
+      const rates = await round(name);
+      rising.get(name)?.push(rates);
+      if (rising.has(name) && isSteady(rising.get(name))) rising.delete(name);
+    }
   }
-  return false;
+  return { rounds, unsteady: [...rising.keys()] };
+}
+
+function isSteady(rounds) {
+  if (rounds.length < 2 * GROUP_ROUNDS) return false;
+  const earlier = geometricMean(rounds.slice(-2 * GROUP_ROUNDS, -GROUP_ROUNDS).flat());
+  return geometricMean(rounds.slice(-GROUP_ROUNDS).flat()) <= STEADY_GROWTH * earlier;
 }
 
 function geometricMean(values) {

@@ -6,7 +6,12 @@ test.each([
   ['rise for ten rounds at the lightest load only', (round) => [2 ** Math.min(round, 10), 9_000], true, 15],
   ['keep rising, with one slow round', (round) => [round === 7 ? 100 : 10 * 1.5 ** round], false, 20],
 ])('a warm-up whose rates %s', async (_title, ratesIn, isSteady, expectedRounds) => {
-  let rounds = 0;
-  expect(await warmUp(async () => ratesIn(++rounds), 20)).toBe(isSteady);
-  expect(rounds).toBe(expectedRounds);
+  const rounds = { constant: 0, tested: 0 };
+  const round = async (name) => {
+    rounds[name] += 1;
+    return name === 'tested' ? ratesIn(rounds[name]) : [1];
+  };
+  const unsteady = isSteady ? [] : ['tested'];
+  expect(await warmUp(Object.keys(rounds), round, 20)).toEqual({ rounds: expectedRounds, unsteady });
+  expect(rounds).toEqual({ constant: expectedRounds, tested: expectedRounds });
 });
