@@ -2,7 +2,7 @@
 // `npm ci` and every install from git would then need a compiler wherever its prebuilt binaries cannot be downloaded.
 import { cpSync, existsSync, mkdirSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ensureNpmPackage, installWithNpm } from './install-npm-package.mjs';
+import { ensureNpmPackage, installNpmPackages } from './install-npm-package.mjs';
 import { run, toolFolder } from './install-package.mjs';
 
 /** Version 13 needs Node.js 22. */
@@ -18,7 +18,7 @@ export async function ensureSqlite({ optimized = false, log = (line) => console.
   const home = toolFolder(`better-sqlite3-${VERSION}-abi${process.versions.modules}${level}`);
   if (!existsSync(home)) {
     log(`Installing better-sqlite3 ${VERSION}: compiling with ${level} ...`);
-    await installWithNpm(home, { 'better-sqlite3': VERSION }, (draft) => compile(draft, level));
+    await installNpmPackages(home, { 'better-sqlite3': VERSION }, (draft) => compile(draft, level));
   }
   return join(home, 'node_modules/better-sqlite3');
 }
