@@ -10,6 +10,7 @@ import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { parseFlags } from '../../../src/cli/flags/flags.js';
+import { ClientTrust } from '../../../src/cli/kv/client-trust.js';
 import { KvAccess } from '../../../src/cli/kv/kv-access.js';
 import { SERVED_TLS_FLAGS, ServedCertificate } from '../../../src/cli/kv/served-certificate.js';
 import { KvClient } from '../../../src/client/index.js';
@@ -125,6 +126,16 @@ test('the streams of a removed CA end, also in a resumed session, and those of o
   await until(() => [...ending, ...staying].every(({ length }) => length > 0));
   expect(ending).toEqual(Array(2).fill(['NODE_CLOSED']));
   expect(staying).toEqual(Array(4).fill(['later']));
+});
+
+test('mutant: if only the handshake is checked, a client of a removed CA keeps reading', async () => {
+  using _trusted = vi.spyOn(ClientTrust.prototype, 'isTrusted').mockReturnValue(true);
+  const { get, removeCa, apply } = await serveWithCas();
+  const events = eventsOf(await get('/changes', removed));
+  await removeCa();
+  apply({ key: 'later', value: 'v' });
+  await until(() => events.length > 0);
+  expect(events).toEqual(['later']);
 });
 
 test('a handshake that spans the removal of its CA admits no request', async () => {
