@@ -16,7 +16,7 @@ info:
     | concurrent change streams | three quarters of the connections, less the listings | `BUSY` |
     | change streams that are sending their first listing | as many as listings | the others wait |
     | request bodies that are being received, and batches in progress with 4 KiB more for each call | 64 MiB | `BUSY` |
-    | values in the response to a batch | 1 MiB and one line; none while slow readers are at their limit | further reads get `COMMAND_TOO_LARGE`: repeat them with `GET` |
+    | values in the response to a batch | 16,384 characters for each string, and 1 MiB and one line in all; none while slow readers are at their limit | those reads get `COMMAND_TOO_LARGE`: repeat them with `GET` |
     | responses that wait for slow readers | 64 MiB | streams pause, and reading a value of over 4,096 characters gets `BUSY`. After a second, the slowest readers are disconnected |
     | lag of a change stream | `--history-size` | it ends with `VERSION_TOO_OLD`, or without `since` with `CHANGES_MISSED` |
     | keys that change when the node loads a snapshot, for a stream without `since` | 10,000 | it ends with `CHANGES_MISSED` |

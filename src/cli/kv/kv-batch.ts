@@ -1,6 +1,7 @@
 // A batch is a list of independent calls in one request. Each is parsed into the request that it stands for, and is carried out
 // by the same code. Its result is a line of the response, which is sent as soon as it is known.
 import type { ServerResponse } from 'node:http';
+import { MAX_BATCH_VALUE_LENGTH } from '../../client/kv/kv-protocol.js';
 import { badRequest, KvError } from './kv-error.js';
 import { NO_PRECONDITIONS } from './kv-preconditions.js';
 import type { KvBatchCall, KvBatchRequest } from './kv-request.js';
@@ -85,8 +86,9 @@ export class BatchResponse {
     }
     const { value, version, expiresAtMs } = outcome;
     const isFull = this.#valuesBytes >= MAX_VALUES_BYTES || this.#capacity.unsent.untilRoom !== undefined;
-    if (value !== undefined && isFull)
-      return this.#lineOf(index, new KvError('COMMAND_TOO_LARGE', 'the response is full: read this key with GET'));
+    const isLong = typeof value === 'string' && value.length > MAX_BATCH_VALUE_LENGTH;
+    if (isLong || (value !== undefined && isFull))
+      return this.#lineOf(index, new KvError('COMMAND_TOO_LARGE', 'the value does not fit: read this key with GET'));
     const line = lineOf({ index, status: 200, value, version, expiresAtMs });
     if (value !== undefined) this.#valuesBytes += Buffer.byteLength(line);
     return line;

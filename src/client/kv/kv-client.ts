@@ -39,7 +39,14 @@ import { batchedGet } from './kv-batches.js';
 import { KvEndpoints } from './kv-endpoints.js';
 import type { KvExchange } from './kv-exchange.js';
 import { isDotSegment, keyPath, LONE_SURROGATE, percentEncode, survivesNormalization } from './kv-paths.js';
-import { checkBodySize, MAX_VALUE_BYTES, readEntryLine, readKvVersion, typeOfValue } from './kv-protocol.js';
+import {
+  checkBodySize,
+  MAX_BATCH_VALUE_LENGTH,
+  MAX_VALUE_BYTES,
+  readEntryLine,
+  readKvVersion,
+  typeOfValue,
+} from './kv-protocol.js';
 import { KV_TLS_GROUP, KvTls } from './kv-tls.js';
 import { KvTransport } from './kv-transport.js';
 import { KvWatcher } from './kv-watcher.js';
@@ -66,6 +73,7 @@ export interface KvClientOptions {
 
 /** Longer than a node waits for a leader, so that its `NO_LEADER` arrives before a write has to count as unknown. */
 export const KV_TIMEOUT_MS = 15_000;
+const MAX_KEYS_READ_ALONE = 1_024;
 
 const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, tls: true, timeoutMs: milliseconds(1) };
 
@@ -83,6 +91,8 @@ export class KvClient implements AsyncDisposable {
   readonly #endpoints: KvEndpoints;
   readonly #updates: KeyUpdates;
   readonly #writes: KvWrites;
+  /** Keys whose last value was too long for a batch. Trying one again would cost each read a round trip. */
+  readonly #keysReadAlone = new Set<string>();
 
   /** @throws GraftError `INVALID_OPTION`. */
   constructor(options: KvClientOptions) {
@@ -110,9 +120,16 @@ export class KvClient implements AsyncDisposable {
 
   /** Reads as {@link get} does, and also returns the key's version and when it expires. */
   async getEntry(key: string, options: Waiting = {}): Promise<MapEntry<string> | undefined> {
-    const signal = checkCall('get', options);
+    const entry = await this.#readEntry(key, checkCall('get', options));
+    if (entry !== undefined && entry.value.length > MAX_BATCH_VALUE_LENGTH) this.#keysReadAlone.add(key);
+    else this.#keysReadAlone.delete(key);
+    if (this.#keysReadAlone.size > MAX_KEYS_READ_ALONE) this.#keysReadAlone.clear();
+    return entry;
+  }
+
+  async #readEntry(key: string, signal: AbortSignal | undefined): Promise<MapEntry<string> | undefined> {
     const path = keyPath(key);
-    const batched = batchedGet(key);
+    const batched = this.#keysReadAlone.has(key) ? undefined : batchedGet(key);
     if (!survivesNormalization(key)) {
       const read = async (exchange: KvExchange) =>
         (await readPage(exchange)).entries.find((entry) => entry.key === key);

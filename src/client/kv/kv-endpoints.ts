@@ -21,6 +21,8 @@ import { isStream, type KvTransport } from './kv-transport.js';
 const MAX_PENDING = 10_000;
 /** The reads, and the writes, that are in flight in batches. A node that fails leaves all those writes in doubt. */
 const MAX_BATCHED = 256;
+/** A larger call takes the slot of a request even in a batch. On a slow link, 256 of them would all time out together. */
+const SMALL_CALL_BYTES = 1_024;
 /** How long a call waits for a silent node. It doubles with each round, so that a slow cluster is still served. */
 const FIRST_SILENCE_MS = 2_000;
 /** How long a response vouches for its node. Far less than the keep-alive timeout of a node or a gateway. */
@@ -180,7 +182,8 @@ export class KvEndpoints {
       const batched = this.#pending.size > 1 ? call.batched : undefined;
       if (batched !== undefined) endpoint?.batches.open({ silenceMs, stop: this.closed });
       const isBatched = batched !== undefined && endpoint?.batches.accepts(batched);
-      const queue = isBatched ? this.#batchQueues[batched.lane] : this.#queueOf(call);
+      const isSmall = isBatched && Buffer.byteLength(batched.json) <= SMALL_CALL_BYTES;
+      const queue = isSmall ? this.#batchQueues[batched.lane] : this.#queueOf(call);
       if (queue === pending.queue) return isBatched ? endpoint : undefined;
       await moveTo(queue, pending);
     }

@@ -19,6 +19,8 @@ export const MAX_KEY_BYTES = 1_024;
 export const MAX_VALUE_BYTES = 128 * 1_024;
 export const MAX_TRANSACTION_BYTES = 256 * 1_024;
 export const MAX_BATCH_CALLS = 128;
+/** In characters. Escaping a longer value costs more than a request, and it would delay the results behind it. */
+export const MAX_BATCH_VALUE_LENGTH = 16_384;
 /** A node that takes batches has this header in its responses. */
 export const BATCH_HEADER = 'graft-batch';
 

@@ -63,9 +63,28 @@ test('the first burst of a client moves into batches, within their limits', asyn
 
 test('values that do not fit into the response are read alone', async () => {
   const { kv, apply, node } = await batching();
-  apply({ key: 'k', value: 'x'.repeat(131_072) });
-  expect(await Promise.all(times(10, async () => (await kv.get('k')).length))).toEqual(Array(10).fill(131_072));
+  apply({ key: 'k', value: 'x'.repeat(16_384) });
+  expect(await Promise.all(times(66, async () => (await kv.get('k')).length))).toEqual(Array(66).fill(16_384));
   expect(node.requests.slice(-3)).toEqual(['POST /txn', 'GET /kv/k', 'GET /kv/k']);
+});
+
+test('a long value is read alone, and its key stays out of batches until the value is short', async () => {
+  const { kv, apply, node, sizes } = await batching();
+  for (const length of [16_385, 16_385, 1, 1]) {
+    apply({ key: 'k0', value: 'x'.repeat(length) });
+    expect(await Promise.all(times(2, async (key) => (await kv.get(key))?.length))).toEqual([length, undefined]);
+  }
+  expect(sizes()).toEqual([2, 1, 1, 2]);
+  expect(node.requests.filter((line) => line === 'GET /kv/k0')).toHaveLength(3);
+});
+
+test('no more writes of over 1 KiB are in flight in batches than without them', async () => {
+  const { kv, replica, batches } = await batching();
+  vi.spyOn(replica, 'propose').mockImplementation(never);
+  const burst = outcomes(times(100, (key) => kv.set(key, 'x'.repeat(1_024))));
+  await until(() => writesIn(batches).length >= 64);
+  await kv.close();
+  expect(await burst).toEqual([...Array(64).fill('OUTCOME_UNKNOWN'), ...Array(36).fill('DRIVER_CLOSED')]);
 });
 
 test('a call that hangs delays no other, and its abort closes the request only when it is the last', async () => {
