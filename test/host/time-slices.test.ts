@@ -34,7 +34,8 @@ test('a burst of frames is delivered over several turns', async () => {
   await hosts.untilResting();
   const turns = slowDown(hosts, 'onFrame');
   await hosts.settle(Promise.all(names.map((name) => hosts.host('a').peek(name).set('k', 1))));
-  expect(Math.max(...turns)).toBe(3);
+  // Three frames fill 5 ms, and the slice grows while the others wait.
+  expect([turns[0], Math.max(...turns)]).toEqual([3, 5]);
 });
 
 test('when a host falls silent, the groups are reconciled over several turns', async () => {
@@ -77,4 +78,24 @@ test('queued frames keep their order and their bytes, take at most 8 MiB, and co
   await clock.advance(100);
   expect(delivered).toEqual([1, 2, 3, 4]);
   expect(pace.delayed).toHaveBeenLastCalledWith(10);
+});
+
+test('frames do not pile up on a host whose own work takes most of each turn', async () => {
+  const clock = new SimulatedClock();
+  const turns: (() => void)[] = [];
+  let nowMs = 0;
+  const cpu = { nowMs: () => nowMs, afterPendingInput: (callback) => turns.push(callback) };
+  const waits: number[] = [];
+  const inbox = new FrameInbox(cpu, { delayed: (ms) => waits.push(ms) }, () => {
+    nowMs += 2;
+  });
+  const frames = Array.from({ length: 10 }, () => ({ group: 1, payload: new Uint8Array(1) }));
+  for (let turn = 0; turn < 100; turn++) {
+    inbox.receive('b', frames);
+    nowMs += 40;
+    for (const callback of turns.splice(0)) callback();
+    await clock.advance(0);
+  }
+  expect(waits.length).toBeGreaterThan(500);
+  expect(Math.max(...waits)).toBeLessThan(150);
 });

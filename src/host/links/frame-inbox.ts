@@ -11,6 +11,11 @@ interface QueuedFrame extends GroupFrame {
 
 /** Beyond either limit, the oldest frames are delivered at once, which slows down reading from the transport. */
 const MAX_QUEUED = { frames: 16_384, bytes: 8 * 1_024 * 1_024 } as const;
+/**
+ * A slice lasts at least this share of the oldest frame's wait. Calls run `serve` within it, so with a fixed slice they would
+ * pile up on a host whose other work makes the turns long.
+ */
+const SLICE_SHARE_OF_WAIT = 1 / 4;
 
 /**
  * Delivers the frames of one lane in order, for one time slice in each turn of the event loop (docs/internals/groups.md, rule
@@ -56,7 +61,11 @@ export class FrameInbox {
 
   /** If the slice ends first, the next one continues with the queue. */
   #deliverInSlice<Frame>(frames: Iterable<Frame>, deliver: (frame: Frame) => void): void {
-    const nextTurn = this.#slice.use((endsAtMs) => {
+    const nextTurn = this.#slice.use((sliceEndsAtMs) => {
+      const nowMs = this.#clock.nowMs();
+      const [oldest] = this.#queued;
+      const waitMs = nowMs - (oldest?.receivedAtMs ?? nowMs);
+      const endsAtMs = Math.max(sliceEndsAtMs, nowMs + SLICE_SHARE_OF_WAIT * waitMs);
       for (const frame of frames) {
         if (this.#clock.nowMs() >= endsAtMs) return false;
         deliver(frame);
