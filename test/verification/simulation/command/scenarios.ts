@@ -74,7 +74,15 @@ export const SCENARIOS = {
     ciSeeds: [{ from: 1, count: 50 }],
     comparedSeeds: 3,
   },
-  placement: { ...entry('--placement', placement, 3), ciSeeds: [{ from: 1, count: 27 }], comparedSeeds: 1 },
+  placement: {
+    ...entry('--placement', placement, 3),
+    // Only seed 33 loses a disk.
+    ciSeeds: [
+      { from: 1, count: 27 },
+      { from: 33, count: 1 },
+    ],
+    comparedSeeds: 1,
+  },
   'many-hosts': { ...entry('--many-hosts', manyHosts, 1), ciSeeds: [{ from: 1, count: 1 }], comparedSeeds: 0 },
   jetstream: entry('--jetstream', jetStream, 20),
   'election-core': entry('--election-core', electionCore, 20),
