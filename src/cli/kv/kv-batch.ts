@@ -49,10 +49,8 @@ export class BatchResponse {
 
   /** Starts all calls, and resolves when the last one is answered. */
   async answer({ calls }: KvBatchRequest, carryOut: (call: KvBatchCall) => Promise<CallResult>): Promise<void> {
-    // From here on, no error may become the status of the response, which would claim that no call was applied.
-    this.#response.writeHead(200, STREAM_HEADERS);
     this.#unanswered = calls.length;
-    if (calls.length === 0) this.#response.end();
+    if (calls.length === 0) this.#sendReady();
     const run = async (call: unknown, index: number): Promise<void> => {
       try {
         this.#ready.push([index, await carryOut(readCall(call))]);
@@ -70,6 +68,9 @@ export class BatchResponse {
   }
 
   #sendReady(): void {
+    // An error status would claim that no call was applied, so nothing that can throw comes before this. The headers wait
+    // until now so that a node that has begun to drain can still add `connection: close`.
+    if (!this.#response.headersSent) this.#response.writeHead(200, STREAM_HEADERS);
     const ready = this.#ready.splice(0);
     this.#unanswered -= ready.length;
     if (this.#response.destroyed) return;

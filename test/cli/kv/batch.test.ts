@@ -87,3 +87,14 @@ test('every part of an unread response counts against that budget', () => {
   response.emit('drain');
   expect([...isFull, unsent.untilRoom]).toEqual([false, false, true, undefined]);
 });
+
+test('a batch that is in progress when the node begins to drain closes its connection', async () => {
+  const node = await serve();
+  const watcher = await node.open('GET /changes');
+  node.state.gate = async () => {
+    void node.server.drain();
+    await text(watcher);
+  };
+  const response = await node.open('POST /txn', JSON.stringify({ batch: [SET] }), { connection: 'keep-alive' });
+  expect([JSON.parse(await text(response)).status, response.headers.connection]).toEqual([200, 'close']);
+});
