@@ -96,7 +96,7 @@ export function secretMistake(secret: unknown): string | undefined {
     return 'has quotation marks around it, which count as part of it: remove them unless they are meant';
   return secret === secret.trim()
     ? undefined
-    : 'begins or ends with a blank or a line break, which counts as part of it';
+    : 'begins or ends with a space or a line break, which counts as part of it';
 }
 
 function cleanText(content: Uint8Array | string): string {

@@ -107,12 +107,12 @@ test('is printed with the settings to use, as options of Node.start and of graft
     'no answer from c',
     '',
     'lease                 2 heartbeat intervals of 100 ms + round trip 200 ms + stall of the event loop 5 ms = 405 ms, ' +
-      'within the lease of 452 ms: one lost heartbeat is survived (rule 8)',
+      'within the lease of 452 ms: the leader survives one lost heartbeat',
     'election              an election is 3 round trips of 200 ms + 2 writes of 3 ms = 606 ms, more than ' +
-      'electionTimeoutMinMs 500 ms: the next one campaigns before it is over (diss. 3.9)',
-    'electionTimeoutMinMs  2000 ms: 10 round trips of 200 ms, an order of magnitude (diss. 3.9)',
-    'electionTimeoutMaxMs  4000 ms: 2 times the least, so that votes do not split (diss. 9.3)',
-    'heartbeatIntervalMs   400 ms: 4.5 in each lease of 1809 ms (rule 8)',
+      'electionTimeoutMinMs 500 ms: another candidate starts before it ends',
+    'electionTimeoutMinMs  2000 ms: 10 round trips of 200 ms, so that network delays cause no election',
+    'electionTimeoutMaxMs  4000 ms: 2 times electionTimeoutMinMs, so that votes rarely split',
+    'heartbeatIntervalMs   400 ms: 4.5 heartbeats in each lease of 1809 ms',
     '',
     'set on all nodes: ' +
       'timings: { electionTimeoutMinMs: 2000, electionTimeoutMaxMs: 4000, heartbeatIntervalMs: 400 }',

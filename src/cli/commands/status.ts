@@ -29,6 +29,9 @@ export const statusCommand: Command = {
     '',
     'Nodes are marked as ● leader, ○ follower, ◌ observer or ✗ missing, and lines with ! are problems. For hosts, it',
     'names up to 20 unhealthy groups of each, and exits with 3 if a group has no leader.',
+    '',
+    '`heir` is the voter that campaigns first if the leader fails. `counts` says whether a replica counts toward the',
+    'quorum. docs/glossary.md explains the other terms.',
   ],
   examples: [
     'graft status --cluster reports',

@@ -39,12 +39,12 @@ const PARSER_ERRORS: Readonly<Record<string, RawError>> = {
     `the path, query and headers may have at most ${SERVER_OPTIONS.maxHeaderSize} bytes together`,
   ],
   ERR_HTTP_REQUEST_TIMEOUT: [408, 'SLOW_BODY', 'the request was not received completely in time'],
-  HPE_INVALID_URL: [400, 'BAD_REQUEST', 'the URL is invalid: percent-encode blanks and characters that are not ASCII'],
+  HPE_INVALID_URL: [400, 'BAD_REQUEST', 'the URL is invalid: percent-encode spaces and characters that are not ASCII'],
 };
 const MALFORMED = [
   400,
   'BAD_REQUEST',
-  'the request is not valid HTTP/1.1: use http://, and percent-encode blanks in the URL',
+  'the request is not valid HTTP/1.1: use http://, and percent-encode spaces in the URL',
 ] as const;
 /**
  * The last bytes on an idle connection. A client whose request crosses them reads them as its response, and so knows that

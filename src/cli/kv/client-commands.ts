@@ -183,7 +183,9 @@ function clientCommand({ words, flags, exits = [], isEndless = false, run, ...he
     async run(call) {
       const { length } = call.flags.words;
       if (length > words.length)
-        throw new UsageError(`there are ${length} arguments: give ${words.join(' ')}, and quote blanks`);
+        throw new UsageError(
+          `there are ${length} arguments: give ${words.join(' ')}, and quote any that contain spaces`,
+        );
       if (words[length] === 'KEY') throw new UsageError('KEY is missing');
       // `call.signal` also aborts when the output is lost, which is no interruption.
       let isInterrupted = false;

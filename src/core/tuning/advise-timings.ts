@@ -19,7 +19,7 @@ export type RecommendedTimings = Pick<Timings, 'electionTimeoutMinMs' | 'electio
 export interface TimingsReason {
   /** The name of the check, or of the timing that follows from it. */
   readonly about: 'lease' | 'election' | keyof RecommendedTimings;
-  /** The values, the reason, and the page that explains it. */
+  /** The values and the reasoning, for people to read. */
   readonly text: string;
 }
 
@@ -96,7 +96,7 @@ function calculate(measured: Measured, timings: Timings): Calculation {
   const losses = checkLosses(measured, timings);
   if (count < ENOUGH_ROUND_TRIPS && losses.every(({ holds }) => holds) && !isHopeless(measured, timings)) {
     const text = (): string =>
-      `${count} round trips of heartbeats were measured, and it takes ${ENOUGH_ROUND_TRIPS} to say anything: ${MISSING}`;
+      `${count} round trips of heartbeats were measured, and it takes ${ENOUGH_ROUND_TRIPS} for a verdict: ${MISSING}`;
     return { verdict: 'notEnoughSamples', recommended: undefined, steps: [...losses, { about: 'lease', text }] };
   }
   const costs = costsOf(measured);
@@ -133,8 +133,7 @@ export function timingsSetting({
   return `timings: { electionTimeoutMinMs: ${electionTimeoutMinMs}, electionTimeoutMaxMs: ${electionTimeoutMaxMs}, heartbeatIntervalMs: ${heartbeatIntervalMs} }`;
 }
 
-const MISSING =
-  'they are measured by a leader of two voters or more, at every heartbeat, and not in interop mode, where nobody answers';
+const MISSING = 'the leader measures them at every heartbeat, unless it is the only voter or in interop mode';
 
 /** The inputs of the calculation. */
 interface Costs {
@@ -163,14 +162,14 @@ function checkLease({ roundTripMs, stallMs }: Costs, timings: Timings): Check {
   const holds = neededMs <= leaseMs;
   const survived = Math.max(0, Math.floor((leaseMs - roundTripMs - stallMs) / heartbeatIntervalMs) - 1);
   const survives = (): string =>
-    ['no lost heartbeat is', 'one lost heartbeat is'][survived] ?? `${survived} lost in a row are`;
+    ['no lost heartbeat', 'one lost heartbeat'][survived] ?? `${survived} lost heartbeats in a row`;
   return {
     about: 'lease',
     holds,
     text: () =>
       `2 heartbeat intervals of ${formatMs(heartbeatIntervalMs)} + round trip ${formatMs(roundTripMs)} + stall of the event loop ` +
       `${formatMs(stallMs)} = ${formatMs(neededMs)}, ${holds ? 'within' : 'more than'} the lease of ${lease(leaseMs)}: ` +
-      `${survives()} survived (rule 8)`,
+      `the leader survives ${survives()}`,
   };
 }
 
@@ -209,7 +208,7 @@ function checkElection({ roundTripMs, writeMs }: Costs, { electionTimeoutMinMs }
       `an election is ${ROUND_TRIPS_OF_ELECTION} round trips of ${formatMs(roundTripMs)} + ${WRITES_OF_ELECTION} writes of ` +
       `${formatMs(writeMs)} = ${formatMs(neededMs)}, ${holds ? 'within' : 'more than'} electionTimeoutMinMs ` +
       `${formatMs(electionTimeoutMinMs)}: ` +
-      `${holds ? 'it is over before the next one campaigns' : 'the next one campaigns before it is over'} (diss. 3.9)`,
+      (holds ? 'it ends before another candidate starts' : 'another candidate starts before it ends'),
   };
 }
 
@@ -235,21 +234,22 @@ function recommend(
   const lowerBounds: readonly (readonly [leastMs: number, text: () => string])[] = [
     [
       broadcast,
-      () => `${ROUND_TRIPS_PER_TIMEOUT} round trips of ${formatMs(roundTripMs)}, an order of magnitude (diss. 3.9)`,
+      () =>
+        `${ROUND_TRIPS_PER_TIMEOUT} round trips of ${formatMs(roundTripMs)}, so that network delays cause no election`,
     ],
-    [election, () => `${ELECTIONS_PER_TIMEOUT} elections of ${formatMs(electionMs(costs))} (diss. 3.9)`],
+    [election, () => `${ELECTIONS_PER_TIMEOUT} elections of ${formatMs(electionMs(costs))}, since the first may fail`],
     [
       stall,
       () =>
-        `a lease of ${STALLS_PER_LEASE} times round trip ${formatMs(roundTripMs)} + stall ${formatMs(stallMs)}, so that two ` +
-        'heartbeats lost in a row are survived (rule 8)',
+        `a lease of ${STALLS_PER_LEASE} times round trip ${formatMs(roundTripMs)} + stall ${formatMs(stallMs)}, so that the ` +
+        'leader survives two lost heartbeats in a row',
     ],
     [
       (GAPS_PER_LEASE * gapMs) / leasePerTimeout,
-      () => `a lease of ${GAPS_PER_LEASE} times the recurring stalls of ${formatMs(gapMs)} (rule 8)`,
+      () => `a lease of ${GAPS_PER_LEASE} times the recurring stalls of ${formatMs(gapMs)}`,
     ],
     [leaseGap.count + outage.count > 0 ? currentMs : 0, () => 'no shorter than now, since a lease has expired'],
-    [MIN_TIMEOUT_MS, () => 'the shortest that is called conservative, whatever the network (Raft paper, 9.3)'],
+    [MIN_TIMEOUT_MS, () => 'the shortest timeout that the Raft paper recommends'],
   ];
   const [leastMs, why] = lowerBounds.reduce((greatest, each) => (each[0] > greatest[0] ? each : greatest));
   const electionTimeoutMinMs = roundedUp(Math.min(leastMs, MAX_TIMING_MS / SPREAD));
@@ -263,12 +263,12 @@ function recommend(
       {
         about: 'electionTimeoutMaxMs',
         text: () =>
-          `${formatMs(electionTimeoutMaxMs)}: ${SPREAD} times the least, so that votes do not split (diss. 9.3)`,
+          `${formatMs(electionTimeoutMaxMs)}: ${SPREAD} times electionTimeoutMinMs, so that votes rarely split`,
       },
       {
         about: 'heartbeatIntervalMs',
         text: () =>
-          `${formatMs(heartbeatIntervalMs)}: ${HEARTBEATS_PER_LEASE} in each lease of ${lease(leaseMs)} (rule 8)`,
+          `${formatMs(heartbeatIntervalMs)}: ${HEARTBEATS_PER_LEASE} heartbeats in each lease of ${lease(leaseMs)}`,
       },
     ],
   };

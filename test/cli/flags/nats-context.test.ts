@@ -66,7 +66,7 @@ test.each([
   [{ url: ['n1'] }, [], 'has a url that is not a string'],
   ['[]', [], 'is not a JSON object'],
   [{}, ['--token="quoted"'], 'the NATS token has quotation marks'],
-  [{}, ['--user=u', '--password=word\r'], 'the NATS password begins or ends with a blank'],
+  [{}, ['--user=u', '--password=word\r'], 'the NATS password begins or ends with a space'],
 ])('the context %j with %j works as in release 03c27d7, with a warning', async (context, args, warning) => {
   const warnings = recordWarnings();
   expect(await withContext(context, args)).not.toHaveProperty('tls');

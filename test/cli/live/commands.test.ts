@@ -180,7 +180,9 @@ describe('graft tune', () => {
     ]);
     expect(stdout).toMatch(/^round trip +a +1000 +[\d.]+ ms +[\d.]+ ms/m);
     expect(stdout.match(/^(?:event loop delay|write) +a +\d+/gm)).toHaveLength(2);
-    expect(stdout).toMatch(/^lease +2 heartbeat intervals of 100 ms \+ .* within the lease of 452 ms: .*\(rule 8\)$/m);
+    expect(stdout).toMatch(
+      /^lease +2 heartbeat intervals of 100 ms \+ .* within the lease of 452 ms: the leader survives 3 lost heartbeats in a row$/m,
+    );
     expect(stdout).not.toContain('set on all nodes');
   });
 

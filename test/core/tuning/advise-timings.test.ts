@@ -176,17 +176,20 @@ describe('the recommended timings', () => {
         about: 'lease',
         text:
           '2 heartbeat intervals of 100 ms + round trip 150 ms + stall of the event loop 30 ms = 380 ms, within the lease ' +
-          'of 452 ms: one lost heartbeat is survived (rule 8)',
+          'of 452 ms: the leader survives one lost heartbeat',
       },
       {
         about: 'election',
         text:
           'an election is 3 round trips of 150 ms + 2 writes of 8 ms = 466 ms, within electionTimeoutMinMs 500 ms: ' +
-          'it is over before the next one campaigns (diss. 3.9)',
+          'it ends before another candidate starts',
       },
-      { about: 'electionTimeoutMinMs', text: '1500 ms: 10 round trips of 150 ms, an order of magnitude (diss. 3.9)' },
-      { about: 'electionTimeoutMaxMs', text: '3000 ms: 2 times the least, so that votes do not split (diss. 9.3)' },
-      { about: 'heartbeatIntervalMs', text: '300 ms: 4.5 in each lease of 1357 ms (rule 8)' },
+      {
+        about: 'electionTimeoutMinMs',
+        text: '1500 ms: 10 round trips of 150 ms, so that network delays cause no election',
+      },
+      { about: 'electionTimeoutMaxMs', text: '3000 ms: 2 times electionTimeoutMinMs, so that votes rarely split' },
+      { about: 'heartbeatIntervalMs', text: '300 ms: 4.5 heartbeats in each lease of 1357 ms' },
     ]);
   });
 });
