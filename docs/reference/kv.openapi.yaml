@@ -173,7 +173,7 @@ paths:
   /kv:
     parameters:
       - { name: limit, in: query, description: Without it all keys are listed., schema: { type: integer, minimum: 1, maximum: 10000 } }
-      - { name: after, in: query, description: Only keys after this one. An unescaped + is a blank., schema: { type: string } }
+      - { name: after, in: query, description: Only keys after this one. An unescaped + is a space., schema: { type: string } }
       - $ref: "#/components/parameters/Prefix"
       - $ref: "#/components/parameters/Stale"
     get:
@@ -257,7 +257,7 @@ components:
     Prefix:
       name: prefix
       in: query
-      description: Only keys that begin with this, encoded like a key. An unescaped + matches both a plus sign and a blank.
+      description: Only keys that begin with this, encoded like a key. An unescaped + matches both a plus sign and a space.
       schema: { type: string }
     Stale:
       name: stale
