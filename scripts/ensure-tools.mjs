@@ -56,6 +56,11 @@ const TOOLS = {
     works: async (env) => (await run('node', ['--version'], env)).output.startsWith('v24.'),
     installers: [(folder) => installWithConda(['nodejs=24'], folder, log)],
   },
+  // Debian's packages of PostgreSQL and Redis start a system service when installed, and lack libraries when unpacked.
+  postgres: {
+    works: succeed('postgres --version', 'initdb --version'),
+    installers: [(folder) => installWithConda(['postgresql'], folder, log)],
+  },
   prometheus: {
     works: succeed('prometheus --version', 'promtool --version'),
     // Some distributions package promtool separately, and conda-forge's prometheus lacks it.
@@ -64,6 +69,10 @@ const TOOLS = {
       (folder) => unpackWithApt(['prometheus', 'promtool'], folder, log),
       () => installWithBrew(['prometheus'], log),
     ],
+  },
+  redis: {
+    works: succeed('redis-server --version'),
+    installers: [(folder) => installWithConda(['redis-server'], folder, log), () => installWithBrew(['redis'], log)],
   },
   systemd: {
     works: succeed('systemd-analyze --version'),

@@ -17,6 +17,7 @@ export const LANGUAGES = {
   '.env': 'ini',
   '.json': 'json',
   '.mjs': 'js',
+  '.mts': 'ts',
   '.proto': 'proto',
   '.service': 'ini',
   '.sh': 'sh',
