@@ -17,7 +17,7 @@ import { Link } from '../../verification/chaos/link.js';
 import { createPostgres, createRedis, PASSWORD, type Server } from './servers.js';
 
 const EXAMPLE = new URL('../../../examples/drivers/', import.meta.url);
-const PACKAGES = { ioredis: '6.2.0', pg: '8.23.1', '@types/pg': '8.23.1', tsx: '4.23.18' };
+const PACKAGES = { ioredis: '6.2.0', pg: '8.23.1', '@types/pg': '8.23.1' };
 const WAIT = { timeout: 30_000, interval: 20 };
 const KINDS = ['Redis', 'Postgres'] as const;
 type Kind = (typeof KINDS)[number];
@@ -30,14 +30,13 @@ beforeAll(async () => {
   const home = toolFolder(`drivers-${Object.values(PACKAGES).join('-')}`);
   if (!existsSync(home)) await installNpmPackages(home, PACKAGES);
   project = await UserProject.create();
-  for (const folder of ['drivers', 'compiled', 'node_modules/@types']) await mkdir(join(project.folder, folder));
+  for (const folder of ['compiled', 'node_modules/@types']) await mkdir(join(project.folder, folder));
   for (const name of Object.keys(PACKAGES)) {
     await symlink(join(home, 'node_modules', name), join(project.folder, 'node_modules', name));
   }
   for (const file of await readdir(EXAMPLE)) {
     const source = await readFile(new URL(file, EXAMPLE), 'utf8');
     sources.set(file, source);
-    await writeFile(join(project.folder, 'drivers', file), source);
     await writeFile(join(project.folder, 'compiled', file.replace(/ts$/, 'js')), transformSync(file, source).code);
   }
   servers.Redis = await createRedis();
@@ -152,11 +151,10 @@ describe('the service', () => {
       await using link = await linkTo(kind);
       const cwd = await mkdtemp(join(project.folder, 'votes-'));
       const env = { ...process.env, SERVER_URL: urlWith(kind, { port: link.port }) };
-      const start = (...args: string[]) => new Subprocess(process.execPath, args, { cwd, env });
-      // Only one runs as in the manual, since tsx costs processor time.
-      await using a = start('--import', 'tsx', '../drivers/service.mts', 'a');
-      await using b = start('../compiled/service.mjs', 'b');
-      await using c = start('../compiled/service.mjs', 'c');
+      const start = (id: string) => new Subprocess(process.execPath, ['../compiled/service.mjs', id], { cwd, env });
+      await using a = start('a');
+      await using b = start('b');
+      await using c = start('c');
       const all = [a, b, c];
       const termsOf = ({ output }: Subprocess) => (output.match(/(?<=^\w leads term )\d+/gm) ?? []).map(Number);
       const lastTerm = () => Math.max(0, ...all.flatMap(termsOf));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePort } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { toolFolder } from '../../../scripts/install-package.mjs';
+import { installWithConda } from '../../../scripts/install-package.mjs';
 
 const execute = promisify(execFile);
 const NOBODY = 65_534;
@@ -73,9 +73,10 @@ export async function createPostgres(): Promise<Server> {
   if (isRoot) {
     for (const path of [folder, join(folder, 'password')]) await chown(path, NOBODY, NOBODY);
     await execute('initdb', ['--version'], options).catch(async () => {
-      // Other users cannot reach the tools of a checkout in root's home.
-      await execute('cp', ['-a', toolFolder('postgres'), join(folder, 'tool')]);
-      env.PATH = env.PATH.replaceAll(toolFolder('postgres'), join(folder, 'tool'));
+      // Other users cannot reach the tools of a checkout in root's home, and a copy would keep its absolute paths.
+      const { name, failure } = await installWithConda(['postgresql'], join(folder, 'tool'), console.error);
+      if (failure !== undefined) throw new Error(`${name}: ${failure}`);
+      env.PATH = `${join(folder, 'tool/bin')}:${env.PATH}`;
     });
   }
   // MD5, since SCRAM would cost processor time for each of the suite's hundreds of connections.
