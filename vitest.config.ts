@@ -67,6 +67,7 @@ const expensive = [
   'test/demo/demo.test.ts',
   'test/deploy/kubernetes/{pools,rollout}.test.ts',
   'test/docs/{cli,client,dashboard,examples,pools,programs,replica}.test.ts',
+  'test/docs/recipes/key-locks.test.ts',
   'test/host/{backup-gaps,bounds,call-bursts,call-routing,existing-cluster,rationing}.test.ts',
   'test/host/{calls,group-backups,hazards,host-recovery,machine-versions,memory,mutants}.test.ts',
   'test/host/{operations,placement}/*.test.ts',

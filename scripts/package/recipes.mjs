@@ -41,6 +41,7 @@ export async function checkRecipes(user, server) {
     schedule: 'the next leader continues, and each second has one run: true\n',
     'in-order': 'by several: true, at most 1 at a time, in order: true\n',
     'per-tenant': 'the last by b, once and in order: true\n',
+    'reloadable-jobs': 'an import starts the jobs: false\nold starts, old ends, new starts, new ends\n',
   };
   for (const [name, output] of Object.entries(programs)) {
     await check(`recipe ${name}`, async () => {
@@ -48,6 +49,7 @@ export async function checkRecipes(user, server) {
       expectEqual(stdout, output);
     });
   }
+  await check('recipe key-locks: two programs take turns on graft kv, with rising tokens', () => checkLocks(user, env));
   await check('recipe fastify-election: three services agree who leads, and end when they are told to', () =>
     checkService(user, 'out/fastify-service.js', env, '/ready'),
   );
@@ -60,6 +62,25 @@ export async function checkRecipes(user, server) {
   await check('recipe workers: another one leads after kill -9, and the killed one comes back under its name', () =>
     checkWorkers(user, env),
   );
+}
+
+async function checkLocks(user, env) {
+  const port = await freePort();
+  const store = start(
+    user,
+    GRAFT,
+    env,
+    `kv --cluster locks --id a --voters a --dir ./locks-a --serve ${port}`.split(' '),
+  );
+  await endingAll([store], async () => {
+    await until([store], () => store.output.includes('a leads in term'));
+    // Both write to one pipe, which keeps the order of their lines.
+    const both = ['-c', '"$0" "$1" & "$0" "$1" && wait $!', process.execPath, 'out/locked-invoice.js'];
+    const { stdout } = await user.run('sh', both, { env: { GRAFT_KV_ENDPOINTS: `127.0.0.1:${port}` } });
+    const tokens = [...new Set(stdout.match(/\d+/g))].sort((one, other) => one - other);
+    expectEqual(tokens.length, 2);
+    expectEqual(stdout, tokens.map((token) => `working with token ${token}\nfinished with token ${token}\n`).join(''));
+  });
 }
 
 /** Runs `program` as a, b and c, and asks each who leads. All answer at `health` then. */

@@ -47,6 +47,7 @@ const SUBJECTS: readonly (readonly [pages: RegExp, paths: readonly string[]])[] 
   [/^docs\/internals\/|^CONTRIBUTING/, REPOSITORY],
   [/^findings\//, ['findings']],
   [/^examples\//, ['examples']],
+  [/guide\/recipes/, ['examples/recipes']],
   [/^deploy\/|^docs\/operations\/(?:deploying|membership)/, ['deploy']],
   [/glossary|reference\/(?:formats|grpc|http)/, ['proto']],
   [/reference\/formats/, ['src']],
