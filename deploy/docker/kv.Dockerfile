@@ -10,7 +10,7 @@ RUN npm pack && mv graft-election-*.tgz package.tgz
 
 FROM node:24-slim
 COPY --from=build /source/package.tgz /tmp/package.tgz
-RUN npm install --global /tmp/package.tgz undici@7 prom-client@15 && npm cache clean --force
+RUN npm install --global /tmp/package.tgz undici@7 @prometheus-io/client@0.16 && npm cache clean --force
 USER node
 # The options are given when it is run: see graft kv --help.
 ENTRYPOINT ["graft", "kv"]

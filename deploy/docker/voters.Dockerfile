@@ -10,7 +10,7 @@ RUN npm pack && mv graft-election-*.tgz package.tgz
 
 FROM node:24-slim
 COPY --from=build /source/package.tgz /tmp/package.tgz
-RUN npm install --global /tmp/package.tgz nats@2 prom-client@15 && npm cache clean --force
+RUN npm install --global /tmp/package.tgz @nats-io/transport-node@3 @prometheus-io/client@0.16 && npm cache clean --force
 USER node
 # What follows is given when it is run: --id, --voters, --dir (a volume), and NATS_URL in the environment.
 ENTRYPOINT ["graft", "voters"]

@@ -15,6 +15,9 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: orders
+      annotations:
+        prometheus.io/scrape: 'true'
+        prometheus.io/port: '8080'
     spec:
       automountServiceAccountToken: false
       # Longer than preStop (5 s) plus the time that work under lead() may take to end (drainTimeoutMs, 5 s).

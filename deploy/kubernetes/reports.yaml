@@ -1,5 +1,5 @@
-# A service of which one pod leads: examples/kubernetes/service.mjs, or your own. docs/operations/deploying.md has the steps,
-# and the changes for a map, SQLite or tenants. Nothing calls the Kubernetes API, so elections continue while it is down.
+# A service of which one pod leads: examples/kubernetes/service.mjs, or your own. docs/operations/deploying.md has the steps.
+# Nothing calls the Kubernetes API, so elections continue while it is down.
 apiVersion: v1
 kind: Service
 metadata:

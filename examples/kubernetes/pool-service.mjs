@@ -1,6 +1,8 @@
 // A service in any number of copies: all of them answer requests, and one at a time runs the schedule.
 import { createServer } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
+import * as prom from '@prometheus-io/client'; // on Node.js 20: 'prom-client'
+import { PoolMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';
 import { Pool } from 'graft-election/pool';
 
@@ -10,8 +12,15 @@ const { POOL, VOTES, NATS_URL, PORT } = process.env;
 const options =
   VOTES === 'voters' ? { rpc: new NatsRpcDriver({ servers: NATS_URL }) } : { jetstream: { servers: NATS_URL } };
 const pool = await Pool.join({ name: POOL, ...options, logger: console });
-const server = createServer((_request, response) => {
-  response.end(`${pool.member} ${pool.isLeader('schedule') ? 'leads' : 'serves'}\n`);
+const registry = new prom.Registry();
+new PoolMetrics({ prom, registry }).watchMember(pool);
+
+const server = createServer(async (request, response) => {
+  if (request.url === '/metrics') {
+    response.setHeader('content-type', registry.contentType).end(await registry.metrics());
+  } else {
+    response.end(`${pool.member} ${pool.isLeader('schedule') ? 'leads' : 'serves'}\n`);
+  }
 }).listen(Number(PORT));
 
 process.once('SIGTERM', async () => {

@@ -1,10 +1,10 @@
 // The service of deploy/kubernetes/reports.yaml: one pod leads and does the work, all show who leads and their metrics.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import * as prom from '@prometheus-io/client'; // on Node.js 20: 'prom-client'
 import { Node } from 'graft-election';
 import { NodeMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';
-import * as prom from 'prom-client';
 
 const { NODE_ID, VOTERS = '', NATS_URL, LOG, PORT, HANDOVER_PORT } = process.env;
 
@@ -46,8 +46,11 @@ process.once('SIGTERM', async () => {
   }
 });
 
-// Runs while, and only while, this pod leads.
-await node.lead(async ({ term, signal }) => {
-  console.log(`${NODE_ID} is at work in term ${term}`);
-  if (!signal.aborted) await once(signal, 'abort');
-});
+// Runs while, and only while, this pod leads. With `retry`, an error in the work is logged and does not end the process.
+await node.lead(
+  async ({ term, signal }) => {
+    console.log(`${NODE_ID} is at work in term ${term}`);
+    if (!signal.aborted) await once(signal, 'abort');
+  },
+  { retry: true },
+);

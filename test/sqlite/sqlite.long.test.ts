@@ -3,13 +3,14 @@
 import { stat, symlink, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { ensureDrizzle } from '../../scripts/ensure-sqlite.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { Replica, ReplicaHost, restoreSnapshot } from '../../src/host/index.js';
 import { MemoryNetwork, MockRpcDriver, simulateStateMachine } from '../../src/testing/index.js';
+import { createImage, editProgram, LIMIT } from '../deploy/kubernetes/pods.js';
+import { startStorePod, visit } from '../deploy/kubernetes/store.js';
 import { codeBlocks } from '../docs/code-blocks.js';
-import { runDeployedService } from '../docs/deployed-service.js';
 import { readPage } from '../docs/pages.js';
 import { RunningService } from '../docs/running-service.js';
 import { UserProject } from '../docs/user-project.js';
@@ -167,10 +168,20 @@ test('a dump that is refused names the procedure for an import', async () => {
   await expect(example.create('.').open()).rejects.toThrow(procedure);
 });
 
-test('the deployed SQLite service becomes ready, and exports its metrics', async () => {
-  const marks = ['runs: service options', 'runs: SQLite service', 'runs: health checks'];
-  const variables = { NODE_PATH: join(packages.sqlite, '..') };
-  expect(await runDeployedService('docs/operations/deploying.md', marks, variables)).toContain('graft_replica_counts{');
+test('the deployed SQLite service writes and exports its metrics, and stays unready after a failed migration', async () => {
+  await using server = await NatsServer.start();
+  await using image = await createImage();
+  const changes = { NATS_URL: server.url, VOTERS: 'store-0', NODE_PATH: join(packages.sqlite, '..') };
+  await using pod = await startStorePod(image, 0, changes, 'sqlite-service.mjs');
+  expect(await visit(pod), pod.output).toBe('1');
+  expect(await pod.metrics()).toContain('graft_replica_counts{');
+  expect(await pod.end(), pod.output).toBe(0);
+
+  // This script fails only on a database that has the row.
+  await editProgram(image, 'sqlite-service.mjs', "KEY)'", "KEY)', 'INSERT INTO visits VALUES (1)'");
+  pod.start();
+  await vi.waitFor(async () => expect((await pod.fetch('/ready')).status).toBe(500), LIMIT);
+  await vi.waitFor(() => expect(pod.output).toMatch(/a request failed: .*UNIQUE/), LIMIT);
 });
 
 /** Kills processes and restarts them. Resolves with the number of kills. */

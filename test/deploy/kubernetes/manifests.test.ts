@@ -9,6 +9,7 @@ import { UserProject } from '../../docs/user-project.js';
 import { type Manifest, only, podOf, readManifests } from './manifests.js';
 
 const manifests = await readManifests();
+const store = await readManifests('store.yaml');
 const set = only('StatefulSet', manifests);
 const service = only('Service', manifests);
 const budget = only('PodDisruptionBudget', manifests);
@@ -58,6 +59,7 @@ describe('the manifests', () => {
     const complaints = await project.complaints(
       new Map([
         ...manifests.map((each) => [`${each.kind}.ts`, asProgram(each, each.kind)] as const),
+        ...store.map((each, index) => [`store-${index}.ts`, asProgram(each, each.kind)] as const),
         ['unknown.ts', asProgram(unknown, 'StatefulSet')],
       ]),
     );
@@ -132,3 +134,42 @@ describe('the StatefulSet', () => {
     expect(container.command?.at(-1)).toBe('service.mjs');
   });
 });
+
+describe('store.yaml', () => {
+  const [clients, headless, replicas] = store;
+
+  test('is valid by its schemas, and sends clients only to its ready pods', () => {
+    for (const manifest of store) expect(() => validate(manifest)).not.toThrow();
+    const selector = replicas.spec.template.metadata.labels;
+    const port = podOf(replicas).container.ports[0].containerPort;
+    expect(clients.spec).toEqual({ selector, ports: [{ name: 'http', port }] });
+    expect(headless).toMatchObject({
+      metadata: { name: replicas.spec.serviceName },
+      spec: { selector, clusterIP: 'None' },
+    });
+  });
+
+  test('has the memory, heap and disk that a full map needs', async () => {
+    const program = await readFile(new URL('../../../examples/kubernetes/map-service.mjs', import.meta.url), 'utf8');
+    const mapMiB = Number(/maxBytes: (\d+) \* 2 \*\* 20/.exec(program)?.[1]);
+    const mibOf = (quantity: string) => Number(quantity.replace('Gi', '')) * 1024;
+    const { env, resources } = podOf(replicas).container;
+    const heapMiB = Number(env.find(({ name }) => name === 'NODE_OPTIONS').value.split('=')[1]);
+    const { storage } = replicas.spec.volumeClaimTemplates[0].spec.resources.requests;
+    expect(mibOf(resources.limits.memory)).toBeGreaterThanOrEqual(4 * mapMiB);
+    expect(heapMiB).toBeGreaterThanOrEqual(2.5 * mapMiB);
+    expect(mibOf(storage)).toBeGreaterThanOrEqual(5 * mapMiB + 384);
+  });
+});
+
+test.each(['kv', 'orders', 'reports', 'store', 'voters'])(
+  'Prometheus scrapes the port http of %s.yaml',
+  async (file) => {
+    const { template } = (await readManifests(`${file}.yaml`)).find(({ spec }) => 'template' in spec).spec;
+    const { containerPort } = template.spec.containers[0].ports.find(({ name }) => name === 'http');
+    expect(template.metadata.annotations).toEqual({
+      'prometheus.io/scrape': 'true',
+      'prometheus.io/port': String(containerPort),
+    });
+  },
+);

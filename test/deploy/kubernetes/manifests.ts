@@ -1,16 +1,14 @@
 import { readFile } from 'node:fs/promises';
-import { fileURLToPath } from 'node:url';
 import type { IStatefulSet } from 'kubernetes-models/apps/v1';
 import type { IPodDisruptionBudget } from 'kubernetes-models/policy/v1';
 import type { IService } from 'kubernetes-models/v1';
 import { parseAllDocuments } from 'yaml';
 
-const MANIFESTS = fileURLToPath(new URL('../../../deploy/kubernetes/reports.yaml', import.meta.url));
-
 export type Manifest = IService | IStatefulSet | IPodDisruptionBudget;
 
-export async function readManifests(): Promise<readonly Manifest[]> {
-  return parseAllDocuments(await readFile(MANIFESTS, 'utf8')).map((document) => {
+export async function readManifests(file = 'reports.yaml'): Promise<readonly Manifest[]> {
+  const url = new URL(`../../../deploy/kubernetes/${file}`, import.meta.url);
+  return parseAllDocuments(await readFile(url, 'utf8')).map((document) => {
     if (document.errors.length > 0) throw document.errors[0];
     return document.toJS();
   });
@@ -27,10 +25,10 @@ export function only<Kind extends Manifest['kind']>(
 }
 
 /** What the pods of the set run, and with what. */
-export function podOf({ spec }: IStatefulSet) {
+export function podOf({ metadata, spec }: IStatefulSet) {
   const pod = spec?.template.spec;
   const container = pod?.containers[0];
   if (spec === undefined || pod === undefined || container === undefined) throw new Error('no pod');
-  const names = Array.from({ length: spec.replicas ?? 0 }, (_, index) => `reports-${index}`);
+  const names = Array.from({ length: spec.replicas ?? 0 }, (_, index) => `${metadata?.name}-${index}`);
   return { pod, container, names };
 }

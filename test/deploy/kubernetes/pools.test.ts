@@ -1,7 +1,6 @@
 /** deploy/kubernetes/voters.yaml and orders.yaml: valid by Kubernetes' own schemas, and run as they say. */
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Deployment, StatefulSet } from 'kubernetes-models/apps/v1';
 import { HorizontalPodAutoscaler } from 'kubernetes-models/autoscaling/v2';
 import { PodDisruptionBudget } from 'kubernetes-models/policy/v1';
@@ -15,6 +14,7 @@ import { GraftProcess } from '../../cli/graft-process.js';
 import { RunningService } from '../../docs/running-service.js';
 import { UserProject } from '../../docs/user-project.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+import { createImage } from './pods.js';
 
 const file = (path: string) => new URL(`../../../${path}`, import.meta.url);
 const read = async (name: string) =>
@@ -51,10 +51,9 @@ describe('the manifests', () => {
 
   test('run an image with clients that the library takes', async () => {
     const text = await readFile(file('deploy/docker/voters.Dockerfile'), 'utf8');
-    for (const name of ['nats', 'prom-client'] as const) {
-      expect(manifest.peerDependencies[name]).toMatch(
-        new RegExp(`^\\^${new RegExp(`${name}@(\\d+)`).exec(text)?.[1]}\\.`),
-      );
+    for (const name of ['@nats-io/transport-node', '@prometheus-io/client'] as const) {
+      const version = new RegExp(` ${name}@([\\d.]+)`).exec(text)?.[1];
+      expect(manifest.peerDependencies[name]).toMatch(new RegExp(`^(\\^|>=)${version}\\.`));
     }
     expect(text).toContain('ENTRYPOINT ["graft", "voters"]');
   });
@@ -62,14 +61,12 @@ describe('the manifests', () => {
 
 /** Runs two copies of the Deployment. One leads, and when it is told to end, the other one does. */
 async function leadInTurn(changed: Readonly<Record<string, string>>): Promise<void> {
-  await using project = await UserProject.create();
+  await using image = await createImage();
   await using ports = await ReservedPorts.reserve(2);
   for (const port of ports.all) await ports.take(port);
-  const program = fileURLToPath(file(`examples/kubernetes/${copy.command[1]}`));
-  const code = await project.program('service', await readFile(program, 'utf8'));
   const given = Object.fromEntries(copy.env.map(({ name, value }: { name: string; value: string }) => [name, value]));
   const start = (port: number) =>
-    new RunningService(code, [], project.folder, { ...given, ...changed, PORT: String(port) });
+    new RunningService(copy.command[1], [], image.folder, { ...given, ...changed, PORT: String(port) });
   const [first = 0, second = 0] = ports.all;
   await using one = start(first);
   await using two = start(second);
@@ -77,6 +74,9 @@ async function leadInTurn(changed: Readonly<Record<string, string>>): Promise<vo
   await vi.waitUntil(() => leads(one) || leads(two), 30_000);
   const [leader, other] = leads(one) ? [one, two] : [two, one];
   expect(leads(other)).toBe(false);
+  const get = (path: string) => fetch(`http://127.0.0.1:${leader === one ? first : second}${path}`);
+  expect((await get(copy.readinessProbe.httpGet.path)).status).toBe(200);
+  expect(await (await get('/metrics')).text()).toContain('graft_pool_is_leader{');
   expect(await leader.end('SIGTERM'), leader.output).toBe(0);
   await vi.waitFor(() => expect(leads(other), `${leader.output}\nThe other copy:\n${other.output}`).toBe(true), 30_000);
 }

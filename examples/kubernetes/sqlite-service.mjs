@@ -1,0 +1,44 @@
+// A replicated SQLite database for deploy/kubernetes/store.yaml. Replace the route with your own.
+import * as prom from '@prometheus-io/client'; // on Node.js 20: 'prom-client'
+import { NodeMetrics } from 'graft-election/metrics';
+import { NatsRpcDriver } from 'graft-election/nats';
+import { Replica } from 'graft-election/replica';
+import { SqliteStateMachine } from 'graft-election/sqlite';
+import { createReplicaServer } from './replica-server.mjs';
+
+const { CLUSTER, NODE_ID, VOTERS = '', GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
+if (!DATA_DIR) throw new Error('DATA_DIR is not set: give the folder in which this process keeps its data');
+
+const replica = await Replica.start({
+  cluster: { name: CLUSTER, voters: VOTERS.split(',') },
+  id: NODE_ID,
+  join: true, // pods that are not in VOTERS join the running cluster
+  initialClusterState: GRAFT_INITIAL_CLUSTER_STATE,
+  rpc: new NatsRpcDriver({ servers: NATS_URL }, { allowAdmin: true }), // for backups and graft members
+  directory: `${DATA_DIR}/log`,
+  logger: console,
+  machine: new SqliteStateMachine({
+    folderOf: () => `${DATA_DIR}/db`,
+    migrations: ['CREATE TABLE visits (id INTEGER PRIMARY KEY)'],
+  }),
+});
+const registry = new prom.Registry();
+new NodeMetrics({ prom, registry }).watch(replica.election);
+
+const server = createReplicaServer({
+  election: replica.election,
+  registry,
+  // Reads fail if a migration has failed. Without this check, the rollout would go on until no pod can serve.
+  checkReady: () => replica.read(() => true),
+  routes: {
+    'POST /visits': async () => {
+      const [{ id }] = await replica.propose(['INSERT INTO visits DEFAULT VALUES RETURNING id']);
+      return id;
+    },
+  },
+}).listen(Number(PORT));
+
+process.once('SIGTERM', async () => {
+  await replica.close();
+  server.close();
+});

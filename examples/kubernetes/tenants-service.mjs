@@ -1,0 +1,38 @@
+// A host with one replicated map per tenant, for deploy/kubernetes/store.yaml. Replace the route with your own.
+import * as prom from '@prometheus-io/client'; // on Node.js 20: 'prom-client'
+import { NodeMetrics } from 'graft-election/metrics';
+import { NatsRpcDriver } from 'graft-election/nats';
+import { ReplicaHost } from 'graft-election/replica';
+import { createReplicaServer } from './replica-server.mjs';
+
+const { CLUSTER, NODE_ID, VOTERS = '', GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
+if (!DATA_DIR) throw new Error('DATA_DIR is not set: give the folder in which this process keeps its data');
+
+const host = await ReplicaHost.start({
+  cluster: { name: CLUSTER, voters: VOTERS.split(',') },
+  id: NODE_ID,
+  join: true, // pods that are not in VOTERS join the running cluster
+  initialClusterState: GRAFT_INITIAL_CLUSTER_STATE,
+  rpc: new NatsRpcDriver({ servers: NATS_URL }, { allowAdmin: true }), // for backups and graft members
+  directory: `${DATA_DIR}/log`,
+  logger: console,
+  copies: 3,
+  timings: 'relaxed',
+  serve: (map, key) => map.update(key, (count = 0) => count + 1),
+});
+const registry = new prom.Registry();
+new NodeMetrics({ prom, registry }).watch(host.election);
+
+const server = createReplicaServer({
+  election: host.election,
+  registry,
+  routes: {
+    // A call creates the group if necessary, so take the tenant's name from an authenticated request.
+    'POST /visits': () => host.call('acme', 'visits'),
+  },
+}).listen(Number(PORT));
+
+process.once('SIGTERM', async () => {
+  await host.close();
+  server.close();
+});

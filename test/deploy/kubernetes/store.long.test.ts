@@ -1,0 +1,34 @@
+/** The programs of store.yaml as real processes. The one on SQLite is in test/sqlite, which compiles better-sqlite3. */
+import { test } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { createImage, editProgram } from './pods.js';
+import { startStorePod, visit } from './store.js';
+
+test.concurrent('three pods share a map once all have started, and one restarts in the state existing', async ({
+  expect,
+}) => {
+  await using server = await NatsServer.start();
+  await using image = await createImage();
+  const start = (ordinal: number) => startStorePod(image, ordinal, { NATS_URL: server.url });
+  await using first = await start(0);
+  expect([await first.passes('livenessProbe'), await first.passes('readinessProbe')]).toEqual([true, false]);
+  await using second = await start(1);
+  await using third = await start(2);
+  expect([await visit(first), await visit(second), await visit(third)]).toEqual(['1', '2', '3']);
+  expect(await first.metrics()).toContain('graft_map_bytes{');
+
+  expect(await first.end(), first.output).toBe(0);
+  first.environment['GRAFT_INITIAL_CLUSTER_STATE'] = 'existing';
+  first.start();
+  expect(await visit(first), first.output).toBe('4');
+});
+
+test.concurrent('a host of tenants serves a call, exports its metrics and exits on SIGTERM', async ({ expect }) => {
+  await using server = await NatsServer.start();
+  await using image = await createImage();
+  await editProgram(image, 'tenants-service.mjs', 'copies: 3', 'copies: 1');
+  await using pod = await startStorePod(image, 0, { NATS_URL: server.url, VOTERS: 'store-0' }, 'tenants-service.mjs');
+  expect(await visit(pod), pod.output).toBe('1');
+  expect(await pod.metrics()).toContain('graft_host_local_groups{');
+  expect(await pod.end(), pod.output).toBe(0);
+});

@@ -1,0 +1,29 @@
+import { freePort } from '../../../scripts/harness/ports.mjs';
+import type { UserProject } from '../../docs/user-project.js';
+import { only, podOf, readManifests } from './manifests.js';
+import { Pod } from './pods.js';
+
+const { container } = podOf(only('StatefulSet', await readManifests('store.yaml')));
+
+/** Starts a pod of store.yaml, by default with the manifest's own program. */
+export async function startStorePod(
+  image: UserProject,
+  ordinal: number,
+  changes: Readonly<Record<string, string>>,
+  program = container.command[1],
+): Promise<Pod> {
+  const environment = { ...changes, PORT: String(await freePort()) };
+  const pod = new Pod(`store-${ordinal}`, { ...container, command: ['node', program] }, image, environment);
+  pod.start();
+  await pod.untilPasses('startupProbe').catch(async (error) => {
+    await pod[Symbol.asyncDispose]();
+    throw error;
+  });
+  return pod;
+}
+
+/** Increments the counter once the pod is ready, and returns the response's body. */
+export async function visit(pod: Pod): Promise<string> {
+  await pod.untilPasses('readinessProbe');
+  return await (await pod.fetch('/visits', { method: 'POST' })).text();
+}
