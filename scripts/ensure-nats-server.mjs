@@ -3,10 +3,11 @@
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { installWithApt, installWithBrew, lastLine, run } from './install-package.mjs';
+import { installWithApt, installWithBrew, lastLine, run, toolFolder, unpackWithApt } from './install-package.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const ownFolder = join(project, '.cache', 'bin');
+const unpackedFolder = toolFolder('nats-server');
 const executable = process.platform === 'win32' ? 'nats-server.exe' : 'nats-server';
 
 /** The oldest nats-server whose clusters may keep a pool's votes (docs/guide/pools.md). */
@@ -34,6 +35,8 @@ export async function ensureNatsServer({ log = (line) => console.error(line), at
   const ways = [
     () => installWithApt('nats-server', log),
     () => installWithBrew(['nats-server'], log),
+    // These two need no root.
+    () => unpackWithApt(['nats-server'], unpackedFolder, log),
     () => installWithGo(log),
   ];
   for (const install of ways) {
@@ -78,6 +81,7 @@ async function searchFolders() {
   const folders = [
     ...(process.env.PATH ?? '').split(delimiter).filter((folder) => folder !== ''),
     ownFolder,
+    join(unpackedFolder, 'usr/sbin'),
     ...(goPath.ok
       ? goPath.output
           .trim()
