@@ -1,7 +1,7 @@
 // `npm run check:package`: tests the package as its users get it. Packs it, installs the tarball in projects of every
 // common kind, and uses it there: without a client of any transport, with several versions of TypeScript and of the
-// clients, with bundlers and Jest, and against a real server. It also installs from a git URL. Both the tarball and the
-// git repository are made from the working tree, including uncommitted changes.
+// clients, with bundlers and Jest, and against a real server. It also installs from a git URL, and with each package
+// manager. Both the tarball and the git repository are made from the working tree, including uncommitted changes.
 // `npm run check:package -- types recipes` runs these parts alone.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
@@ -35,10 +35,10 @@ const PARTS = {
   'rolling-timings': [prepareRollingTimings, checkRollingTimings],
   'nats-cluster': [prepareNatsCluster, checkNatsCluster],
   successors: [prepareSuccessors, checkSuccessors],
+  install: [prepareInstalls, checkInstalls],
   grpc: [prepareGrpc, checkGrpc],
   newcomer: [prepareNewcomer, checkAsNewcomer],
   types: [prepareTypes, checkTypes],
-  install: [prepareInstalls, checkInstalls],
   alone: [prepareAlone, checkAlone],
   'newest-clients': [prepareNewestClients, checkNewestClients],
 };
@@ -61,7 +61,8 @@ try {
   process.env = withoutExtraCertificates({ ...process.env, GRAFT_NATS_SERVER: path });
   const pack = ['pack', '--ignore-scripts', '--json', '--pack-destination', scratch];
   const shell = process.platform === 'win32';
-  const [tarball] = JSON.parse(execFileSync('npm', pack, { cwd: project, encoding: 'utf8', shell }));
+  // npm 12 prints an object, and earlier versions an array.
+  const [tarball] = Object.values(JSON.parse(execFileSync('npm', pack, { cwd: project, encoding: 'utf8', shell })));
   await checkContents(tarball);
   const waiting = await Promise.all(chosen.map((name) => prepare(name, join(scratch, tarball.filename))));
   const checkWaiting = async () => {

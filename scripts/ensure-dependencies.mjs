@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 
 /** The timeout of each attempt to install. What one has downloaded stays in npm's cache for the next. */
-const ATTEMPT_TIMEOUTS_MS = [180_000, 600_000, 1_200_000];
+export const ATTEMPT_TIMEOUTS_MS = [180_000, 600_000, 1_200_000];
 
 /** Installs the development dependencies of `folder` if they are missing or have other versions. Throws if that fails. */
 export function ensureDependencies(folder = project) {

@@ -1,41 +1,101 @@
+// Installs the package with each of the README's commands and each package manager, using the settings that the docs give.
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, lstatSync } from 'node:fs';
-import { basename, join } from 'node:path';
-import { withExtraCertificates } from '../extra-certificates.mjs';
+import { cpSync, readFileSync, realpathSync } from 'node:fs';
+import { basename, delimiter, join } from 'node:path';
+import { ATTEMPT_TIMEOUTS_MS } from '../ensure-dependencies.mjs';
+import { ensureNpmPackage } from '../install-npm-package.mjs';
 import { check, expectEqual } from './check.mjs';
 import { demoElects, firstProgram, oneLeads, only, README } from './documented-programs.mjs';
-import { project, UserProject } from './user-project.mjs';
+import { completeRepository, prebuiltRepository } from './repositories.mjs';
+import { manifest, project, UserProject } from './user-project.mjs';
+
+const COMPATIBILITY = readFileSync(join(project, 'docs/reference/compatibility.md'), 'utf8');
 
 /** The README's placeholder for the folder of a clone. */
 const CLONE = '/path/to/clone';
 
-/** Installs the package with each of the README's commands, in an empty folder each. Installing from git builds it. */
+const MANAGERS = [
+  { program: 'npm', version: '12.2.3', onNode24: true, gitFlag: only(/npm 12 needs `(\S+)`/, README), compiles: true },
+  { program: 'npm', version: '10.9.11' },
+  { program: 'pnpm', version: '10.34.11', gitSetting: only(/Add `(.*?)` to `pnpm-workspace.yaml`/, COMPATIBILITY) },
+];
+
+/**
+ * Installing the development dependencies and compiling takes a minute. So by default, only the manager that `compiles`
+ * does so, and only into a project. The other installs from git use {@link prebuiltRepository}.
+ */
+const alwaysCompiles = process.env.GRAFT_COMPILE_INSTALLS === '1';
+
+/** Resolves with a list of installations for each package manager. */
 export function prepareInstalls(folder, tarball) {
-  const clone = commitWorkingTree(join(folder, 'clone'));
-  const [fromGit, fromGitGlobally] = installCommands('from git').map((line) => line.replace(CLONE, clone));
-  const [fromTarball] = installCommands('from a tarball');
-  const ways = [
-    { name: 'a git URL', command: fromGit },
-    { name: 'a git URL with -g', command: fromGitGlobally },
-    { name: 'the tarball', command: fromTarball },
-    { name: 'the tarball with -g', command: `${fromTarball} -g` },
-  ];
-  return Promise.all(ways.map((way, index) => install(way, join(folder, String(index)), tarball)));
+  const complete = completeRepository(join(folder, 'complete'));
+  const prebuilt = prebuiltRepository(join(folder, 'prebuilt'));
+  const lists = MANAGERS.map(async (manager) => {
+    const path = await pathWith(manager);
+    const installations = [];
+    for (const [index, way] of waysOf(manager, { complete, prebuilt }).entries()) {
+      const home = join(folder, `${manager.program}-${manager.version}-${index}`);
+      const name = `${manager.program} ${manager.version} from ${way.source}${way.isGlobal ? ' with -g' : ''}`;
+      await check(`install by ${name}`, async () => {
+        installations.push({ name, ...(await install(way, { home, path, tarball })) });
+      });
+    }
+    return installations;
+  });
+  return Promise.all(lists);
 }
 
-export async function checkInstalls(installs, server) {
+export async function checkInstalls(lists, server) {
   const { file, program } = firstProgram(server);
-  // These mostly wait for election timeouts, so they run side by side, each in a cluster of its own.
-  const checks = installs.map(({ name, user, graft, failure }, index) =>
-    check(`installed from ${name}, the README's first program elects a leader, and so does graft demo`, async () => {
-      if (failure !== undefined) throw failure;
-      expectEqual(lstatSync(user.path('node_modules/graft-election')).isDirectory(), true);
-      user.write(file, program.replace("'reports'", `'installed-${index}'`));
-      await oneLeads(user.path(file), ['a', 'b', 'c'], user.folder);
-      await demoElects(user, graft);
-    }),
-  );
-  await Promise.all(checks);
+  for (const installations of lists) {
+    // These mostly wait for election timeouts, so they run side by side, each in a cluster of its own.
+    const checks = installations.map(({ name, user, graft }, index) =>
+      check(`installed by ${name}, dist/ is the same, and the README's program and the command work`, async () => {
+        const installed = realpathSync(user.path('node_modules/graft-election'));
+        // It must not be a link to a temporary clone.
+        expectEqual(installed.startsWith(realpathSync(user.folder)), true);
+        await user.run('diff', ['-rq', join(project, 'dist'), join(installed, 'dist')]);
+        // With the same code in each, only the first needs three voters and the demo.
+        const voters = index === 0 ? ['a', 'b', 'c'] : ['a'];
+        const renamed = program.replace("'reports'", `'installed-${index}'`);
+        user.write(file, renamed.replace("['a', 'b', 'c']", JSON.stringify(voters)));
+        await oneLeads(user.path(file), voters, user.folder);
+        if (index === 0) await demoElects(user, graft);
+        else expectEqual((await user.run(graft, ['--version'])).stdout, `${manifest.version}\n`);
+      }),
+    );
+    await Promise.all(checks);
+  }
+}
+
+/** Installs a package manager, and returns a PATH on which it comes first, also for the nested install of a git URL. */
+async function pathWith({ program, version, onNode24 }) {
+  const programs = join(await ensureNpmPackage(program, version), '../.bin');
+  const ensureNode24 = [join(project, 'scripts/ensure-tools.mjs'), 'node24'];
+  const rest = onNode24 ? execFileSync(process.execPath, ensureNode24, { encoding: 'utf8' }).trim() : process.env.PATH;
+  return `${programs}${delimiter}${rest}`;
+}
+
+function waysOf({ program, gitFlag = '', gitSetting, compiles }, { complete, prebuilt }) {
+  const [fromTarball] = installCommands('from a tarball');
+  const commands = [...installCommands('from git'), fromTarball, `${fromTarball} -g`];
+  const ways = commands.map((line) => {
+    const isGlobal = line.split(' ').includes('-g');
+    const command = line.replace(/^npm/, program);
+    if (!line.includes(CLONE)) return { source: 'the tarball', isGlobal, command };
+    const isCompiled = alwaysCompiles || (compiles && !isGlobal);
+    const { folder, commit } = isCompiled ? complete : prebuilt;
+    return {
+      source: `a git URL (${isCompiled ? 'compiled' : 'prebuilt'})`,
+      isGlobal,
+      command: `${command.replace(CLONE, folder)} ${gitFlag}`,
+      workspace: gitSetting?.replace('URL#COMMIT', `git+file://${folder}#${commit}`),
+      // On a busy machine, compiling can outlast the first timeout.
+      timeoutsMs: ATTEMPT_TIMEOUTS_MS.slice(isCompiled ? 1 : 0),
+    };
+  });
+  // The docs describe global installs for npm only.
+  return ways.filter(({ isGlobal }) => program === 'npm' || !isGlobal);
 }
 
 /** Returns the `npm install` lines of the README's block with this mark, without their comments. */
@@ -44,43 +104,24 @@ function installCommands(mark) {
   return block.match(/^npm install [^#\n]*/gm).map((line) => line.trim());
 }
 
-async function install({ name, command }, folder, tarball) {
-  const user = new UserProject(join(folder, 'project'));
-  const prefix = join(folder, 'global');
-  const isGlobal = command.split(' ').includes('-g');
+async function install({ command, isGlobal, workspace, timeoutsMs }, { home, path, tarball }) {
+  const user = new UserProject(join(home, 'project'));
+  const prefix = join(home, 'global');
   // Without a package.json, npm would install into any parent folder that has one.
   user.write('package.json', '{}');
+  if (workspace !== undefined) user.write('pnpm-workspace.yaml', workspace);
   cpSync(tarball, user.path(basename(tarball)));
   const env = {
-    ...withExtraCertificates(process.env),
+    PATH: path,
     // As on a server, where npm leaves out development dependencies by default. The build needs them all the same.
     NODE_ENV: 'production',
     npm_config_prefix: prefix,
-    npm_config_prefer_offline: 'true',
-    npm_config_audit: 'false',
+    // Keeps pnpm's store out of the home folder.
+    XDG_DATA_HOME: home,
   };
-  const failure = await user.run('sh', ['-c', command], { env, limitMs: 900_000 }).then(
-    () => undefined,
-    (error) => error,
-  );
+  await user.runInstaller(command, { env, timeoutsMs, destination: isGlobal ? '../global' : 'node_modules' });
   // A program can import a global package only from beside the global node_modules/.
   return isGlobal
-    ? { name, failure, user: new UserProject(join(prefix, 'lib')), graft: join(prefix, 'bin/graft') }
-    : { name, failure, user, graft: user.path('node_modules/.bin/graft') };
-}
-
-/** Commits the working tree to a new repository in `folder`, since a git URL of the checkout would install HEAD. */
-function commitWorkingTree(folder) {
-  // In a git hook, variables such as GIT_DIR would point the commands below at the checkout.
-  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('GIT_')));
-  const git = (cwd, ...args) => execFileSync('git', args, { cwd, env, encoding: 'utf8' });
-  const paths = git(project, 'ls-files', '-z', '--cached', '--others', '--exclude-standard').split('\0');
-  for (const path of paths.filter((path) => path !== '' && existsSync(join(project, path)))) {
-    cpSync(join(project, path), join(folder, path), { recursive: true });
-  }
-  git(folder, 'init', '--quiet');
-  git(folder, 'add', '--all');
-  const author = ['-c', 'user.name=check', '-c', 'user.email=check@example.com'];
-  git(folder, ...author, 'commit', '--quiet', '--no-verify', '--no-gpg-sign', '--message', 'Working tree');
-  return folder;
+    ? { user: new UserProject(join(prefix, 'lib')), graft: join(prefix, 'bin/graft') }
+    : { user, graft: user.path('node_modules/.bin/graft') };
 }

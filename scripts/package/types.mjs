@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { check, expectEqual } from './check.mjs';
 import { COMPILERS, compile, TYPESCRIPTS, versionOf } from './typescript.mjs';
@@ -36,13 +37,16 @@ export async function checkTypes(user) {
   await check('three nodes elect over a network in memory', async () => {
     expectEqual(await user.node(`${projects[0].outDir}/elect-in-memory.js`), 'elected true in a term from 1: true\n');
   });
-  for (const { outDir } of projects.filter(({ include }) => include.includes('commonjs/*.ts'))) {
-    await check(`the CommonJS service in ${outDir} runs`, async () => {
-      user.write(`${outDir}/package.json`, '{ "type": "commonjs" }');
-      const output = await user.node(`${outDir}/commonjs/service.js`);
+  const folders = projects.filter(({ include }) => include.includes('commonjs/*.ts')).map(({ outDir }) => outDir);
+  await check('the CommonJS service runs, as emitted by each compiler in each mode', async () => {
+    // Most of them emit the same code, which needs to run only once.
+    const byCode = new Map(folders.map((each) => [readFileSync(user.path(each, 'commonjs/service.js'), 'utf8'), each]));
+    for (const folder of byCode.values()) {
+      user.write(`${folder}/package.json`, '{ "type": "commonjs" }');
+      const output = await user.node(`${folder}/commonjs/service.js`);
       expectEqual(output, 'a led; ClusterClient GrpcRpcDriver HttpRpcDriver NodeMetrics ThreadedNode\n');
-    });
-  }
+    }
+  });
 }
 
 function projectsOf(compiler) {

@@ -26,6 +26,14 @@ const STRICT = {
   skipDefaultLibCheck: true,
 };
 
+/** A compiler that runs for seconds saves processor time with fewer garbage collections and less optimization. */
+const V8_FLAGS = [
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--initial-old-space-size=512',
+  '--no-turbo-inlining',
+];
+
 export function versionOf(user, compiler) {
   return JSON.parse(readFileSync(resolve(user.folder, compiler, 'package.json'), 'utf8')).version;
 }
@@ -40,6 +48,6 @@ export async function compile(user, compiler, ...projects) {
     user.write(config, JSON.stringify({ compilerOptions: { ...STRICT, rootDir: '.', outDir, ...options }, include }));
     return config;
   });
-  const args = [join(compiler, 'bin/tsc'), '--build', '--verbose', ...configs];
+  const args = [...V8_FLAGS, join(compiler, 'bin/tsc'), '--build', '--verbose', ...configs];
   await user.run(process.execPath, args, { limitMs: 900_000 });
 }

@@ -1,12 +1,22 @@
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { ATTEMPT_TIMEOUTS_MS } from '../ensure-dependencies.mjs';
 import { withExtraCertificates } from '../extra-certificates.mjs';
+import { Subprocess } from '../harness/subprocess.mjs';
 
 const execute = promisify(execFile);
 const shell = process.platform === 'win32';
+
+/** These avoid requests to the registry. Packages in the cache are not downloaded again. */
+const INSTALLER_SETTINGS = {
+  npm_config_prefer_offline: 'true',
+  npm_config_audit: 'false',
+  npm_config_fund: 'false',
+  npm_config_update_notifier: 'false',
+};
 
 export const project = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 export const manifest = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'));
@@ -52,12 +62,28 @@ export class UserProject {
     cpSync(join(project, 'test/package/consumer', name), this.folder, { recursive: true });
   }
 
-  async install(packages) {
-    // Packages in npm's cache are not downloaded again.
-    const options = ['--no-audit', '--no-fund', '--loglevel=error', '--prefer-offline'];
-    const env = withExtraCertificates(process.env);
-    const limit = { timeout: 600_000, killSignal: 'SIGKILL' };
-    await execute('npm', ['install', ...options, ...packages], { cwd: this.folder, env, shell, ...limit });
+  install(packages) {
+    return this.runInstaller(`npm install --loglevel=error ${packages.map((name) => `"${name}"`).join(' ')}`);
+  }
+
+  /**
+   * Runs the command line of a package manager, and rejects with its output if it fails. As in `installWithNpm`, an
+   * attempt that hangs is killed and repeated, but several of these can run at once.
+   * @param destination the folder that the command fills, which is deleted before another attempt.
+   */
+  async runInstaller(line, { env = {}, destination = 'node_modules', timeoutsMs = ATTEMPT_TIMEOUTS_MS } = {}) {
+    const settings = { ...withExtraCertificates(process.env), ...INSTALLER_SETTINGS, ...env };
+    for (const timeoutMs of timeoutsMs) {
+      // The process group includes the nested npm of an install from git.
+      const child = new Subprocess('sh', ['-c', line], { cwd: this.folder, env: settings, group: true });
+      const timer = setTimeout(() => child.signal('SIGKILL'), timeoutMs);
+      const status = await child.ended.finally(() => clearTimeout(timer));
+      if (status === 0) return;
+      if (status !== 'SIGKILL') throw new Error(`\`${line}\` ended with ${status}:\n${child.output}`);
+      console.error(`\`${line}\` did not finish within ${timeoutMs / 1_000} s, and was killed.`);
+      rmSync(this.path(destination), { recursive: true, force: true });
+    }
+    throw new Error(`\`${line}\` did not finish in ${timeoutsMs.length} attempts`);
   }
 
   /**

@@ -1,12 +1,13 @@
 // `npm test` and `npm run demo` work from an empty clone: what is missing is noticed and, if it cannot be had, named.
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { withoutExtraCertificates } from '../../scripts/extra-certificates.mjs';
+import { UserProject } from '../../scripts/package/user-project.mjs';
 
 const execute = promisify(execFile);
 const scripts = fileURLToPath(new URL('../../scripts/', import.meta.url));
@@ -74,6 +75,14 @@ describe('dependencies are installed', () => {
       stderr: '`npm ci` did not finish within 0.3 s, and was killed.\n',
     });
   });
+});
+
+test('an installer of check:package that hangs is killed with its children, and one that fails is not repeated', async () => {
+  const user = new UserProject(folder);
+  mkdirSync(user.path('node_modules/half-unpacked'), { recursive: true });
+  const hangsOnce = 'if [ -e node_modules ]; then sleep 600 & wait; fi; echo attempt >> log; echo refused; exit 3';
+  await expect(user.runInstaller(hangsOnce, { timeoutsMs: [300, 600_000, 600_000] })).rejects.toThrow('3:\nrefused');
+  expect(readFileSync(user.path('log'), 'utf8')).toBe('attempt\n');
 });
 
 describe('a Chromium', () => {

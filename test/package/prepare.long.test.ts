@@ -73,6 +73,7 @@ function stageIn(folder: string): Stage {
     HOME: folder,
     BUILD_LOG: log,
     npm_config_prefix: join(folder, 'global'),
+    npm_config_allow_git: 'root',
     npm_config_offline: 'true',
     npm_config_audit: 'false',
     npm_config_update_notifier: 'false',
