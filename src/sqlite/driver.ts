@@ -43,7 +43,13 @@ export interface SqliteDriver {
 
 /** Earlier versions can corrupt a database whose WAL is reset while another connection checkpoints it, as ours does. */
 const MIN_SQLITE_VERSION = '3.51.3';
-const INSTALL_ADVICE = 'npm install better-sqlite3, in version 12.8 or newer';
+
+/** Version 12 gets its binary from an install script, which npm 12 and pnpm block. Version 13 crashes Node.js 20. */
+function installAdvice(): string {
+  return Number.parseInt(process.versions.node, 10) >= 22
+    ? 'npm install better-sqlite3@13, which needs no install script'
+    : 'npm install better-sqlite3@12 (12.8 or newer), and let its install script run: with pnpm, run pnpm approve-builds';
+}
 
 /** @throws GraftError `MISSING_PACKAGE`. */
 export function loadSqliteDriver(specifier: string): SqliteDriver {
@@ -62,12 +68,12 @@ export function loadSqliteDriver(specifier: string): SqliteDriver {
     driver = { path, worker, Database, sqliteVersion: String(probe.prepare('SELECT sqlite_version()').pluck().get()) };
     probe.close();
   } catch (cause) {
-    const text = `${specifier} cannot be loaded: ${INSTALL_ADVICE}. ${causeText(cause)}`;
+    const text = `${specifier} cannot be loaded: ${installAdvice()}. ${causeText(cause)}`;
     throw new GraftError('MISSING_PACKAGE', text, { cause });
   }
   if (driver.sqliteVersion.localeCompare(MIN_SQLITE_VERSION, 'en', { numeric: true }) >= 0) return driver;
   const text = `${specifier} has SQLite ${driver.sqliteVersion}, whose WAL-reset bug can corrupt the database`;
-  throw new GraftError('MISSING_PACKAGE', `${text}: ${INSTALL_ADVICE}`);
+  throw new GraftError('MISSING_PACKAGE', `${text}: ${installAdvice()}`);
 }
 
 /**
