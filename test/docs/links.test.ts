@@ -1,6 +1,7 @@
 // Every relative link must resolve, including its heading.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import manifest from '../../package.json' with { type: 'json' };
 import { type Page, readPages } from './pages.js';
 
 const root = new URL('../../', import.meta.url);
@@ -22,10 +23,14 @@ function anchorsIn({ text }: Page): readonly string[] {
   );
 }
 
+function targetOf(link: string, page: Page): string {
+  return new URL(link, `file:///${page.path}`).pathname.slice(1);
+}
+
 /** What is wrong with a link, if anything is. */
 function faultOf(link: string, page: Page, pages: readonly Page[]): string | undefined {
-  const [target = '', anchor] = link.split('#');
-  const path = target === '' ? page.path : new URL(target, `file:///${page.path}`).pathname.slice(1);
+  const [, anchor] = link.split('#');
+  const path = targetOf(link, page);
   const linked = pages.find((other) => other.path === path);
   if (linked === undefined && !existsSync(new URL(path, root))) return `${page.path}: ${link} is not there`;
   if (anchor === undefined || anchorsIn(linked ?? { path, text: '' }).includes(anchor)) return undefined;
@@ -34,6 +39,22 @@ function faultOf(link: string, page: Page, pages: readonly Page[]): string | und
 
 function faultsIn(pages: readonly Page[]): readonly string[] {
   return pages.flatMap((page) => linksIn(page).flatMap((link) => faultOf(link, page, pages) ?? []));
+}
+
+function isPacked(path: string): boolean {
+  // npm always adds the first three.
+  const entries = ['README.md', 'LICENSE', 'package.json', ...manifest.files];
+  const isListed = (text: string): boolean => entries.some((entry) => `${text}/`.startsWith(`${entry}/`));
+  return isListed(path) && !isListed(`!${path}`);
+}
+
+/** The pages on internals are exempt, since they are read beside the source. */
+function linksOutOfPackage(pages: readonly Page[]): readonly string[] {
+  return pages
+    .filter(({ path }) => isPacked(path) && !path.startsWith('docs/internals/'))
+    .flatMap((page) =>
+      linksIn(page).flatMap((link) => (isPacked(targetOf(link, page)) ? [] : `${page.path}: ${link}`)),
+    );
 }
 
 describe('relative links', () => {
@@ -52,6 +73,18 @@ describe('relative links', () => {
       .flatMap((path) => readFileSync(new URL(path, root), 'utf8').match(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/g) ?? []);
     expect(links.length).toBeGreaterThan(10);
     expect(links.flatMap((link) => faultOf(link, { path: 'src or deploy', text: '' }, pages) ?? [])).toEqual([]);
+  });
+
+  test('stay within the package, in its pages for users', async () => {
+    expect(linksOutOfPackage(await readPages())).toEqual([]);
+  });
+
+  test('mutant: a link to a file that is not packed is seen, also if its folder is packed', () => {
+    const text = '[a](#a) [b](deploy/) ![c](test/c.png) [d](examples/package.json)';
+    expect(linksOutOfPackage([{ path: 'README.md', text }])).toEqual([
+      'README.md: test/c.png',
+      'README.md: examples/package.json',
+    ]);
   });
 
   test('mutant: a missing file and a missing heading are seen, and code is not read', () => {
