@@ -1,5 +1,6 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import { causeText, GraftError } from '../base/errors.js';
 
 // The part of better-sqlite3 that is used here. It is declared locally, so that nobody needs its type package.
@@ -44,9 +45,24 @@ export interface SqliteDriver {
 /** Earlier versions can corrupt a database whose WAL is reset while another connection checkpoints it, as ours does. */
 const MIN_SQLITE_VERSION = '3.51.3';
 
-/** Version 12 gets its binary from an install script, which npm 12 and pnpm block. Version 13 crashes Node.js 20. */
+/** Version 13 needs Node-API 10, from Node.js 22.14. Without that, it ends the process with a segmentation fault. */
+function supportsVersion13(): boolean {
+  return Number(process.versions['napi']) >= 10;
+}
+
+/** @param path the package's `lib/index.js`. */
+function checkNodeApi(path: string): void {
+  const manifest = join(path, '../../package.json');
+  if (supportsVersion13() || !existsSync(manifest)) return;
+  const { name, version } = JSON.parse(readFileSync(manifest, 'utf8'));
+  if (name === 'better-sqlite3' && Number.parseInt(version, 10) >= 13) {
+    throw new Error(`Version ${version} would crash Node.js ${process.versions.node}`);
+  }
+}
+
+/** Version 12 gets its binary from an install script, which npm 12 and pnpm block. */
 function installAdvice(): string {
-  return Number.parseInt(process.versions.node, 10) >= 22
+  return supportsVersion13()
     ? 'npm install better-sqlite3@13, which needs no install script'
     : 'npm install better-sqlite3@12 (12.8 or newer), and let its install script run: with pnpm, run pnpm approve-builds';
 }
@@ -63,6 +79,7 @@ export function loadSqliteDriver(specifier: string): SqliteDriver {
   try {
     const load = createRequire(import.meta.url);
     const path = load.resolve(specifier);
+    checkNodeApi(path);
     const Database: SqliteDriver['Database'] = load(path);
     const probe = new Database(':memory:');
     driver = { path, worker, Database, sqliteVersion: String(probe.prepare('SELECT sqlite_version()').pluck().get()) };
