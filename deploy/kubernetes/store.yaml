@@ -64,8 +64,8 @@ spec:
         prometheus.io/port: '8080'
     spec:
       automountServiceAccountToken: false
-      # Covers preStop (5 s) and the minute that a host may need to hand over its groups. A single replica closes sooner.
-      terminationGracePeriodSeconds: 70
+      # Covers preStop (5 s), open requests (10 s) and the minute that a host may need to hand over its groups.
+      terminationGracePeriodSeconds: 80
       # Losing one machine must not cost the quorum, so each pod needs a machine of its own, and stays Pending without one.
       affinity:
         podAntiAffinity:

@@ -3,13 +3,13 @@ import * as prom from '@prometheus-io/client'; // on Node.js 20: 'prom-client'
 import { NodeMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';
 import { ReplicatedMap } from 'graft-election/replica';
-import { createReplicaServer } from './replica-server.mjs';
+import { createReplicaServer, drain } from './replica-server.mjs';
 
-const { CLUSTER, NODE_ID, VOTERS = '', GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
+const { CLUSTER, NODE_ID, VOTERS, GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
 if (!DATA_DIR) throw new Error('DATA_DIR is not set: give the folder in which this process keeps its data');
 
 const map = await ReplicatedMap.start({
-  cluster: { name: CLUSTER, voters: VOTERS.split(',') },
+  cluster: { name: CLUSTER, voters: VOTERS?.split(',') },
   id: NODE_ID,
   join: true, // pods that are not in VOTERS join the running cluster
   initialClusterState: GRAFT_INITIAL_CLUSTER_STATE,
@@ -30,6 +30,6 @@ const server = createReplicaServer({
 }).listen(Number(PORT));
 
 process.once('SIGTERM', async () => {
+  await drain(server);
   await map.close();
-  server.close();
 });

@@ -1,6 +1,8 @@
 // The HTTP server of a pod of deploy/kubernetes/store.yaml: its probes, its metrics and your routes.
 import { createServer } from 'node:http';
 
+const DRAIN_TIMEOUT_MS = 10_000;
+
 /**
  * `routes` maps a method and a path, such as 'POST /visits', to a function of the request, whose result is sent as JSON.
  * `checkReady` is a further condition for readiness, which fails by throwing.
@@ -38,4 +40,13 @@ export function createReplicaServer({ election, registry, routes, checkReady }) 
       response.writeHead(500).end();
     });
   });
+}
+
+/** Finishes the open requests. Call it before closing the replica, which would fail even those whose writes commit. */
+export async function drain(server) {
+  // Clients keep using their open connections after the Service has stopped routing to this pod.
+  server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'));
+  const timer = setTimeout(() => server.closeAllConnections(), DRAIN_TIMEOUT_MS);
+  await new Promise((resolve) => server.close(resolve));
+  clearTimeout(timer);
 }

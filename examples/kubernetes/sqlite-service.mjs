@@ -4,13 +4,13 @@ import { NodeMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';
 import { Replica } from 'graft-election/replica';
 import { SqliteStateMachine } from 'graft-election/sqlite';
-import { createReplicaServer } from './replica-server.mjs';
+import { createReplicaServer, drain } from './replica-server.mjs';
 
-const { CLUSTER, NODE_ID, VOTERS = '', GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
+const { CLUSTER, NODE_ID, VOTERS, GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
 if (!DATA_DIR) throw new Error('DATA_DIR is not set: give the folder in which this process keeps its data');
 
 const replica = await Replica.start({
-  cluster: { name: CLUSTER, voters: VOTERS.split(',') },
+  cluster: { name: CLUSTER, voters: VOTERS?.split(',') },
   id: NODE_ID,
   join: true, // pods that are not in VOTERS join the running cluster
   initialClusterState: GRAFT_INITIAL_CLUSTER_STATE,
@@ -19,7 +19,7 @@ const replica = await Replica.start({
   logger: console,
   machine: new SqliteStateMachine({
     folderOf: () => `${DATA_DIR}/db`,
-    migrations: ['CREATE TABLE visits (id INTEGER PRIMARY KEY)'],
+    migrations: ['CREATE TABLE visits (id INTEGER PRIMARY KEY, count INTEGER)'],
   }),
 });
 const registry = new prom.Registry();
@@ -32,13 +32,15 @@ const server = createReplicaServer({
   checkReady: () => replica.read(() => true),
   routes: {
     'POST /visits': async () => {
-      const [{ id }] = await replica.propose(['INSERT INTO visits DEFAULT VALUES RETURNING id']);
-      return id;
+      const [{ count }] = await replica.propose([
+        'INSERT INTO visits VALUES (1, 1) ON CONFLICT DO UPDATE SET count = count + 1 RETURNING count',
+      ]);
+      return count;
     },
   },
 }).listen(Number(PORT));
 
 process.once('SIGTERM', async () => {
+  await drain(server);
   await replica.close();
-  server.close();
 });

@@ -3,13 +3,13 @@ import * as prom from '@prometheus-io/client'; // on Node.js 20: 'prom-client'
 import { NodeMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';
 import { ReplicaHost } from 'graft-election/replica';
-import { createReplicaServer } from './replica-server.mjs';
+import { createReplicaServer, drain } from './replica-server.mjs';
 
-const { CLUSTER, NODE_ID, VOTERS = '', GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
+const { CLUSTER, NODE_ID, VOTERS, GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
 if (!DATA_DIR) throw new Error('DATA_DIR is not set: give the folder in which this process keeps its data');
 
 const host = await ReplicaHost.start({
-  cluster: { name: CLUSTER, voters: VOTERS.split(',') },
+  cluster: { name: CLUSTER, voters: VOTERS?.split(',') },
   id: NODE_ID,
   join: true, // pods that are not in VOTERS join the running cluster
   initialClusterState: GRAFT_INITIAL_CLUSTER_STATE,
@@ -18,6 +18,7 @@ const host = await ReplicaHost.start({
   logger: console,
   copies: 3,
   timings: 'relaxed',
+  // Updates of one key run one after the other, so a busy counter needs several keys or a state machine of your own.
   serve: (map, key) => map.update(key, (count = 0) => count + 1),
 });
 const registry = new prom.Registry();
@@ -33,6 +34,6 @@ const server = createReplicaServer({
 }).listen(Number(PORT));
 
 process.once('SIGTERM', async () => {
+  await drain(server);
   await host.close();
-  server.close();
 });

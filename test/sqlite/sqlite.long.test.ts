@@ -178,7 +178,7 @@ test('the deployed SQLite service writes and exports its metrics, and stays unre
   expect(await pod.end(), pod.output).toBe(0);
 
   // This script fails only on a database that has the row.
-  await editProgram(image, 'sqlite-service.mjs', "KEY)'", "KEY)', 'INSERT INTO visits VALUES (1)'");
+  await editProgram(image, 'sqlite-service.mjs', "INTEGER)'", "INTEGER)', 'INSERT INTO visits VALUES (1, 1)'");
   pod.start();
   await vi.waitFor(async () => expect((await pod.fetch('/ready')).status).toBe(500), LIMIT);
   await vi.waitFor(() => expect(pod.output).toMatch(/a request failed: .*UNIQUE/), LIMIT);

@@ -1,10 +1,13 @@
 /** The programs of store.yaml as real processes. The one on SQLite is in test/sqlite, which compiles better-sqlite3. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { test } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { createImage, editProgram } from './pods.js';
+import { createImage, editProgram, LIMIT } from './pods.js';
 import { startStorePod, visit } from './store.js';
 
-test.concurrent('three pods share a map once all have started, and one restarts in the state existing', async ({
+test.concurrent('three pods share a map once all have started, and one drains and restarts without VOTERS', async ({
   expect,
 }) => {
   await using server = await NatsServer.start();
@@ -17,10 +20,21 @@ test.concurrent('three pods share a map once all have started, and one restarts 
   expect([await visit(first), await visit(second), await visit(third)]).toEqual(['1', '2', '3']);
   expect(await first.metrics()).toContain('graft_map_bytes{');
 
-  expect(await first.end(), first.output).toBe(0);
+  const socket = connect(Number(first.environment['PORT']), '127.0.0.1');
+  await once(socket, 'connect');
+  socket.write('POST /visits HTTP/1.1\r\nHost: store\r\n');
+  // After this later request, the server has read the incomplete one.
+  expect(await visit(first)).toBe('4');
+  const ended = first.end();
+  await expect.poll(() => first.passes('livenessProbe'), LIMIT).toBe(false);
+  socket.write('\r\n');
+  expect(await text(socket)).toMatch(/^HTTP\/1.1 200 .*connection: close.*5$/s);
+  expect(await ended, first.output).toBe(0);
+
+  delete first.environment['VOTERS'];
   first.environment['GRAFT_INITIAL_CLUSTER_STATE'] = 'existing';
   first.start();
-  expect(await visit(first), first.output).toBe('4');
+  expect(await visit(first), first.output).toBe('6');
 });
 
 test.concurrent('a host of tenants serves a call, exports its metrics and exits on SIGTERM', async ({ expect }) => {
