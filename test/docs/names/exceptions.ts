@@ -21,7 +21,7 @@ const BY_ORIGIN = {
   'drizzle, and code in the SQLite guide':
     'blob db.batch() migrations.slice() query.toSQL() randomUUID() select super.apply super.execute()',
   'units and time zones': 'UTC',
-  'examples and placeholders': 'DIR.SUFFIX _ acme.com b c log.old orders.eu password url x x.b',
+  'examples and placeholders': 'DIR.SUFFIX VOTERS _ acme.com b c log.old orders.eu password url x x.b',
   'ours, but described as removed or internal': 'VoteRequest.leadershipTransfer d0ad369 d0b6a89',
   'ours, in input or output that has no public type':
     'CRON_TZ GraftPoolSchedule GraftWarning TZ current err err.cause periods reigns rejects replica.map ttl yes',
