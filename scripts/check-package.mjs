@@ -64,7 +64,13 @@ try {
   // npm 12 prints an object, and earlier versions an array.
   const [tarball] = Object.values(JSON.parse(execFileSync('npm', pack, { cwd: project, encoding: 'utf8', shell })));
   await checkContents(tarball);
-  const waiting = await Promise.all(chosen.map((name) => prepare(name, join(scratch, tarball.filename))));
+  // Parts use the same cluster names, so each has its own server. All start now, because a first step can block the event
+  // loop for longer than a server may take to start.
+  for (const name of chosen) {
+    servers.push(await NatsServer.start({ args: ['--jetstream', '--store_dir', join(scratch, `jetstream-${name}`)] }));
+  }
+  const packed = join(scratch, tarball.filename);
+  const waiting = await Promise.all(chosen.map((name, index) => prepare(name, packed, servers[index])));
   const checkWaiting = async () => {
     while (waiting.length > 0) await waiting.shift()();
   };
@@ -78,11 +84,9 @@ if (countFailures() > 0) {
   process.exit(1);
 }
 
-/** Runs the first step of a part, and returns the second. Parts use the same cluster names, so each has its own server. */
-async function prepare(name, tarball) {
+/** Runs the first step of a part, and returns the second. */
+async function prepare(name, tarball, server) {
   const [first, second] = PARTS[name];
-  const server = await NatsServer.start({ args: ['--jetstream', '--store_dir', join(scratch, `jetstream-${name}`)] });
-  servers.push(server);
   const user = await first(join(scratch, name), tarball, server);
   return () => second(user, server);
 }
