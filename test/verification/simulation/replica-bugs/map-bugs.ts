@@ -40,7 +40,7 @@ const BUGS: readonly MapBug[] = [
     replaces: STORE,
     by: 'ChecksConditionsAtTheProposer',
     breaks: ['linearizable'],
-    likelySeed: 7,
+    likelySeed: 13,
   },
   {
     name: 'the size limit is ignored',
@@ -73,7 +73,7 @@ const BUGS: readonly MapBug[] = [
     replaces: MACHINE,
     by: 'IgnoresRenewals',
     breaks: ['linearizable'],
-    likelySeed: 13,
+    likelySeed: 16,
   },
   {
     name: 'deadlines missing from snapshots',
