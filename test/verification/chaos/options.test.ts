@@ -50,7 +50,7 @@ describe('The command line of a chaos run', () => {
   });
 
   test('runs hosts with 3,000 groups unless told otherwise, and on their own schedule', () => {
-    expect(parseOptions(['--hosts', '--transport', 'grpc'], draw)).toMatchObject({ transport: 'grpc', groups: 3_000 });
+    expect(parseOptions(['--hosts', '--transport', 'grpc'], draw)).toMatchObject({ transport: 'grpc', groups: 1_000 });
     expect(parseOptions(['--hosts', '--groups', '40'], draw)).toMatchObject({ groups: 40 });
     expect(() => parseOptions(['--hosts', '--groups', '9'], draw)).toThrow('--groups is 9: give a number from 10 to');
     expect(parseOptions(['--hosts', '--relaxed'], draw)).toMatchObject({ relaxed: true });

@@ -10,7 +10,7 @@ npm run chaos -- --replica               replicas of a map, with clients; member
 npm run chaos -- --hosts                 three hosts with many groups, on a fixed schedule. Goes with --transport
 
 --minutes N       0.4 to 60, default 5
---groups N        for --hosts: 10 to 20000, default 3000
+--groups N        for --hosts: 10 to 20000, default 1000
 --relaxed         for --hosts: use the timings 'relaxed' instead of the default ones
 --seed N          the faults: what, on whom, when. A whole number from 0 to 4294967295
 --out DIR         where report.json, timeline.svg and the histories go; default .cache/chaos/<what plays>-<seed>
@@ -65,7 +65,7 @@ export function parseOptions(args: readonly string[], drawSeed: () => number): C
   if (pool && transport !== 'nats') throw new Error('--pool goes over NATS alone: leave --transport out');
   if (jetstream && (pool || transport !== 'nats')) throw new Error('--jetstream excludes --pool and --transport');
   if (replica && (pool || jetstream)) throw new Error('--replica excludes --pool and --jetstream');
-  const { hosts, groups = '3000' } = values;
+  const { hosts, groups = '1000' } = values;
   if (hosts && (pool || jetstream || replica || values['trust-events'] || args.some((arg) => /^--minutes/.test(arg)))) {
     throw new Error('--hosts goes only with --groups, --relaxed, --transport, --seed and --out');
   }
