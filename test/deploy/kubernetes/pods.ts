@@ -10,7 +10,7 @@ import { ensureNpmPackage } from '../../../scripts/install-npm-package.mjs';
 import { RunningService } from '../../docs/running-service.js';
 import { UserProject } from '../../docs/user-project.js';
 
-export const LIMIT = { timeout: 45_000, interval: 100 };
+export const LIMIT = { timeout: 30_000, interval: 100 };
 
 /** What a user's image holds: the programs of examples/kubernetes, and the packages that they import. */
 export async function createImage(): Promise<UserProject> {

@@ -34,7 +34,7 @@ describe.each(ofKind('StatefulSet').map(({ metadata, spec }) => ({ name: metadat
 test.each([
   // Requests in flight, then what a node may take to close: work, a successor, a driver and a disk that hang.
   { kind: 'StatefulSet', name: 'graft-kv', command: ['sleep', '5'], closingS: 2 + 5 + 1 + 2 + 2 },
-  { kind: 'StatefulSet', name: 'store', command: ['sleep', '5'], closingS: 60 },
+  { kind: 'StatefulSet', name: 'store', command: ['sleep', '5'], closingS: 70 },
   {
     kind: 'Deployment',
     name: 'orders',
