@@ -1,6 +1,6 @@
 import type { GraftError } from '../base/errors.js';
 import type { Footprint } from '../base/host-vitals.js';
-import type { Term } from '../base/messages.js';
+import type { PreVoteRequest, Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { GroupProblem } from '../base/states.js';
 import { memberAt } from '../core/membership/configuration.js';
@@ -156,6 +156,12 @@ export class ReplicaControl {
   get hasLeader(): boolean {
     const { leader, heartbeats } = this.shell.elector;
     return leader !== undefined || heartbeats !== undefined;
+  }
+
+  /** Whether it is a voter, and rejects that candidate because of its log. */
+  isAheadOf(request: PreVoteRequest): boolean {
+    const { group } = this.shell;
+    return group.replicator?.configuration.isVoter === true && !group.grantsVote(request);
   }
 
   /** Whether it holds the lease. */

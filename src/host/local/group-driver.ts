@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { type Message, senderOf } from '../../base/messages.js';
+import { type Message, type PreVoteRequest, senderOf } from '../../base/messages.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import { EnvironmentDriver, type ReplicaEnvironment, type StartedOptions } from '../../replica/environment.js';
 import type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../../transport/peer-channel-driver.js';
@@ -22,6 +22,8 @@ export interface DriverOwner extends ReplicaEnvironment {
   onDriverClosed(): void;
   /** A caller on another host waits for this group. */
   onAwaited(): void;
+  /** Another copy has used its turn to campaign, and the replica has responded. */
+  onPreVote(request: PreVoteRequest): void;
   /** False if the local catalogue says that this host has no replica that could admit this one. */
   mayBeOn(host: NodeId): boolean;
 }
@@ -108,7 +110,11 @@ export class GroupDriver extends EnvironmentDriver implements RpcDriver, PeerCha
     if (this.#isClosed || this.environment.replica?.hasJoined !== true) return false;
     if (lane === 'groups') this.#receiveLog?.(from, payload);
     else if (payload.length === 0) this.environment.onAwaited();
-    else this.#receiveElection?.(checkSender(decodeFrame(payload), from));
+    else {
+      const message = checkSender(decodeFrame(payload), from);
+      this.#receiveElection?.(message);
+      if (message.kind === 'preVoteRequest') this.environment.onPreVote(message);
+    }
     return true;
   }
 

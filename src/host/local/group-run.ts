@@ -1,3 +1,4 @@
+import type { PreVoteRequest } from '../../base/messages.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import { preferenceOrder } from '../../base/preference-order.js';
 import type { GroupCovers } from '../../core/covers/group-covers.js';
@@ -249,6 +250,11 @@ export class GroupRun implements DriverOwner {
     const { clock, elections, awaitedForMs } = this.#context;
     this.#awaitedUntilMs = clock.nowMs() + awaitedForMs;
     if (this.#state === 'seeking') elections.request(this, RANK.awaited);
+  }
+
+  /** A candidate that lacks this copy's entries may be unable to win, so this one campaigns during the candidate's turn. */
+  onPreVote(request: PreVoteRequest): void {
+    if (this.replica?.hasLeader === false && this.replica.isAheadOf(request)) this.replica.post('deadline');
   }
 
   /** The group's turn in the queue has come. */
