@@ -62,6 +62,18 @@ describe.each(['voters', 'jetstream'] as const)('on %s', (backend) => {
     expect(service.starts - 24).toBe(8);
   });
 
+  test('no shard waits for an instance that has closed before it led any', async () => {
+    const service = await serviceOf(2, { groups: [4, 4, 4, 4, 4, 4], drainMs: 10 });
+    const idle = await service.start();
+    await service.clock.advance(1_000);
+    expect(idle.working.size).toBe(0);
+    await service.stop(idle);
+    await service.stop(service.instances[0]);
+    await service.untilBalanced();
+    expect(service.spread).toEqual([24]);
+    expect(service.longestGapMs).toBeLessThan(50);
+  });
+
   test('an instance whose leases have all expired has its share back after the settling delay and two drains', async () => {
     const service = await serviceOf(1);
     const [{ clock } = await service.start()] = service.instances;

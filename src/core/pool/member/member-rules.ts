@@ -93,7 +93,7 @@ export class MemberRules {
       this.#expire(input);
       this.#dispatch(input);
       if (input.nowMs >= this.#schedule.nextMs(this.#needs())) this.#sendFrame(input);
-      this.#closeIfDone(input.nowMs);
+      this.#closeIfDone(input);
     }
     return { effects: this.#outbox.drain(), nextDeadlineMs: this.#nextDeadlineMs(input.nowMs) };
   }
@@ -591,13 +591,16 @@ export class MemberRules {
   }
 
   /** Completes `close` once every voter whose grant may still be live has acknowledged it. */
-  #closeIfDone(nowMs: number): void {
+  #closeIfDone(at: Instant): void {
+    const { nowMs } = at;
     if (this.#closeMs === Number.POSITIVE_INFINITY) return;
     const bound = this.voters.all.filter(({ endMs }) => nowMs < endMs);
     const isKnown = [...this.#participations.values()].every(({ acknowledgedBy }) =>
       bound.every(({ voter }) => acknowledgedBy.has(voter)),
     );
     if (!isKnown && nowMs < this.#closeMs) return;
+    // The voters would otherwise keep offering shards to this member until they forget it.
+    if (this.#groupsIn === this.voters.nextFrame) this.#sendFrame(at);
     this.#isClosed = true;
     this.#outbox.close();
   }
