@@ -11,8 +11,8 @@ const GROUPS = 12;
 
 afterEach(() => void vi.restoreAllMocks());
 
-/** Lets each call of that method take host a 2 ms. @returns the number of calls in each turn of its event loop. */
-function slowDown(hosts: Hosts, method: 'onFrame' | 'reconciled'): number[] {
+/** Lets each call of that method take host a `costMs`. @returns the number of calls in each turn of its event loop. */
+function slowDown(hosts: Hosts, method: 'onFrame' | 'reconciled', costMs: number): number[] {
   const { cpu } = hosts.processes.get('a');
   const original = HostShell.prototype[method];
   const turns: number[] = [];
@@ -21,7 +21,7 @@ function slowDown(hosts: Hosts, method: 'onFrame' | 'reconciled'): number[] {
     if (this.id === 'a') {
       turns.push(turnAtMs === hosts.clock.nowMs() ? turns.pop() + 1 : 1);
       turnAtMs = hosts.clock.nowMs();
-      cpu.spend(2);
+      cpu.spend(costMs);
     }
     original.apply(this, args);
   });
@@ -32,9 +32,9 @@ test('a burst of frames is delivered over several turns', async () => {
   const hosts = await Hosts.start();
   const names = await hosts.create(GROUPS);
   await hosts.untilResting();
-  const turns = slowDown(hosts, 'onFrame');
+  const turns = slowDown(hosts, 'onFrame', 20);
   await hosts.settle(Promise.all(names.map((name) => hosts.host('a').peek(name).set('k', 1))));
-  // Three frames fill 5 ms, and the slice grows while the others wait.
+  // Three frames fill 50 ms, and the slice grows while the others wait.
   expect([turns[0], Math.max(...turns)]).toEqual([3, 5]);
 });
 
@@ -44,7 +44,7 @@ test('when a host falls silent, the groups are reconciled over several turns', a
   const create = (_, at) => hosts.host('a').open(`g${at}`, { voters: ['a'] });
   await hosts.settle(Promise.all(Array.from({ length: GROUPS }, create)));
   await hosts.untilResting(['a']);
-  const turns = slowDown(hosts, 'reconciled');
+  const turns = slowDown(hosts, 'reconciled', 2);
   hosts.kill('c');
   await hosts.clock.advance(2_000);
   expect(turns).toEqual([3, 3, 3, 3]);
@@ -70,24 +70,25 @@ test('queued frames keep their order and their bytes, take at most 8 MiB, and co
   const [delivered, pace] = [[], { delayed: vi.fn() }];
   const inbox = new FrameInbox(cpu, pace, (_from, { payload }) => {
     delivered.push(payload[0]);
-    cpu.spend(5);
+    cpu.spend(50);
   });
   const buffer = new Uint8Array(4 * 1_024 * 1_024);
   for (const group of [1, 2, 3, 4]) inbox.receive('b', [{ group, payload: buffer.fill(group) }]);
   expect(delivered).toEqual([1, 2]);
-  await clock.advance(100);
+  await clock.advance(1_000);
   expect(delivered).toEqual([1, 2, 3, 4]);
-  expect(pace.delayed).toHaveBeenLastCalledWith(10);
+  expect(pace.delayed).toHaveBeenLastCalledWith(100);
 });
 
-test('frames do not pile up on a host whose own work takes most of each turn', async () => {
+/** The waits of the queued frames, if each turn brings ten of them and takes 40 ms for other work. */
+async function waitsOnBusyHost(frameMs: number): Promise<number[]> {
   const clock = new SimulatedClock();
   const turns: (() => void)[] = [];
   let nowMs = 0;
   const cpu = { nowMs: () => nowMs, afterPendingInput: (callback) => turns.push(callback) };
   const waits: number[] = [];
   const inbox = new FrameInbox(cpu, { delayed: (ms) => waits.push(ms) }, () => {
-    nowMs += 2;
+    nowMs += frameMs;
   });
   const frames = Array.from({ length: 10 }, () => ({ group: 1, payload: new Uint8Array(1) }));
   for (let turn = 0; turn < 100; turn++) {
@@ -96,6 +97,15 @@ test('frames do not pile up on a host whose own work takes most of each turn', a
     for (const callback of turns.splice(0)) callback();
     await clock.advance(0);
   }
+  return waits;
+}
+
+test('the steady traffic of a busy host is delivered without a wait', async () => {
+  expect(await waitsOnBusyHost(2)).toEqual([]);
+});
+
+test('frames do not pile up if each turn brings more than a slice of them', async () => {
+  const waits = await waitsOnBusyHost(6);
   expect(waits.length).toBeGreaterThan(500);
-  expect(Math.max(...waits)).toBeLessThan(150);
+  expect(Math.max(...waits)).toBeLessThan(400);
 });

@@ -4,14 +4,16 @@ import type { Clock } from '../../runtime/clock.js';
 /** One time slice in each turn of the event loop, which its users, such as the groups that apply entries, take in rotation. */
 export class TimeSlice {
   readonly #clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>;
+  readonly #lengthMs: number;
   #spentMs = 0;
   #isTurnRequested = false;
   /** The users that have found the slice used up. They go before those that have used it. */
   #passedOver: (() => void)[] = [];
   #interrupted: (() => void)[] = [];
 
-  constructor(clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>) {
+  constructor(clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>, lengthMs: number = APPLY_TURN_MS) {
     this.#clock = clock;
+    this.#lengthMs = lengthMs;
   }
 
   /**
@@ -20,9 +22,9 @@ export class TimeSlice {
    */
   use(work: (endsAtMs: number) => boolean): Promise<void> | undefined {
     this.#requestTurn();
-    if (this.#spentMs >= APPLY_TURN_MS) return new Promise((resolve) => this.#passedOver.push(resolve));
+    if (this.#spentMs >= this.#lengthMs) return new Promise((resolve) => this.#passedOver.push(resolve));
     const startMs = this.#clock.nowMs();
-    const isDone = work(startMs + APPLY_TURN_MS - this.#spentMs);
+    const isDone = work(startMs + this.#lengthMs - this.#spentMs);
     this.#spentMs += this.#clock.nowMs() - startMs;
     return isDone ? undefined : new Promise((resolve) => this.#interrupted.push(resolve));
   }

@@ -11,6 +11,8 @@ interface QueuedFrame extends GroupFrame {
 
 /** Beyond either limit, the oldest frames are delivered at once, which slows down reading from the transport. */
 const MAX_QUEUED = { frames: 16_384, bytes: 8 * 1_024 * 1_024 } as const;
+/** With much less, the heartbeats of awake leaders queue on a busy host until their leases expire, which prolongs a recovery. */
+const SLICE_MS = 50;
 /**
  * A slice lasts at least this share of the oldest frame's wait. Calls run `serve` within it, so with a fixed slice they would
  * pile up on a host whose other work makes the turns long.
@@ -33,7 +35,7 @@ export class FrameInbox {
     this.#clock = clock;
     this.#pace = pace;
     this.#deliver = deliver;
-    this.#slice = new TimeSlice(clock);
+    this.#slice = new TimeSlice(clock, SLICE_MS);
   }
 
   /** The payloads need to be valid only during the call. */
