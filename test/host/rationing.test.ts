@@ -88,13 +88,13 @@ test('groups without a quorum starve no others, even while callers wait for them
   expect(hosts.leadersOf(name)).toEqual(['b']);
 });
 
-test('a queued copy with the longest log campaigns during the turn of one that cannot win', async () => {
+test('a queued copy with the longest log campaigns while one that cannot win holds a slot', async () => {
   keepTwoSlots();
   const hosts = await Hosts.start({ balance: false, start: startKeepingDriver });
   const names = await hosts.create(12);
   for (const name of names) await hosts.handTo('a', name);
   await hosts.untilResting();
-  // Each group's successor gets its turn first, but lacks the last entry.
+  // Each group's successor gets a slot first, but lacks the last entry.
   const isSuccessor = (id, name) => shellOf(hosts.host(id).peek(name).driver).elector.isHeir;
   for (const name of names) {
     const { driver } = hosts.host(['b', 'c'].find((id) => isSuccessor(id, name))).peek(name);
@@ -104,6 +104,6 @@ test('a queued copy with the longest log campaigns during the turn of one that c
   }
   await hosts.settle(Promise.all(names.map((name) => hosts.host('a').peek(name).set('k', 1))));
   hosts.kill('a');
-  // A turn that fails lasts two seconds.
+  // A campaign that fails keeps its slot for two seconds.
   expect(await hosts.until(() => names.every((name) => hosts.leadersOf(name).length > 0))).toBeLessThan(3_000);
 });

@@ -11,7 +11,7 @@ interface QueuedFrame extends GroupFrame {
 
 /** Beyond either limit, the oldest frames are delivered at once, which slows down reading from the transport. */
 const MAX_QUEUED = { frames: 16_384, bytes: 8 * 1_024 * 1_024 } as const;
-/** With much less, the heartbeats of awake leaders queue on a busy host until their leases expire, which prolongs a recovery. */
+/** With a much shorter slice, the groups' heartbeats queue on a busy host until their leaders' leases expire. */
 const SLICE_MS = 50;
 /**
  * A slice lasts at least this share of the oldest frame's wait. Calls run `serve` within it, so with a fixed slice they would

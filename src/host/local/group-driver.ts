@@ -22,7 +22,7 @@ export interface DriverOwner extends ReplicaEnvironment {
   onDriverClosed(): void;
   /** A caller on another host waits for this group. */
   onAwaited(): void;
-  /** Another copy has used its turn to campaign, and the replica has responded. */
+  /** Called after the replica has received another copy's pre-vote request. */
   onPreVote(request: PreVoteRequest): void;
   /** False if the local catalogue says that this host has no replica that could admit this one. */
   mayBeOn(host: NodeId): boolean;

@@ -252,7 +252,7 @@ export class GroupRun implements DriverOwner {
     if (this.#state === 'seeking') elections.request(this, RANK.awaited);
   }
 
-  /** A candidate that lacks this copy's entries may be unable to win, so this one campaigns during the candidate's turn. */
+  /** This copy may be the only one that can win, so it runs its overdue election timer while the candidate holds a slot. */
   onPreVote(request: PreVoteRequest): void {
     if (this.replica?.hasLeader === false && this.replica.isAheadOf(request)) this.replica.post('deadline');
   }
