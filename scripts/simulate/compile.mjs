@@ -24,6 +24,7 @@ const PARTS = [
   'test/verification/simulation/cores',
   'test/verification/simulation/balance',
   'test/verification/simulation/unequal-timings',
+  'test/verification/simulation/unwell',
   'test/core/election/world',
   'test/core/pool/world',
   'test/core/pool/jetstream/world',

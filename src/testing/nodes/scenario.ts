@@ -37,8 +37,14 @@ const SURPLUS_TIMEOUTS = 5;
 /** The run waits this much longer than the liveness invariant allows, so that the invariant reports a missing leader. */
 const LIVENESS_MARGIN = 1.2;
 
-/** Clusters of real nodes. @param service the application beside each node. Default: the plan's. */
-export function nodeScenario(service?: ServiceFactory): Scenario<Plan, WorldEvent, WorldView> {
+type Phase = (world: World, playback: Playback<Fault>) => Promise<void>;
+
+/**
+ * Clusters of real nodes.
+ * @param service the application beside each node. Default: the plan's.
+ * @param beforeHealing runs after the scheduled faults.
+ */
+export function nodeScenario(service?: ServiceFactory, beforeHealing?: Phase): Scenario<Plan, WorldEvent, WorldView> {
   return {
     coverage: NODE_COVERAGE,
     drawPlan,
@@ -47,7 +53,7 @@ export function nodeScenario(service?: ServiceFactory): Scenario<Plan, WorldEven
     describeEvent,
     start(plan, observers, untilStep) {
       const world = new World({ plan, service: service ?? plannedService(plan), ...observers });
-      return { world, done: play(world, new Playback<Fault>(world, untilStep)) };
+      return { world, done: play(world, new Playback<Fault>(world, untilStep), beforeHealing) };
     },
   };
 }
@@ -73,10 +79,10 @@ export function describeFailure(report: WorldReport, options: FailureOptions): s
   return describeRun(nodeScenario(), report, options);
 }
 
-async function play(world: World, playback: Playback<Fault>): Promise<void> {
+async function play(world: World, playback: Playback<Fault>, beforeHealing: Phase | undefined): Promise<void> {
   const { plan } = world;
   const untilAgreed = () => playback.wait(LIVENESS_MARGIN * healingMs(plan), () => world.agreedLeader !== undefined);
-  await playback.injectFaults();
+  await playback.injectFaults(beforeHealing && (() => beforeHealing(world, playback)));
   await untilAgreed();
   const timeouts = expectsSurplusVoters(plan) ? SURPLUS_TIMEOUTS : STABLE_TIMEOUTS;
   await playback.wait(timeouts * plan.timings.electionTimeoutMaxMs);

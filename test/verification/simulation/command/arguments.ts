@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import type { ScenarioName } from './scenarios.js';
+import { SCENARIOS, type ScenarioName } from './scenarios.js';
 
 /** The arguments of `npm run simulate`. */
 export type Command = { readonly worlds: ScenarioName } & (
@@ -45,6 +45,7 @@ const FLAGS = {
   'election-core': { type: 'boolean' },
   'pool-core': { type: 'boolean' },
   balance: { type: 'boolean' },
+  unwell: { type: 'boolean' },
   help: { type: 'boolean' },
 } as const;
 
@@ -66,7 +67,11 @@ export function parseCommand(args: readonly string[]): Command {
   const values = parsed(args);
   const workers = whole('workers', values.workers, 1) ?? availableParallelism();
   const flag = SCENARIO_FLAGS.find((name) => values[name]) ?? 'nodes';
-  const worlds = values.hosts && values.operator ? 'host-operator' : flag;
+  const product = values.hosts && values.operator ? 'host-operator' : flag;
+  const worlds = values.unwell ? `unwell-${product}` : product;
+  if (!(worlds in SCENARIOS)) {
+    throw new UsageError('--unwell goes alone, or with one of --pools, --jetstream, --replicas and --hosts');
+  }
   if (values.help) return { worlds, kind: 'help' };
   if (values.ci) return { worlds, kind: 'ci', workers };
   if (values.bugs || values.bug !== undefined) return { worlds, kind: 'bugs', only: values.bug, workers };

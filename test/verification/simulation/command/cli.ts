@@ -24,6 +24,8 @@ ${COMMAND} --ci                 runs a fixed range of seeds, and a range derived
 --election-core  simulates bare electors
 --pool-core      simulates the cores of pool voters and members
 --balance        simulates a service with shards, and checks time to balance and moves
+--unwell         adds a phase in which some machines stay unwell, and the others must make progress;
+                 for nodes, --pools, --jetstream, --replicas and --hosts
 --workers N      the number of processes; default: one per core
 
 Exit codes: 0 passed, 1 safety violation, 2 liveness violation, 3 crash, 4 usage error,

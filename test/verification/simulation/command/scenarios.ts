@@ -62,6 +62,7 @@ const balance = async () => (await import('../balance/scenario.js')).BALANCE_SCE
 const jetStream = async () => (await import('../cores/scenarios.js')).JETSTREAM_SCENARIO;
 const electionCore = async () => (await import('../cores/scenarios.js')).ELECTION_CORE_SCENARIO;
 const poolCore = async () => (await import('../cores/scenarios.js')).POOL_CORE_SCENARIO;
+const unwellNodes = async () => (await import('../unwell/nodes.js')).UNWELL_NODES;
 
 export const SCENARIOS = {
   nodes: entry('', nodes, 50),
@@ -88,6 +89,7 @@ export const SCENARIOS = {
   'election-core': entry('--election-core', electionCore, 20),
   'pool-core': entry('--pool-core', poolCore, 20),
   balance: entry('--balance', balance, 4),
+  'unwell-nodes': { ...entry('--unwell', unwellNodes, 25), ciSeeds: [{ from: 1, count: 300 }], comparedSeeds: 3 },
 };
 
 export type ScenarioName = keyof typeof SCENARIOS;

@@ -1,0 +1,37 @@
+import { quorumSize } from '../../../../src/base/quorum.js';
+import type { Playback } from '../../../../src/testing/engine/runner.js';
+import { clocksKeepTime, quorumsOverlap } from '../../../../src/testing/nodes/invariants/ground-rules.js';
+import { healingMs } from '../../../../src/testing/nodes/invariants/liveness.js';
+import { nodeScenario } from '../../../../src/testing/nodes/scenario.js';
+import type { World } from '../../../../src/testing/nodes/world.js';
+import { NODE_SCENARIO } from '../unequal-timings/nodes.js';
+import { drawAilment } from './ailments.js';
+import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
+
+/** An unwell leader can keep its lease for a while, and the election begins only when it has lost it. */
+const WITHIN_TIMEOUTS = 20;
+
+async function playPhase(world: World, playback: Playback): Promise<void> {
+  const { plan } = world;
+  if (!quorumsOverlap(plan) || !clocksKeepTime(plan)) return;
+  const timeoutMs = plan.timings.electionTimeoutMinMs;
+  const voters = plan.machines.filter(({ observer }) => !observer);
+  await playUnwellPhase(world, playback, {
+    ids: plan.machines.map(({ id }) => id),
+    timeoutMs,
+    withinMs: WITHIN_TIMEOUTS * timeoutMs + healingMs(plan),
+    drawAilments(random) {
+      const candidate = random.pick(voters.filter(({ priority }) => priority !== 0));
+      const others = voters.filter((voter) => voter !== candidate).map(({ id }) => id);
+      const unwell = pickUnwell(random, others, voters.length - quorumSize(voters.length), world.leader?.id);
+      return unwell.map((id) => drawAilment(random, id, timeoutMs));
+    },
+    findProblem: watchLeaders(() => [['the cluster', world.leader?.fencingToken]]),
+  });
+}
+
+export const UNWELL_NODES = {
+  ...NODE_SCENARIO,
+  coverage: ailmentCoverage(),
+  start: nodeScenario(undefined, playPhase).start,
+};

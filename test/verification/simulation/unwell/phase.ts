@@ -1,0 +1,88 @@
+// The phase that `npm run simulate -- --unwell` adds before the healing, after the liveness mode of TigerBeetle's simulator:
+//
+//   scheduled faults  ->  a quorum is healthy, and the others stay unwell  ->  healing
+//
+// A check after the healing cannot see an outage that lasts exactly as long as one machine's fault.
+import { noted } from '../../../../src/testing/engine/coverage.js';
+import { instant } from '../../../../src/testing/engine/report.js';
+import type { Playback } from '../../../../src/testing/engine/runner.js';
+import { Simulation } from '../../../../src/testing/engine/simulation.js';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
+import { AILMENTS, type Ailment, describeAilment, inflict, LONGEST_PERIOD } from './ailments.js';
+
+export const PROGRESS = {
+  name: 'progress beside unwell machines',
+  kind: 'liveness',
+  source: 'docs/reference/guarantees.md',
+} as const;
+
+export function ailmentCoverage(kinds = AILMENTS) {
+  return kinds.map((kind) => noted(`progress despite ${kind}`));
+}
+
+export interface UnwellPhase {
+  /** Everything on the network. */
+  readonly ids: readonly string[];
+  /** The election timeout or `promiseMs`. */
+  readonly timeoutMs: number;
+  /** The time within which the last problem must be over. */
+  readonly withinMs: number;
+  /** Chooses the unwell machines, so that the others can make progress. Without any, the phase is left out. */
+  drawAilments(random: PlanRandom): readonly Ailment[];
+  /** Polled. Says what is wrong now, or has gone wrong since the last call. */
+  findProblem(): string | undefined;
+}
+
+/**
+ * Replaces the scheduled faults with lasting ones, and requires a stretch without problems that is longer than the period
+ * of any of them.
+ */
+export async function playUnwellPhase(world: Simulation, playback: Playback, phase: UnwellPhase): Promise<void> {
+  const { ids, timeoutMs, withinMs } = phase;
+  const random = new PlanRandom(derivedRng(world.plan.seed, 'unwell'));
+  // A scenario's own `heal` may also stop its clients.
+  Simulation.prototype.heal.call(world);
+  // The scheduled faults often leave no leader, and the harder case is a leader that falls ill.
+  if (random.chance(0.5)) await playback.wait(random.upTo(8) * timeoutMs);
+  const ailments = phase.drawAilments(random);
+  if (ailments.length === 0) return;
+  const description = ailments.map(describeAilment).join(', and ');
+  world.emit({ kind: 'fault', text: description });
+  const cures = ailments.map((ailment) => inflict(world, ailment, ids));
+
+  const beganMs = world.nowMs;
+  let problemMs = beganMs;
+  while (world.nowMs < problemMs + (LONGEST_PERIOD + 1) * timeoutMs) {
+    await playback.wait(timeoutMs / 4);
+    const problem = phase.findProblem();
+    if (problem === undefined) continue;
+    problemMs = world.nowMs;
+    const tookMs = problemMs - beganMs;
+    if (tookMs > withinMs) world.fail(PROGRESS, `${problem} after ${instant(tookMs)} in which ${description}`);
+  }
+  for (const { kind } of ailments) world.emit({ kind: 'note', text: `progress despite ${kind}` });
+  for (const cure of cures) cure();
+  // The engine does not know of these delays, and would call the world healed while messages are still in flight.
+  await playback.wait(Math.max(...ailments.map(({ delayMs }) => delayMs)));
+}
+
+/** Picks one of `ids`, and sometimes more, up to `max`. The first is `leader` more often than not. */
+export function pickUnwell(random: PlanRandom, ids: readonly string[], max: number, leader?: string): string[] {
+  const picked: string[] = [];
+  while (picked.length < Math.min(max, ids.length) && (picked.length === 0 || random.chance(0.4))) {
+    const rest = ids.filter((id) => !picked.includes(id));
+    picked.push(rest.includes(leader) && random.chance(0.5) ? leader : random.pick(rest));
+  }
+  return picked;
+}
+
+/** Makes a `findProblem` from a function that returns each election with its leader's token, if it has a leader. */
+export function watchLeaders(tokens: () => Iterable<readonly [election: string, token: number | undefined]>) {
+  let before = new Map<string, number | undefined>();
+  return (): string | undefined => {
+    const now = new Map(tokens());
+    const unstable = [...now].find(([election, token]) => token === undefined || token !== before.get(election));
+    before = now;
+    return unstable && `${unstable[0]} has ${unstable[1] === undefined ? 'no' : 'a new'} leader`;
+  };
+}
