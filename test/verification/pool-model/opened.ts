@@ -22,7 +22,9 @@ export function answeredTo(member: MemberRules): readonly number[] {
 
 /** Tells whether a member believes that it leads or stands in any election. */
 export function isAsking(member: MemberRules): boolean {
-  const kinds = valuesOf(field(member, '$participations')).map((participation) => field(participation, 'kind'));
+  const kinds = valuesOf(field(field(member, '$participations'), '$all')).map((participation) =>
+    field(participation, 'kind'),
+  );
   return kinds.includes('leads') || kinds.includes('stands');
 }
 
@@ -30,7 +32,9 @@ export function isAsking(member: MemberRules): boolean {
 export function mustSend(member: MemberRules): boolean {
   const rule: unknown = Reflect.get(member, 'mustSend');
   if (typeof rule !== 'function') throw new Error('members have no rule mustSend: the core has changed');
-  return valuesOf(field(member, '$participations')).some((participation) => rule.call(member, participation) === true);
+  return valuesOf(field(field(member, '$participations'), '$all')).some(
+    (participation) => rule.call(member, participation) === true,
+  );
 }
 
 function valuesOf(value: unknown): readonly unknown[] {

@@ -1,5 +1,5 @@
 import type { Instant } from '../../../base/instants.js';
-import { type LeaseEnd, leaseLeftMs } from '../../../base/lease.js';
+import { leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
 import { type OwnGroup, OwnGroups } from '../balance/own-groups.js';
 import type { ElectionName, FrameNumber, Session } from '../ids.js';
@@ -10,14 +10,12 @@ import type { MemberSettings } from '../options.js';
 import { electionOf } from '../shards.js';
 import type { MemberStatus } from '../status.js';
 import { type ClaimNeed, ClaimQueue, type HeartbeatNeeds, HeartbeatSchedule } from './heartbeats.js';
-import { ExpiryGroups, Invitations, NEVER, Participation } from './participation.js';
+import { Invitations, type Participation } from './participation.js';
+import { Participations } from './participations.js';
 import { SetChoice } from './set-choice.js';
 import { Shares } from './shares.js';
 import { SuspendedVoters } from './suspended-voters.js';
-import { quorumEnd, type VoterLink, VoterLinks } from './voter-links.js';
-
-/** How many left elections' terms a member remembers. The oldest is evicted first. */
-const MAX_LEFT_TERMS = 20_000;
+import { type VoterLink, VoterLinks } from './voter-links.js';
 
 /**
  * The state machine of a member that is elected by voters. It has no clock, timer, randomness or I/O of its own.
@@ -26,8 +24,7 @@ const MAX_LEFT_TERMS = 20_000;
  * MemberRules ── VoterLinks         the voters' grants, and when each heartbeat was sent
  *       ├─────── SuspendedVoters    the silent voters that get no claims, so that left elections do not pile up
  *       ├─────── SetChoice          which voter set to follow, if several respond
- *       ├─────── Participation      per election: the claim, the voters that grant it, the lease
- *       ├─────── ExpiryGroups       which of these expire together, so that no response touches them all
+ *       ├─────── Participations     per election: the claim, the voters that grant it, the lease and its expiry
  *       ├─────── Invitations        the voters that have invited this member, until they are a quorum
  *       ├─────── OwnGroups          the shards that it leads, refuses and hands over
  *       ├─────── Shares             the voters' advice on its share of each group
@@ -44,8 +41,7 @@ export class MemberRules {
   protected readonly invitations = new Invitations();
   readonly #rng: Rng;
   readonly #outbox = new MemberOutbox();
-  readonly #participations = new Map<ElectionName, Participation>();
-  readonly #expiries = new ExpiryGroups();
+  readonly #participations: Participations;
   readonly #claims = new ClaimQueue();
   readonly #groups = new OwnGroups();
   readonly #shares = new Shares(this.#groups);
@@ -53,11 +49,6 @@ export class MemberRules {
   #groupsIn: FrameNumber = 0;
   /** The first of the heartbeats that have had named groups ever since. */
   #namedGroupsIn: FrameNumber = Number.POSITIVE_INFINITY;
-  /**
-   * The latest term of each election that this member has left. A delayed invitation names an older one, and voters
-   * repeat a vote for the same member, so without this it could lead twice with one token (rule P1, votes).
-   */
-  readonly #leftTerms = new Map<ElectionName, number>();
   /** The latest heartbeat that carried claims. */
   #claimsIn: FrameNumber = 0;
   readonly #schedule: HeartbeatSchedule;
@@ -72,6 +63,7 @@ export class MemberRules {
     this.session = session;
     this.#rng = rng;
     this.voters = this.createVoterLinks();
+    this.#participations = this.createParticipations();
     this.#schedule = new HeartbeatSchedule(this.voters, this.maxUnanswered());
     this.#suspended = new SuspendedVoters(this.voters);
   }
@@ -79,7 +71,7 @@ export class MemberRules {
   /** Checked against both clocks, so it is never true past the end of the lease (rule P5, lease). */
   isLeader(election: ElectionName, at: Instant): boolean {
     const participation = this.#participations.get(election);
-    return participation?.kind === 'leads' && leaseLeftMs(this.#leaseOf(participation), at) > 0;
+    return participation?.kind === 'leads' && leaseLeftMs(this.#participations.leaseOf(participation), at) > 0;
   }
 
   /** The first heartbeat that reflects every call made so far. */
@@ -104,8 +96,8 @@ export class MemberRules {
   }
 
   status(at: Instant): MemberStatus {
-    const elections = [...this.#participations.values()].flatMap((participation) => {
-      return participation.status(at, this.#leaseOf(participation)) ?? [];
+    const elections = [...this.#participations.all.values()].flatMap((participation) => {
+      return participation.status(at, this.#participations.leaseOf(participation)) ?? [];
     });
     const voters = this.voters.all.map((link) => ({
       voter: link.voter,
@@ -120,12 +112,19 @@ export class MemberRules {
     return new VoterLinks(this.settings.maxClockDrift);
   }
 
+  protected createParticipations(): Participations {
+    return new Participations(this.voters);
+  }
+
   /** Whether a response comes from the voter set that this member follows (rule P13, voter sets). */
   protected isFollowed(answer: Answer, at: Instant): boolean {
     const wasContested = this.isContested();
     const verdict = this.#setChoice.receive(answer, this.voters.sentAtMs(answer.frame), at);
     if (verdict === 'switched' || this.isContested() !== wasContested) this.#withdraw(at.nowMs);
-    if (verdict === 'switched') this.#forgetVoters();
+    if (verdict === 'switched') {
+      this.#participations.forgetVoters();
+      this.voters.clear();
+    }
     return verdict !== 'foreign';
   }
 
@@ -140,11 +139,6 @@ export class MemberRules {
    */
   protected candidacyMs(): number {
     return this.voters.pace.leaseMs * (0.5 + this.#rng.next() / 2);
-  }
-
-  /** The voters whose grants make up the lease of this election (rule P5). */
-  protected supporters({ standingBy }: Participation): readonly VoterLink[] {
-    return this.voters.all.filter(({ voter }) => standingBy.has(voter));
   }
 
   /** The voter has restarted or has forgotten this session, so its earlier responses are void (rule P5). */
@@ -182,7 +176,7 @@ export class MemberRules {
    * members resend all their shards, and the other voters have to read them too (rule P11, limits).
    */
   protected maxResent(): number {
-    return Math.ceil((MAX_CLAIMS * this.#participations.size) / Math.max(MAX_CLAIMS, this.#groups.shards));
+    return Math.ceil((MAX_CLAIMS * this.#participations.all.size) / Math.max(MAX_CLAIMS, this.#groups.shards));
   }
 
   /**
@@ -234,7 +228,7 @@ export class MemberRules {
         break;
       case 'close':
         this.#groups.clear();
-        for (const participation of this.#participations.values()) this.#release(participation, 'leaves', nowMs);
+        for (const participation of this.#participations.all.values()) this.#release(participation, 'leaves', nowMs);
         this.#closeMs = nowMs + this.voters.pace.promiseMs;
         break;
     }
@@ -249,17 +243,14 @@ export class MemberRules {
     }
     let participation = this.#participations.get(election);
     if (participation !== undefined && participation.kind !== 'leaves') return;
-    if (participation?.isWanted !== true && this.#isFull()) {
+    if (participation?.isWanted !== true && this.#participations.isFull) {
       this.#outbox.reportOnce(
         'POOL_FULL',
         `election ${election} was not joined: a member takes part in ${MAX_CLAIMS} elections at most, besides its shards`,
       );
       return;
     }
-    if (participation === undefined) {
-      participation = new Participation(election);
-      this.#participations.set(election, participation);
-    }
+    participation ??= this.#participations.add(election, { isShard: false });
     participation.isShard = false;
     this.#release(participation, 'waits', nowMs);
   }
@@ -278,19 +269,12 @@ export class MemberRules {
     this.#handOver();
   }
 
-  #isFull(): boolean {
-    if (this.#participations.size < MAX_CLAIMS) return false;
-    return (
-      [...this.#participations.values()].filter(({ isShard, isWanted }) => isWanted && !isShard).length >= MAX_CLAIMS
-    );
-  }
-
   #stepDown(participation: Participation | undefined, nowMs: number): void {
     if (participation?.kind !== 'stands' && participation?.kind !== 'leads') return;
     this.#release(participation, 'leaves', nowMs);
     if (participation.isShard) return;
     participation.returnMs = nowMs + 2 * this.voters.pace.promiseMs;
-    this.#expiries.update(participation);
+    this.#participations.expiries.update(participation);
   }
 
   /** Ends the leadership first, then notifies the voters (rule P8, handover). */
@@ -317,7 +301,7 @@ export class MemberRules {
 
   #queueClaim(participation: Participation): void {
     this.#claims.add(participation.election);
-    this.#expiries.update(participation);
+    this.#participations.expiries.update(participation);
   }
 
   #announceGroups(nowMs: number): void {
@@ -325,69 +309,20 @@ export class MemberRules {
     this.#schedule.hurry(nowMs);
   }
 
-  // ------------------------------------------------------------ expiry
-
-  /** Until when a quorum is certain to honour its grants to this member (rule P5). */
-  #leaseOf(participation: Participation): LeaseEnd {
-    const promised = this.#promisedUntil(participation);
-    return participation.kind === 'leads' && participation.endMs > promised.endMs ? participation : promised;
-  }
-
-  /** Like {@link #leaseOf}, but counts only grants in each voter's current epoch. */
-  #promisedUntil(participation: Participation): LeaseEnd {
-    return quorumEnd(this.voters.quorum, this.supporters(participation)) ?? NEVER;
-  }
-
-  /** Pins the current leases. A grant holds until it expires, even after the voter has started a new epoch. */
-  #keepLeases(): void {
-    for (const participation of this.#participations.values()) {
-      if (participation.kind === 'leads') participation.lastUntil(this.#leaseOf(participation));
-    }
-  }
-
   /** Ends expired leases and candidacies, and rejoins elections after a step-down. */
   #expire(at: Instant): void {
-    for (const elections of [...this.#expiries.groups()]) {
-      for (const participation of this.#expiredAmong(elections, at)) {
+    for (const elections of [...this.#participations.expiries.groups()]) {
+      for (const participation of this.#participations.expiredAmong(elections, at)) {
         this.#release(participation, 'waits', at.nowMs, 'leaseExpired');
       }
     }
-  }
-
-  /** `elections` is one of the {@link ExpiryGroups}. */
-  #expiredAmong(elections: ReadonlySet<ElectionName>, at: Instant): readonly Participation[] {
-    const over: Participation[] = [];
-    for (const election of elections) {
-      const participation = this.#participations.get(election);
-      if (participation === undefined) continue;
-      // These leases are all renewed together.
-      if (participation.kind === 'leads' && leaseLeftMs(this.#promisedUntil(participation), at) > 0) break;
-      if (participation.isOver(at)) over.push(participation);
-      else if (participation.isShard && participation.kind !== 'leads') break;
-    }
-    return over;
-  }
-
-  #drop(participation: Participation): void {
-    this.#expiries.remove(participation);
-    this.#claims.delete(participation.election);
-    this.#participations.delete(participation.election);
-    this.#rememberTerm(participation);
-  }
-
-  #rememberTerm({ election, newestTerm }: Participation): void {
-    const term = Math.max(newestTerm, this.#leftTerms.get(election) ?? 0);
-    this.#leftTerms.delete(election);
-    this.#leftTerms.set(election, term);
-    const [oldest] = this.#leftTerms.keys();
-    if (oldest !== undefined && this.#leftTerms.size > MAX_LEFT_TERMS) this.#leftTerms.delete(oldest);
   }
 
   // ------------------------------------------------------------ responses
 
   #onAnswer(answer: Answer, at: Instant): void {
     if (!this.isFollowed(answer, at)) return;
-    if (this.voters.mayVoid(answer)) this.#keepLeases();
+    if (this.voters.mayVoid(answer)) this.#participations.keepLeases();
     const outcome = this.voters.receive(answer, at);
     const link = this.voters.link(answer.voter);
     if (outcome === 'none' || link === undefined) return;
@@ -398,17 +333,17 @@ export class MemberRules {
       const supporters = participation?.standingBy.size;
       participation?.receive(answer.voter, stance, answer.frame);
       if (participation !== undefined && participation.standingBy.size !== supporters)
-        this.#expiries.update(participation);
+        this.#participations.expiries.update(participation);
       if (participation?.kind === 'leaves') this.#dropIfKnown(participation);
       if (stance.kind === 'full') this.#reportFull(`election ${stance.election}`);
     }
-    for (const elections of [...this.#expiries.campaigning()]) this.#countGrants(elections, at);
+    for (const elections of [...this.#participations.expiries.campaigning()]) this.#countGrants(elections, at);
     if (this.#groups.size > 0) this.#onShares(link, answer, at.nowMs);
   }
 
   /** Ends every leadership and candidacy, and tells the voters whether this member accepts shards. */
   #withdraw(nowMs: number): void {
-    for (const participation of this.#participations.values()) {
+    for (const participation of this.#participations.all.values()) {
       const { kind } = participation;
       if (kind === 'leads' || kind === 'stands') this.#release(participation, 'waits', nowMs, 'leaseExpired');
     }
@@ -416,25 +351,16 @@ export class MemberRules {
     this.#announceGroups(nowMs);
   }
 
-  #forgetVoters(): void {
-    for (const participation of this.#participations.values()) {
-      for (const { voter } of this.voters.all) participation.forget(voter);
-      participation.newestTerm = 0;
-    }
-    this.#leftTerms.clear();
-    this.voters.clear();
-  }
-
   /** The voter has ignored every claim during its suspension. */
   #onResumed(nowMs: number): void {
-    for (const election of this.#participations.keys()) this.#claims.repeat(election);
+    for (const election of this.#participations.all.keys()) this.#claims.repeat(election);
     this.#schedule.expectEpochs(nowMs);
   }
 
   #onNewEpoch(link: VoterLink, nowMs: number): void {
-    for (const participation of this.#participations.values()) {
+    for (const participation of this.#participations.all.values()) {
       this.forgetGrantsOf(link, participation);
-      this.#expiries.update(participation);
+      this.#participations.expiries.update(participation);
       if (participation.isShard && participation.kind === 'leads') this.#claims.repeat(participation.election);
       else this.#claims.add(participation.election);
       if (participation.kind === 'leaves') this.#dropIfKnown(participation);
@@ -442,7 +368,7 @@ export class MemberRules {
     this.#groupsIn = this.voters.nextFrame;
     if (link.epoch === 0) {
       this.#outbox.reportOnce('POOL_FULL', 'the pool has no room for another member: raise maxSessions of the voters');
-    } else if (this.#participations.size + this.#groups.size > 0) {
+    } else if (this.#participations.all.size + this.#groups.size > 0) {
       this.#schedule.expectEpochs(nowMs);
     }
   }
@@ -457,7 +383,7 @@ export class MemberRules {
       const participation = this.#participations.get(election);
       if (participation === undefined) continue;
       // The next heartbeat would be too late to renew such a short lease, so it would be lost right away.
-      if (leaseLeftMs(this.#leaseOf(participation), at) <= this.voters.pace.heartbeatMs) return;
+      if (leaseLeftMs(this.#participations.leaseOf(participation), at) <= this.voters.pace.heartbeatMs) return;
       participation.change('leads', participation.term, this.voters.nextFrame);
       this.#queueClaim(participation);
       const shard = participation.isShard ? this.#groups.find(election) : undefined;
@@ -468,7 +394,8 @@ export class MemberRules {
 
   #dropIfKnown(participation: Participation): void {
     if (participation.isWanted || this.mustSend(participation) || this.mustKeep(participation)) return;
-    this.#drop(participation);
+    this.#claims.delete(participation.election);
+    this.#participations.delete(participation);
   }
 
   // ------------------------------------------------------------ invitations and shares
@@ -485,13 +412,13 @@ export class MemberRules {
       if (open.voters.length < voters.quorum) continue;
       this.invitations.delete(election);
       const known = this.#participations.get(election);
-      const newestTerm = Math.max(open.term, known?.newestTerm ?? 0, this.#leftTerms.get(election) ?? 0);
+      const newestTerm = Math.max(open.term, this.#participations.newestTerm(election));
       if (newestTerm >= Number.MAX_SAFE_INTEGER) {
         const text = `election ${election} has reached the maximum term, which only a faulty member can cause: rename it`;
         this.#outbox.reportOnce('TERM_EXHAUSTED', text);
         continue;
       }
-      const participation = known ?? this.#enterShard(election);
+      const participation = known ?? this.#participations.add(election, { isShard: true });
       participation.newestTerm = newestTerm;
       participation.isFailingElsewhere = invited.isFailing === true;
       // Candidacies that start together expire together. Otherwise each expiry would cost a heartbeat.
@@ -500,13 +427,6 @@ export class MemberRules {
       this.#queueClaim(participation);
       this.#schedule.hurry(nowMs);
     }
-  }
-
-  #enterShard(election: ElectionName): Participation {
-    const participation = new Participation(election);
-    participation.isShard = true;
-    this.#participations.set(election, participation);
-    return participation;
   }
 
   #isWilling(election: ElectionName): boolean {
@@ -542,13 +462,13 @@ export class MemberRules {
 
   #sendFrame(at: Instant): void {
     const { voters } = this;
-    for (const election of [...this.#expiries.campaigning()].flatMap((elections) => [...elections])) {
+    for (const election of [...this.#participations.expiries.campaigning()].flatMap((elections) => [...elections])) {
       const participation = this.#participations.get(election);
       if (participation?.isTermTooLow !== true) continue;
       participation.campaign(voters.nextFrame, participation);
       this.#queueClaim(participation);
     }
-    for (const left of this.#suspended.check(this.#participations, at.nowMs)) this.#dropIfKnown(left);
+    for (const left of this.#suspended.check(this.#participations.all, at.nowMs)) this.#dropIfKnown(left);
     const maxResent = voters.isAcknowledged(this.#claimsIn) ? this.maxResent() : this.maxResentUnacked();
     const elections = this.#claims.take({ max: MAX_CLAIMS, maxResent }, (election) => this.#needOf(election));
     if (elections.length > 0) this.#claimsIn = voters.nextFrame;
@@ -576,8 +496,8 @@ export class MemberRules {
 
   #needs(): HeartbeatNeeds {
     return {
-      isCampaigning: this.#expiries.isCampaigning,
-      isLeading: this.#expiries.isLeading,
+      isCampaigning: this.#participations.expiries.isCampaigning,
+      isLeading: this.#participations.expiries.isLeading,
       hasUnacknowledged: () => this.#hasUnacknowledged(),
     };
   }
@@ -595,7 +515,7 @@ export class MemberRules {
     const { nowMs } = at;
     if (this.#closeMs === Number.POSITIVE_INFINITY) return;
     const bound = this.voters.all.filter(({ endMs }) => nowMs < endMs);
-    const isKnown = [...this.#participations.values()].every(({ acknowledgedBy }) =>
+    const isKnown = [...this.#participations.all.values()].every(({ acknowledgedBy }) =>
       bound.every(({ voter }) => acknowledgedBy.has(voter)),
     );
     if (!isKnown && nowMs < this.#closeMs) return;
@@ -607,17 +527,6 @@ export class MemberRules {
 
   #nextDeadlineMs(nowMs: number): number {
     if (this.#isClosed) return Number.POSITIVE_INFINITY;
-    let nextMs = Math.min(this.#schedule.nextMs(this.#needs()), this.#closeMs);
-    for (const elections of this.#expiries.groups()) {
-      for (const election of elections) {
-        const participation = this.#participations.get(election);
-        if (participation === undefined) continue;
-        const { endMs } = participation.kind === 'leads' ? this.#promisedUntil(participation) : NEVER;
-        nextMs = Math.min(nextMs, endMs > nowMs ? endMs : participation.nextMs);
-        // These leases are all renewed together, and shard candidacies expire together.
-        if (endMs > nowMs || participation.isShard) break;
-      }
-    }
-    return nextMs;
+    return Math.min(this.#schedule.nextMs(this.#needs()), this.#closeMs, this.#participations.nextExpiryMs(nowMs));
   }
 }

@@ -3,6 +3,7 @@ import type { Term } from '../../../../src/base/messages.js';
 import type { ElectionName, Epoch, PoolName, Session, WriteNumber } from '../../../../src/core/pool/ids.js';
 import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
 import type { Participation } from '../../../../src/core/pool/member/participation.js';
+import { Participations } from '../../../../src/core/pool/member/participations.js';
 import { type Pace, type VoterLink, VoterLinks } from '../../../../src/core/pool/member/voter-links.js';
 import type { MemberInput, MemberOutcome } from '../../../../src/core/pool/member-io.js';
 import type { Answer, VoterList } from '../../../../src/core/pool/messages.js';
@@ -407,8 +408,12 @@ export const WithPaceOfNewestAnswer = linkedBy(
 
 /** Without rule P5: an answer renews the lease of every election, even if the voter stands by somebody else. */
 export class WithAnswersThatRenewAll extends MemberRules {
-  protected override supporters(participation: Participation): readonly VoterLink[] {
-    return participation.kind === 'leads' ? this.voters.all : super.supporters(participation);
+  protected override createParticipations(): Participations {
+    return new (class extends Participations {
+      protected override supporters(participation: Participation): readonly VoterLink[] {
+        return participation.kind === 'leads' ? this.voters.all : super.supporters(participation);
+      }
+    })(this.voters);
   }
 }
 
