@@ -115,6 +115,8 @@ export interface PoolIntervals {
   readonly idleMs: number;
   /** Between a voter's announcements to the other voters (rule P14, clones). */
   readonly presenceMs: number;
+  /** How long a member must have been present before shards move to it (rule P12, fair share). */
+  readonly settleMs: number;
 }
 
 export function intervalsOf(promiseMs: number): PoolIntervals {
@@ -125,5 +127,6 @@ export function intervalsOf(promiseMs: number): PoolIntervals {
     repeatMs: heartbeatMs * 0.3,
     idleMs: heartbeatMs * 3,
     presenceMs: promiseMs * 2,
+    settleMs: promiseMs * 6,
   });
 }

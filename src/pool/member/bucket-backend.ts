@@ -25,6 +25,7 @@ import {
 import { MAX_POOL_PAYLOAD_BYTES, type PoolTrigger } from '../../wire/pool/codec.js';
 import { fitPoolSchedules, jsonBytes } from '../../wire/schedule-json.js';
 import { BucketScheduleStore } from './bucket-schedule-store.js';
+import { FitnessReport } from './fitness-report.js';
 import { BucketLeaders } from './leaders/bucket-leaders.js';
 import type { BackendOwner, MemberListener, PoolBackend } from './member.js';
 import type { BucketSettings, PoolSettings } from './options.js';
@@ -45,6 +46,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   readonly #bucketSettings: BucketSettings;
   readonly #profile: OwnProfile;
   readonly #groups = new Map<ElectionName, ShardGroup>();
+  readonly #fitness: FitnessReport;
   #leaders: BucketLeaders | undefined;
   #listener: MemberListener | undefined;
   #bucket: OpenBucket | undefined;
@@ -63,6 +65,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     this.#settings = settings;
     this.#bucketSettings = bucketSettings;
     this.#profile = profile;
+    this.#fitness = new FitnessReport(this.rules.fitness, `bucket ${bucketSettings.bucket}`);
   }
 
   /** Resolves once the bucket responds. */
@@ -92,6 +95,8 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
           this.#requestedMs = undefined;
           this.#isSilenceReported = false;
           owner.post({ kind: 'answer', number, answer: this.#decode(reply) });
+          const problem = this.#fitness.check(this.#settings.runtime.clock.nowMs());
+          if (problem !== undefined) listener.report(new GraftError('BUCKET_SILENT', problem));
         },
         heard: (key, value) => {
           const write = decodeObservedWrite(key.slice(pool.length + 1), value);
@@ -234,7 +239,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     this.#isSilenceReported = true;
     const text =
       `bucket ${this.#bucketSettings.bucket} has not answered for ${Math.round(silentMs / 1_000)} s, so no lease is ` +
-      "granted or renewed: check that a majority of its stream's servers is running";
+      "granted or renewed: check that a majority of its stream's servers is running, and this member's connection";
     this.#listener?.report(new GraftError('BUCKET_SILENT', text));
   }
 }

@@ -20,6 +20,7 @@ import {
   UNUSED_LOOKUP,
 } from '../../wire/pool/codec.js';
 import { openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
+import { FitnessReport } from './fitness-report.js';
 import { type VoterConnection, VoterLeaders } from './leaders/voter-leaders.js';
 import type { BackendOwner, MemberListener, PoolBackend } from './member.js';
 import type { PoolSettings } from './options.js';
@@ -37,6 +38,9 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
   readonly #profile: OwnProfile;
   readonly #missingNames = new WeakMap<object, MissingNames>();
   readonly #silence: SilenceWatch;
+  readonly #fitness: FitnessReport;
+  /** The latest heartbeat that a quorum has responded to. */
+  #answeredFrame: FrameNumber = 0;
   readonly #profiles: ProfileSchedule;
   readonly #schedulePages = new SchedulePages();
   #leaders: VoterLeaders | undefined;
@@ -50,6 +54,7 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
     this.#driver = driver;
     this.#profile = profile;
     this.#silence = new SilenceWatch(pool);
+    this.#fitness = new FitnessReport(this.rules.fitness, `the voters of pool ${pool}`);
     this.#profiles = new ProfileSchedule(profile);
   }
 
@@ -116,6 +121,16 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
     for (const { pace } of links) if (pace !== undefined) runtime.keepPaceWith(pace.heartbeatMs);
     const error = this.#silence.check(runtime.clock.nowMs(), frame.number, links);
     if (error !== undefined) this.#listener?.report(error);
+    this.#checkFitness();
+  }
+
+  #checkFitness(): void {
+    const frames = this.rules.links.map(({ answered }) => answered).sort((one, other) => other - one);
+    const frame = frames[quorumSize(frames.length) - 1] ?? 0;
+    if (frame <= this.#answeredFrame) return;
+    this.#answeredFrame = frame;
+    const problem = this.#fitness.check(this.#settings.runtime.clock.nowMs());
+    if (problem !== undefined) this.#listener?.report(new GraftError('VOTERS_SILENT', problem));
   }
 
   #withSchedules(frame: Frame): Frame {
@@ -229,7 +244,7 @@ class SilenceWatch {
     const names = (those: readonly AnsweringVoter[]) => those.map(({ voter }) => voter).join(', ') || 'none';
     return (
       `too few voters answer pool ${this.#pool} to elect anybody: ${names(answering)} of ${names(voters)}; check that ` +
-      'the others are running'
+      "the others are running, and this member's connection"
     );
   }
 }

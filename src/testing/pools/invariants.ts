@@ -1,5 +1,6 @@
 import type { GraftErrorCode } from '../../base/errors.js';
 import { quorumSize } from '../../base/quorum.js';
+import { MAX_FITNESS_BACKOFF_MS } from '../../core/pool/fitness.js';
 import { type ElectionName, parsePoolName, type Session } from '../../core/pool/ids.js';
 import type { Answer, Frame } from '../../core/pool/messages.js';
 import { givenElection } from '../../core/pool/shard-names.js';
@@ -406,7 +407,9 @@ class ShardsAreSpread implements PoolInvariant {
     const problem = findImbalance(world);
     this.#evenSinceMs = problem === undefined ? (this.#evenSinceMs ?? nowMs) : undefined;
     const tookMs = nowMs - quietSinceMs;
-    const withinMs = promiseMs * (SETTLING_PROMISES + MOVING_PROMISES * shards);
+    // Each backoff of a member exceeds the settling delay by the sum of those that it has completed (rule P15).
+    const backoffMs = Math.min(quietSinceMs, MAX_FITNESS_BACKOFF_MS);
+    const withinMs = backoffMs + promiseMs * (SETTLING_PROMISES + MOVING_PROMISES * shards);
     if (problem === undefined || (tookMs <= withinMs && event.kind !== 'end')) return undefined;
     return `${problem} at ${instant(nowMs)}, ${instant(tookMs)} after the last fault`;
   }

@@ -26,6 +26,7 @@ function restFields(fields: Fields): void {
     // An election: here any member may be invited at any time, so the order makes no difference.
     if (key === 'inviteMs') {
       fields['inviteMs'] = 0;
+      fields['expiredMember'] = undefined;
       // The leader's token is only displayed.
       fields['token'] = 0;
       if (fields['turn'] === 'waits') fields['turn'] = 'due';

@@ -30,7 +30,7 @@ export interface Stake {
   readonly sharer: Sharer;
   held: number;
   /** The most that it may hold. At least {@link held}. */
-  readonly cap: number;
+  cap: number;
 }
 
 /** An even division of a band: every member gets `level` shards or its cap, and `extra` of them get one more. */

@@ -65,6 +65,7 @@ const UNCHANGED: ListChanges = Object.freeze({ added: [], removed: [] });
  */
 export class GroupLedger {
   readonly group: ElectionName;
+  readonly #promiseMs: number;
   readonly #settleMs: number;
   readonly #gatherMs: number;
   readonly #sharers = new Map<Session, Sharer>();
@@ -95,9 +96,12 @@ export class GroupLedger {
   #version = 0;
   /** When a member last joined, left, or began or ceased to drain. */
   #membersChangedMs = Number.NEGATIVE_INFINITY;
+  /** The last sign of life of the latest holder that died before it had settled. */
+  #earlyDeathMs = Number.NEGATIVE_INFINITY;
 
   constructor(group: ElectionName, { promiseMs, settleMs }: LedgerTimings) {
     this.group = group;
+    this.#promiseMs = promiseMs;
     this.#settleMs = settleMs;
     this.#gatherMs = Math.min(promiseMs, MAX_GATHER_MS);
   }
@@ -225,6 +229,17 @@ export class GroupLedger {
     if (this.#sharers.has(session)) this.#gatherUntilMs = Math.min(this.#gatherUntilMs, this.#firstJoinMs);
   }
 
+  /**
+   * A holder's lease has expired. If it had not settled yet, members that have joined since its death come last for free
+   * shards. In a crash loop, each process would otherwise inherit the shards of the one before (rule P15).
+   */
+  noteExpiry({ joinedMs, expiredMs }: { readonly joinedMs: number; readonly expiredMs: number }): void {
+    // A member that was there when this ledger began may be of any age.
+    if (joinedMs <= this.#firstJoinMs + this.#gatherMs) return;
+    const diedMs = expiredMs - this.#promiseMs;
+    if (diedMs < joinedMs + this.#settleMs) this.#earlyDeathMs = Math.max(this.#earlyDeathMs, diedMs);
+  }
+
   #noteChange(): void {
     this.#countedUntilMs = Number.NEGATIVE_INFINITY;
     this.#version += 1;
@@ -348,11 +363,13 @@ export class GroupLedger {
   startRound(nowMs: number, owners: RemainderOwners | undefined): AssignmentRound {
     this.expireFailures(nowMs);
     const divisions = new Map<Band, Division>();
+    const guardedUntilMs = this.#earlyDeathMs + this.#settleMs;
+    const settledByMs = nowMs < guardedUntilMs ? guardedUntilMs : Number.POSITIVE_INFINITY;
     return new AssignmentRound(this, (key) => {
       const band = this.#shards.get(key)?.band;
       if (band === undefined) return undefined;
       const division = divisions.get(band) ?? {
-        ...this.#divide(band, Number.POSITIVE_INFINITY),
+        ...this.#divide(band, settledByMs),
         owners: owners?.get(band),
       };
       if (!divisions.has(band)) division.extra -= division.stakes.filter(({ held }) => held > division.level).length;
@@ -425,6 +442,10 @@ export class GroupLedger {
       const held = (band.held.get(session)?.size ?? 0) - (failingHeld.get(session) ?? 0);
       const room = nowMs < joinedMs + this.#settleMs ? 0 : roomOf(offer, this.heldBy(session));
       stakes.push({ sharer, held, cap: held + room });
+    }
+    // After repeated outages all members are paused. They get the free shards anyway, and should get equal numbers.
+    if (nowMs === Number.POSITIVE_INFINITY && stakes.every(({ sharer }) => sharer.offer.isPaused === true)) {
+      for (const stake of stakes) stake.cap = Number.POSITIVE_INFINITY;
     }
     return { stakes, ...levelOf(total, stakes) };
   }

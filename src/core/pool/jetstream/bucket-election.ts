@@ -36,7 +36,7 @@ export class BucketElection {
   shard: OwnShard | undefined;
   /** Another member's write to a shard's key, which counts as having succeeded until the key is read at `untilMs`. */
   rumour: { readonly holder: Session; readonly untilMs: number } | undefined;
-  /** After a step-down, this member leaves a shard to others until then, or until one of them has taken it. */
+  /** After a release, this member leaves the election to others until then, or until one of them has taken it. */
   yieldsUntilMs = Number.NEGATIVE_INFINITY;
   /** The last term whose leader released this shard on request, not to rebalance. */
   drainedTerm: Term | undefined;

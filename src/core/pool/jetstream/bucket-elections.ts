@@ -232,7 +232,19 @@ export class BucketElections {
 
   /** Runs before every input, so that a late response cannot revive an expired lease (rule J2, lease). */
   endLapsed(at: Instant): void {
-    if (this.#leaseLeftMs(at) <= 0) this.resign();
+    if (this.#leaseLeftMs(at) > 0 || !this.isLeading) return;
+    const led = [...this.#elections.values()].filter(({ leads }) => leads !== undefined);
+    this.resign();
+    if (this.deps.fitness.backoffMs > 0) this.giveWay(led, at);
+  }
+
+  /** A member whose lease keeps expiring would resume each time, before the others may end its session (rule J15). */
+  protected giveWay(lapsed: readonly BucketElection[], at: Instant): void {
+    const { others, settings } = this.deps;
+    const turnsMs = Math.min(settings.promiseMs, others.countPresent(at.nowMs) * TURN_MS);
+    this.#release(lapsed, at);
+    // The order for a shard already puts its former holder last.
+    for (const one of lapsed) if (one.shard === undefined) one.yieldsUntilMs = at.nowMs + turnsMs;
   }
 
   resign(): void {
@@ -324,6 +336,7 @@ export class BucketElections {
       this.#shares.restartTurns(at.nowMs);
       return false;
     }
+    if (this.deps.fitness.isLate) return false;
     if (!one.isElected(own.session)) return this.#takeOver(one, at);
     this.#lead(one, at);
     return true;

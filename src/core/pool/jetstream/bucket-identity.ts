@@ -4,7 +4,7 @@ import type { Rng } from '../../../base/random.js';
 import type { Session } from '../ids.js';
 import type { BucketDeps } from './bucket-member-io.js';
 import { NOTICES_MISSED } from './other-sessions.js';
-import { drawId, renewEveryMs, retryAfterMs } from './own-session.js';
+import { drawId, longestRoundTripMs, renewEveryMs, retryAfterMs } from './own-session.js';
 import type { BucketNotice, ElectionRecord, KnownBucket, ReadValue } from './records.js';
 
 export interface BucketIdentityDeps extends BucketDeps {
@@ -27,6 +27,7 @@ export class BucketIdentity {
   #sinceMs = Number.POSITIVE_INFINITY;
   /** When the latest read that returned the current id was sent. */
   #verifiedAt: Instant = { nowMs: Number.NEGATIVE_INFINITY, wallMs: Number.NEGATIVE_INFINITY };
+  #isPrompt = true;
   #sentMs = Number.NEGATIVE_INFINITY;
   #dueMs = Number.NEGATIVE_INFINITY;
   /** Rate-limits writes of an id. A bucket that keeps nothing would be flooded otherwise. */
@@ -51,6 +52,11 @@ export class BucketIdentity {
     const leaseMs = leaseDurationMs(promiseMs, maxClockDrift);
     const { nowMs, wallMs } = this.#verifiedAt;
     return leaseLeftMs({ endMs: nowMs + leaseMs, endWallMs: wallMs + leaseMs }, at);
+  }
+
+  /** Whether the latest read was so quick that a renewal with the same round trip would keep a lease (rule J15). */
+  get isPrompt(): boolean {
+    return this.#isPrompt;
   }
 
   /** Whether the id was seen unchanged after `sinceMs`. Schedules a read if that is not known yet. */
@@ -111,6 +117,10 @@ export class BucketIdentity {
     const former = this.#bucket;
     this.#bucket = bucket;
     this.#verifiedAt = sentAt;
+    const wasPrompt = this.#isPrompt;
+    this.#isPrompt = at.nowMs - sentAt.nowMs < longestRoundTripMs(this.#deps.settings);
+    // The bucket may have been slow for all members. They need time to renew their sessions, as after a silence.
+    if (this.#isPrompt && !wasPrompt) this.#deps.requests.resume(at);
     if (sentAt.nowMs === this.#sentMs) this.#dueMs = sentAt.nowMs + renewEveryMs(this.#deps.settings.promiseMs);
     if (former?.id === bucket.id) return;
     this.#sinceMs = at.nowMs;

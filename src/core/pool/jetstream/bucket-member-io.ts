@@ -1,5 +1,6 @@
 import type { Instant } from '../../../base/instants.js';
 import type { NodeId } from '../../../base/names.js';
+import type { Fitness } from '../fitness.js';
 import type { LeadershipEffect, MemberCall, MemberOutbox, MemberOutcome } from '../member-io.js';
 import type { BucketAction, BucketAnswer, Notice, ObservedWrite } from './records.js';
 
@@ -54,6 +55,7 @@ export interface BucketDeps {
   readonly settings: BucketMemberSettings;
   readonly requests: BucketRequests;
   readonly deadline: NextDeadline;
+  readonly fitness: Fitness;
 }
 
 /** Excludes urgent requests. A thousand elections may each need a request at once. */
@@ -122,7 +124,7 @@ export class BucketRequests {
 
   answer(number: RequestNumber, answer: BucketAnswer, at: Instant): void {
     this.#answeredMs = at.nowMs;
-    if (this.#isSilent) this.#resume(at);
+    if (this.#isSilent) this.resume(at);
     const request = this.#sent.get(number);
     if (request === undefined) return;
     this.#sent.delete(number);
@@ -131,7 +133,7 @@ export class BucketRequests {
   }
 
   /** Requests sent while the bucket was silent are most likely lost, so stop waiting for them. */
-  #resume({ nowMs }: Instant): void {
+  resume({ nowMs }: Instant): void {
     this.#isSilent = false;
     this.#resumedMs = nowMs;
     for (const request of this.#sent.values()) this.#settle(request);

@@ -1,5 +1,6 @@
 import type { Instant } from '../../../base/instants.js';
 import type { Rng } from '../../../base/random.js';
+import { Fitness } from '../fitness.js';
 import type { ElectionName, Session } from '../ids.js';
 import { MemberOutbox } from '../member-io.js';
 import type { MemberStatus } from '../status.js';
@@ -8,6 +9,7 @@ import { BucketElections, type BucketElectionsDeps } from './bucket-elections.js
 import { BucketIdentity, type BucketIdentityDeps, describeBucket, OtherBuckets } from './bucket-identity.js';
 import type { BucketDeps, BucketMemberInput, BucketMemberOutcome, BucketMemberSettings } from './bucket-member-io.js';
 import { type BucketOutbox, BucketRequests, NextDeadline } from './bucket-member-io.js';
+import { SETTLED_AFTER } from './bucket-shares.js';
 import { OtherSessions } from './other-sessions.js';
 import { OwnSession } from './own-session.js';
 import type { BucketNotice, KnownBucket, Notice, ObservedWrite } from './records.js';
@@ -27,7 +29,7 @@ export interface BucketMemberOptions {
 }
 
 /**
- * The state machine of a member on JetStream (rules J1 to J14). It is pure, like `MemberRules`, but its safety rests on
+ * The state machine of a member on JetStream (rules J1 to J15). It is pure, like `MemberRules`, but its safety rests on
  * compare-and-set writes to a bucket instead of a quorum of voters.
  *
  * ```text
@@ -36,10 +38,12 @@ export interface BucketMemberOptions {
  *          ├────────── BucketElections  claims, takeovers and releases; BucketShares balances the shards
  *          ├────────── BucketIdentity   whether the bucket is still the same one
  *          ├────────── OtherBuckets     members that use a different bucket
+ *          ├────────── Fitness          whether the bucket responds in time for it to lead
  *          └────────── BucketRequests   requests in flight
  * ```
  */
 export class BucketMemberRules {
+  readonly fitness = new Fitness();
   readonly #settings: BucketMemberSettings;
   readonly #outbox: BucketOutbox = new MemberOutbox();
   readonly #deadline = new NextDeadline();
@@ -64,7 +68,7 @@ export class BucketMemberRules {
   constructor({ settings, rng }: BucketMemberOptions) {
     const timeoutMs = Math.min(MAX_REQUEST_TIMEOUT_MS, settings.promiseMs / 3);
     const requests = new BucketRequests(this.#outbox, { timeoutMs, forgetMs: settings.promiseMs });
-    const deps = { settings, requests, deadline: this.#deadline };
+    const deps = { settings, requests, deadline: this.#deadline, fitness: this.fitness };
     this.#settings = settings;
     this.#requests = requests;
     this.#own = this.createOwnSession(deps, rng);
@@ -121,8 +125,10 @@ export class BucketMemberRules {
       this.#requests.expire(input.nowMs);
       // The end of a silence rereads all keys anyway.
       if (hasTimeout && !this.#requests.isSilent) this.#elections.reread('own');
+      this.#checkFitness(input);
       this.#elections.endLapsed(input);
       this.#dispatch(input);
+      this.#checkFitness(input);
       this.#advance(input);
     }
     const nextDeadlineMs = this.#isClosed
@@ -252,6 +258,17 @@ export class BucketMemberRules {
     this.#identity.verifySince(nowMs);
   }
 
+  /** Every member reads the bucket's id as often as a leader renews, which shows whether it could lead (rule J15). */
+  #checkFitness(at: Instant): void {
+    if (this.bucket === undefined) return;
+    const isAnswered = this.#identity.isPrompt && this.#identity.leaseLeftMs(at) > 0;
+    if (!isAnswered || (this.#own.leaseLeftMs(at) <= 0 && this.#elections.isLeading)) {
+      this.fitness.lapse(at.nowMs, SETTLED_AFTER * this.#settings.promiseMs);
+    } else {
+      this.fitness.recover(at.nowMs);
+    }
+  }
+
   /** Starts over in a new bucket (rule J12, new bucket). */
   #restart(): void {
     this.#elections.restart();
@@ -307,7 +324,8 @@ export class BucketMemberRules {
 
   #advanceIn(bucket: KnownBucket, at: Instant): void {
     this.#checkOtherBuckets(bucket, at);
-    const needsSession = this.#elections.advance(at);
+    // Late renewals would keep the session alive, and with it the keys of elections that this member cannot lead.
+    const needsSession = this.#elections.advance(at) && (!this.fitness.isLate || this.#elections.isLeading);
     if (needsSession) this.#own.renew(at);
     // Read the id along with every renewal. Out of phase, the two would leave a leader less time to ride out an outage.
     this.#identity.verifySince(this.#own.sentMs);

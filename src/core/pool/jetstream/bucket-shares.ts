@@ -13,7 +13,7 @@ import type { OwnSession } from './own-session.js';
 import type { ShardCount } from './records.js';
 
 /** For how many `promiseMs` a member must have been present before others hand shards over for it. */
-const SETTLED_AFTER = 2;
+export const SETTLED_AFTER = 2;
 /** For how many `promiseMs` after an outage a member waits for the others to reconnect, instead of taking all shards. */
 const GATHER_AFTER_SILENCE = 0.5;
 /** Lets the shards of one batch find their leaders before the next is released, even if work stops at once. */
@@ -91,17 +91,18 @@ export class BucketShares {
     });
   }
 
-  /** A member that cannot reach the bucket can take nothing. */
+  /** A member that cannot reach the bucket in time can take nothing. */
   #openOffers(): readonly ShardOffer[] {
-    const { requests, otherBuckets } = this.#deps;
-    return requests.isSilent || otherBuckets.isBlocked ? [] : this.#offers;
+    const { requests, fitness, otherBuckets } = this.#deps;
+    return requests.isSilent || fitness.isLate || otherBuckets.isBlocked ? [] : this.#offers;
   }
 
   // ------------------------------------------------------------ ledgers
 
   /** Brings the ledgers up to date at the start of a pass. */
   update(nowMs: number): void {
-    this.#offers = this.#groups.offers(nowMs);
+    const isPaused = this.#deps.fitness.state(nowMs) === 'unsteady';
+    this.#offers = this.#groups.offers(nowMs).map((offer) => (isPaused ? { ...offer, isPaused } : offer));
     for (const own of this.#views.keys()) {
       if (this.#groups.get(own.group) !== own || own.list.size === 0) this.#views.delete(own);
     }
@@ -122,6 +123,10 @@ export class BucketShares {
     }
     for (const [own, view] of this.#views) this.#compare(own, view, others);
     const ledgers = [...this.#views.values()].map(({ ledger }) => ledger);
+    for (const [session, expiredMs] of silent) {
+      const joinedMs = this.#deps.others.get(session)?.sinceMs;
+      if (joinedMs !== undefined) for (const ledger of ledgers) ledger.noteExpiry({ joinedMs, expiredMs });
+    }
     this.#totals.update(ledgers, { own: this.#deps.own.session, others }, nowMs);
   }
 

@@ -2,7 +2,7 @@ import type { Instant } from '../../../base/instants.js';
 import { type LeaseEnd, leaseDurationMs, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
 import { MAX_RANDOM_ID, type Session } from '../ids.js';
-import type { BucketDeps, PendingRequest } from './bucket-member-io.js';
+import type { BucketDeps, BucketMemberSettings, PendingRequest } from './bucket-member-io.js';
 import type { BucketAnswer, ReadValue, Revision } from './records.js';
 
 const OVER: LeaseEnd = Object.freeze({ endMs: Number.NEGATIVE_INFINITY, endWallMs: Number.NEGATIVE_INFINITY });
@@ -18,6 +18,15 @@ export function renewEveryMs(promiseMs: number): number {
 /** How long to wait for the confirmation of a renewal before sending another. */
 export function retryAfterMs(promiseMs: number): number {
   return Math.min(promiseMs / 9, 1_000);
+}
+
+/**
+ * The longest round trip with which a member keeps its lease. A renewal must be confirmed before the last one expires,
+ * and can succeed only after that one's confirmation. The lower limit is for a `maxClockDrift` that leaves no margin.
+ */
+export function longestRoundTripMs({ promiseMs, maxClockDrift }: BucketMemberSettings): number {
+  const leaseMs = leaseDurationMs(promiseMs, maxClockDrift);
+  return Math.max(retryAfterMs(promiseMs), Math.min(leaseMs - renewEveryMs(promiseMs), leaseMs / 2));
 }
 
 export function drawId(rng: Rng): number {

@@ -2,6 +2,7 @@ import type { Instant } from '../../../base/instants.js';
 import { leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
 import { type OwnGroup, OwnGroups } from '../balance/own-groups.js';
+import { Fitness } from '../fitness.js';
 import type { ElectionName, FrameNumber, Session } from '../ids.js';
 import type { LossReason, MemberInput, MemberOutcome, MemberRulesOptions } from '../member-io.js';
 import { MemberOutbox } from '../member-io.js';
@@ -15,7 +16,7 @@ import { Participations } from './participations.js';
 import { SetChoice } from './set-choice.js';
 import { Shares } from './shares.js';
 import { SuspendedVoters } from './suspended-voters.js';
-import { type VoterLink, VoterLinks } from './voter-links.js';
+import { quorumEnd, type VoterLink, VoterLinks } from './voter-links.js';
 
 /**
  * The state machine of a member that is elected by voters. It has no clock, timer, randomness or I/O of its own.
@@ -28,6 +29,7 @@ import { type VoterLink, VoterLinks } from './voter-links.js';
  *       ├─────── Invitations        the voters that have invited this member, until they are a quorum
  *       ├─────── OwnGroups          the shards that it leads, refuses and hands over
  *       ├─────── Shares             the voters' advice on its share of each group
+ *       ├─────── Fitness            whether responses arrive in time for it to take shards
  *       ├─────── ClaimQueue         the claims that some voter has not acknowledged
  *       └─────── HeartbeatSchedule  when to send the next heartbeat
  * ```
@@ -37,6 +39,7 @@ import { type VoterLink, VoterLinks } from './voter-links.js';
 export class MemberRules {
   readonly settings: MemberSettings;
   readonly session: Session;
+  readonly fitness = new Fitness();
   protected readonly voters: VoterLinks;
   protected readonly invitations = new Invitations();
   readonly #rng: Rng;
@@ -81,7 +84,8 @@ export class MemberRules {
 
   handle(input: MemberInput): MemberOutcome {
     if (!this.#isClosed) {
-      // This comes first, so that the input cannot revive an expired lease (rule P5).
+      this.#checkFitness(input.nowMs);
+      // This precedes the input, so that it cannot revive an expired lease (rule P5).
       this.#expire(input);
       this.#dispatch(input);
       if (input.nowMs >= this.#schedule.nextMs(this.#needs())) this.#sendFrame(input);
@@ -438,6 +442,7 @@ export class MemberRules {
 
   #onShares(link: VoterLink, answer: Answer, nowMs: number): void {
     const { voter, frame, epoch, shares = [], neededNames, readsNames } = answer;
+    this.#checkFitness(nowMs);
     this.#shares.keepOnly(this.voters.all.filter(({ endMs }) => nowMs < endMs));
     this.#shares.receive(link, answer);
     for (const { group, isRefused } of shares) if (isRefused) this.#reportFull(`shard group ${group}`);
@@ -447,6 +452,20 @@ export class MemberRules {
       this.#outbox.reportOnce('INVALID_OPTION', text);
     }
     this.#handOver();
+  }
+
+  /** Judges by the lease that the voters' responses would give a leader (rule P15, unwell members). */
+  #checkFitness(nowMs: number): void {
+    const { voters, fitness } = this;
+    if ((this.#groups.size === 0 && !fitness.isLate) || !voters.isAcknowledged(1)) return;
+    const { heartbeatMs, idleMs, settleMs } = voters.pace;
+    const leftMs = (quorumEnd(voters.quorum, voters.all)?.endMs ?? nowMs) - nowMs;
+    // A member that leads nothing sends its heartbeats that much later.
+    const slackMs = this.#participations.expiries.isLeading ? 0 : idleMs - heartbeatMs;
+    const wasLate = fitness.isLate;
+    if (leftMs > heartbeatMs) fitness.recover(nowMs);
+    else if (leftMs + slackMs <= 0) fitness.lapse(nowMs, settleMs);
+    if (fitness.isLate !== wasLate) this.#announceGroups(nowMs);
   }
 
   /** Hands over shards if this member leads more than its share (rule P12, fair share). */
@@ -479,7 +498,7 @@ export class MemberRules {
       number: voters.send(at),
       epochs: this.#suspended.epochs(),
       claims: elections.flatMap((election) => this.#participations.get(election)?.claim ?? []),
-      ...this.#shares.announce(at.nowMs, { isPaused: this.isContested() }),
+      ...this.#shares.announce(at.nowMs, { isPaused: this.isContested() || this.fitness.state(at.nowMs) !== 'fit' }),
     };
     this.#namedGroupsIn =
       frame.namedGroups === undefined ? Number.POSITIVE_INFINITY : Math.min(this.#namedGroupsIn, frame.number);

@@ -95,6 +95,7 @@ export class Elections {
       token: 0,
       invited: new Set(),
       grantedMs: 0,
+      expiredMember: undefined,
       turn: 'taken',
       inviteMs: 0,
       group: undefined,
@@ -266,6 +267,26 @@ export class Elections {
     this.#free.add(known);
     known.group?.hold(known.key, 0);
     session.granted.delete(known.election);
+  }
+
+  /** Keeps the elections and shards of a session whose grant has expired from the next process of a crash loop (rule P15). */
+  expire(session: KnownSession, nowMs: number): void {
+    const { member } = session;
+    for (const group of session.groups) {
+      const ledger = this.#groups.get(group);
+      const sharer = ledger?.get(session.session);
+      if (sharer !== undefined) ledger?.noteExpiry({ joinedMs: sharer.joinedMs, expiredMs: nowMs });
+    }
+    for (const election of session.granted) {
+      const known = this.#known.get(election);
+      if (known === undefined || known.group !== undefined) continue;
+      this.release(session, known);
+      // The order depends only on names, so a process that restarts under this one would come first every time.
+      if (known.expiredMember === member) {
+        for (const other of known.sessions) if (this.#sessions.get(other)?.member === member) known.invited.add(other);
+      }
+      known.expiredMember = member;
+    }
   }
 
   /** A candidate that withdraws this late has timed out. An earlier one may have won, and its work failed at once. */

@@ -1,4 +1,5 @@
 import type { Term } from '../../../base/messages.js';
+import type { NodeId } from '../../../base/names.js';
 import type { GroupLedger } from '../balance/group-ledger.js';
 import type { ElectionName, Session } from '../ids.js';
 import type { PoolIntervals } from '../options.js';
@@ -30,6 +31,8 @@ export interface KnownElection {
   readonly invited: Set<Session>;
   /** When the current grant began. */
   grantedMs: number;
+  /** The member whose grant was the last to expire. */
+  expiredMember: NodeId | undefined;
   /** `due`: free, and ready for an invitation. `waits`: free, and delayed until {@link inviteMs}. `taken`: not free. */
   turn: 'due' | 'waits' | 'taken';
   inviteMs: number;

@@ -2,7 +2,7 @@ import type { Term } from '../../../base/messages.js';
 import type { ElectionName, Epoch, PoolName, Session, WriteNumber } from '../ids.js';
 import type { Answer, Claim, Frame, GroupShare, InvitedElection, Stance, StanceKind } from '../messages.js';
 import { MissingNames, withMissingNames } from '../missing-names.js';
-import type { VoterSettings } from '../options.js';
+import { intervalsOf, type VoterSettings } from '../options.js';
 import {
   type LeadingMember,
   type LedElection,
@@ -240,7 +240,7 @@ export class PoolVoting {
    * moving them (rule P12, fair share).
    */
   protected settleMs(): number {
-    return 6 * this.context.settings.promiseMs;
+    return intervalsOf(this.context.settings.promiseMs).settleMs;
   }
 
   /**
@@ -385,6 +385,7 @@ export class PoolVoting {
 
   /** Forgets a session whose grant has expired or that has long been silent (rule P5). It will resend its claims. */
   protected forget(session: KnownSession, nowMs: number): void {
+    if (session.granted.size > 0) this.#elections.expire(session, nowMs);
     for (const election of session.elections) this.#elections.leave(session, election, nowMs);
     this.#elections.setGroups(session, [], nowMs);
     this.#sessions.forget(session);

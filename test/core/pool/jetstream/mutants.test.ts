@@ -1,5 +1,6 @@
 // Twins for the rules of docs/internals/pools.md: each protection, taken away. The same story does no harm otherwise.
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Fitness } from '../../../../src/core/pool/fitness.js';
 import { parseElectionName } from '../../../../src/core/pool/ids.js';
 import { BucketStage, ELECTION } from './stage.js';
 import * as without from './without.js';
@@ -108,6 +109,9 @@ describe('servers that lose what they had confirmed (rule J8)', () => {
 
 describe('nobody leads', () => {
   test('when renewals count as signs of life although the bucket never gets them (rule J3)', () => {
+    // A member without rule J15, as in a mixed pool, keeps renewing while the bucket is silent.
+    const lapse = vi.spyOn(Fitness.prototype, 'lapse').mockReturnValue();
+    onTestFinished(() => lapse.mockRestore());
     const tell = (makeMember?: MakeBucketMember) => {
       const stage = ledByM1(makeMember);
       stage.links.cut('m1', 'bucket');

@@ -4,12 +4,15 @@ import type { NodeClock } from '../../../../src/testing/clock/node-clock.js';
 import type { BucketContext, BucketDriver, BucketEntry, BucketReply } from '../../../../src/transport/bucket-driver.js';
 
 /** One direction of a connection: it delays messages and keeps their order, as TCP does. */
-class Pipe {
+export class Pipe {
   readonly #clock: Clock;
   readonly #rng: Rng;
   readonly #queue: (() => void)[] = [];
   /** Messages are lost until then. */
   downUntilMs = 0;
+  /** In addition to the usual few milliseconds. With `Infinity`, messages are lost. */
+  delayMs = 0;
+  #congestedUntilMs = 0;
 
   constructor(clock: Clock, rng: Rng) {
     this.#clock = clock;
@@ -17,9 +20,11 @@ class Pipe {
   }
 
   carry(arrive: () => void): void {
-    if (this.#clock.nowMs() < this.downUntilMs) return;
+    const nowMs = this.#clock.nowMs();
+    if (nowMs < this.downUntilMs || this.delayMs === Number.POSITIVE_INFINITY) return;
+    this.#congestedUntilMs = Math.max(this.#congestedUntilMs, nowMs + this.delayMs);
     this.#queue.push(arrive);
-    this.#clock.setTimer(0.2 + 3 * this.#rng.next(), () => this.#queue.shift()?.());
+    this.#clock.setTimer(this.#congestedUntilMs - nowMs + 0.2 + 3 * this.#rng.next(), () => this.#queue.shift()?.());
   }
 }
 
@@ -50,11 +55,14 @@ export class MemoryBucket {
     }
   }
 
-  /** @param process receives nothing once it is killed. */
-  driverFor(process: NodeClock): BucketDriver {
+  /**
+   * @param process receives nothing once it is killed.
+   * @param pipes carry its messages to the server, and back.
+   */
+  driverFor(process: NodeClock, pipes?: readonly Pick<Pipe, 'carry'>[]): BucketDriver {
     return {
       openBucket: async (context) => {
-        const [up, down] = [new Pipe(this.#clock, this.#rng), new Pipe(this.#clock, this.#rng)];
+        const [up, down] = pipes ?? [new Pipe(this.#clock, this.#rng), new Pipe(this.#clock, this.#rng)];
         const connection: Connection = {
           context,
           pipes: [up, down],

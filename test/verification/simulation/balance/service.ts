@@ -6,7 +6,7 @@ import { SimulatedClock } from '../../../../src/testing/clock/simulated-clock.js
 import { MemoryNetwork } from '../../../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../../../src/testing/network/mock-rpc-driver.js';
 import { derivedRng } from '../../../../src/testing/random.js';
-import { MemoryBucket } from './memory-bucket.js';
+import { MemoryBucket, Pipe } from './memory-bucket.js';
 
 /** The exports of `graft-election/pool` that a service uses, from this code or from a release. */
 export interface PoolLibrary {
@@ -27,6 +27,8 @@ export interface ServicePlan {
   readonly drainMs: number;
   /** The work on this many shards, from shard 0 on, fails on every instance. */
   readonly badShards: number;
+  /** The error codes that are no violation. Default: `WORK_FAILED`. */
+  readonly mayReport?: readonly string[];
 }
 
 export interface InstanceOptions {
@@ -45,6 +47,9 @@ export interface Instance {
   readonly groups: readonly number[];
   readonly clock: NodeClock;
   readonly pool: Pool;
+  /** To the bucket, and back. */
+  readonly pipes: readonly Pipe[];
+  readonly errors: Error[];
   isSick: boolean;
   /** The shards on which its work runs and has not been told to stop. */
   readonly working: Set<number>;
@@ -74,6 +79,7 @@ export class Service {
   readonly #workers = new Map<number, Instance>();
   readonly #tokens = new Map<number, number>();
   readonly #idleSinceMs = new Map<number, number>();
+  #voters: readonly string[] = [];
   #stopping = 0;
   #started = 0;
 
@@ -90,6 +96,7 @@ export class Service {
   async startBackend(libraries: readonly PoolLibrary[] = [CURRENT, CURRENT, CURRENT]): Promise<void> {
     if (this.plan.backend !== 'voters') return;
     const voters = libraries.map((_, index) => `v${index + 1}`);
+    this.#voters = voters;
     for (const [index, library] of libraries.entries()) {
       const clock = new NodeClock(this.clock);
       const [directory, rpc] = [new library.MemoryJournal(), new MockRpcDriver(this.#network, { clock })];
@@ -101,19 +108,22 @@ export class Service {
   async start(options: InstanceOptions = {}) {
     const { shards = this.plan.shards, maxMoves, isSick = false, library = CURRENT } = options;
     const { groups = [...(this.plan.groups ?? []).keys()] } = options;
+    const { mayReport = ['WORK_FAILED'] } = this.plan;
     this.#started += 1;
     const name = `i${this.#started}`;
     const clock = new NodeClock(this.clock, { offsetMs: this.#rng.next() * 1e6 });
+    const pipes = [new Pipe(this.clock, this.#rng), new Pipe(this.clock, this.#rng)];
     const backend =
       this.plan.backend === 'voters'
         ? { rpc: new MockRpcDriver(this.#network, { clock }) }
-        : { jetstream: this.bucket.driverFor(clock) };
+        : { jetstream: this.bucket.driverFor(clock, pipes) };
     const pool = await this.settled(
       library.Pool.join({ name: 'orders', member: name, clock, rng: this.#rng, ...backend }),
     );
-    const instance: Instance = { name, shards, groups, clock, pool, isSick, working: new Set() };
+    const instance: Instance = { name, shards, groups, clock, pool, pipes, errors: [], isSick, working: new Set() };
     pool.on('asyncError', (error) => {
-      if (error.code !== 'WORK_FAILED') this.violation ??= `${name} reports ${error.code}: ${error.message}`;
+      instance.errors.push(error);
+      if (!mayReport.includes(error.code)) this.violation ??= `${name} reports ${error.code}: ${error.message}`;
     });
     const group = maxMoves === undefined ? { shards } : { shards, maxMoves };
     if (groups.length === 0) void pool.lead(group, (leadership) => this.#work(instance, leadership), { retry: true });
@@ -143,6 +153,19 @@ export class Service {
     this.instances.splice(this.instances.indexOf(instance), 1);
     instance.clock.kill();
     for (const [shard, worker] of this.#workers) if (worker === instance) this.#end(shard);
+  }
+
+  /** Delays the messages from and to an instance. `Infinity` cuts that direction, and 0 restores it. */
+  setDelay({ name, pipes: [up, down] }: Instance, { outMs = 0, inMs = 0 }): void {
+    [up.delayMs, down.delayMs] = [outMs, inMs];
+    const conditions = (delayMs: number) => {
+      if (delayMs === Number.POSITIVE_INFINITY) return { dropProbability: 1 };
+      return delayMs === 0 ? {} : { delayMs };
+    };
+    for (const voter of this.#voters) {
+      this.#network.setLinkConditions({ from: name, to: voter }, conditions(outMs));
+      this.#network.setLinkConditions({ from: voter, to: name }, conditions(inMs));
+    }
   }
 
   /** How many shards each instance works on. */
