@@ -1,4 +1,5 @@
-import type { Bug, ClassAt } from './bugs.js';
+import { PROGRESS } from '../unwell/phase.js';
+import type { Bug, ClassAt, SoughtBug } from './bugs.js';
 
 type Caught = Pick<Bug, 'breaks' | 'firstSeed' | 'withinSeeds'>;
 
@@ -102,4 +103,19 @@ export const POOL_BUGS: readonly Bug[] = [
     firstSeed: 1002,
     withinSeeds: 1200,
   }),
+];
+
+const FITNESS: ClassAt = { module: 'src/core/pool/fitness', className: 'Fitness' };
+const LEDGER: ClassAt = { module: 'src/core/pool/balance/group-ledger', className: 'GroupLedger' };
+
+function unwell(replaces: ClassAt, className: string, name: string, withinSeeds: number): SoughtBug {
+  const by = { module: 'test/verification/simulation/bugs/pool-parts', className };
+  return { name, rule: 'P15', replaces, by, breaks: [PROGRESS.name], withinSeeds };
+}
+
+/** The mutants that only `--unwell` catches, in both kinds of pool. */
+export const UNWELL_POOL_BUGS: readonly SoughtBug[] = [
+  unwell(FITNESS, 'AlwaysFit', 'a late member asks for its share', 20),
+  unwell(FITNESS, 'FitWithoutBackoff', 'no backoff after repeated lapses', 100),
+  unwell(LEDGER, 'LedgerThatIgnoresCrashLoops', 'a crash loop keeps its shards', 500),
 ];

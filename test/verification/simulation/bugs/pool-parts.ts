@@ -1,6 +1,8 @@
+import { GroupLedger } from '../../../../src/core/pool/balance/group-ledger.js';
+import { Fitness } from '../../../../src/core/pool/fitness.js';
 import { GroupCommit, type GroupCommitDeps } from '../../../../src/storage/wal/group-commit.js';
 
-// Parts of a voter. Each leaves one duty undone, and is otherwise the real thing.
+// Parts of a voter or member. Each leaves one duty undone, and is otherwise the real thing.
 
 /** Without rule P1 (votes): a write that has failed is taken for one that has succeeded. */
 export class CommitThatIgnoresFailures<Item> extends GroupCommit<Item> {
@@ -12,4 +14,21 @@ export class CommitThatIgnoresFailures<Item> extends GroupCommit<Item> {
       rewrite: rewrite && (() => rewrite().catch(() => undefined)),
     });
   }
+}
+
+/** Without rules P15 and J15, as in release 0.6: a member asks for its share however late the responses are. */
+export class AlwaysFit extends Fitness {
+  override lapse(): void {}
+}
+
+/** A member asks for its share again after every lapse, as soon as a response is in time. */
+export class FitWithoutBackoff extends Fitness {
+  protected override nextBackoffMs(): number {
+    return 0;
+  }
+}
+
+/** Each process of a crash loop inherits the shards of the one before. */
+export class LedgerThatIgnoresCrashLoops extends GroupLedger {
+  override noteExpiry(): void {}
 }

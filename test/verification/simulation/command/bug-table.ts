@@ -1,5 +1,5 @@
 import { BUGS, type SoughtBug } from '../bugs/bugs.js';
-import { POOL_BUGS } from '../bugs/pool-bugs.js';
+import { POOL_BUGS, UNWELL_POOL_BUGS } from '../bugs/pool-bugs.js';
 import { HOST_BUGS } from '../host-bugs/host-bugs.js';
 import { MAP_BUGS } from '../replica-bugs/map-bugs.js';
 import { REPLICA_BUGS } from '../replica-bugs/replica-bugs.js';
@@ -18,6 +18,8 @@ const MAX_SEEDS = 20_000;
 const MUTANTS: Partial<Record<ScenarioName, readonly SoughtBug[]>> = {
   nodes: BUGS,
   pools: POOL_BUGS,
+  'unwell-pools': UNWELL_POOL_BUGS,
+  'unwell-jetstream': UNWELL_POOL_BUGS,
   replicas: [...REPLICA_BUGS, ...MAP_BUGS],
   hosts: HOST_BUGS,
 };

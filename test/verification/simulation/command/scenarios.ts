@@ -63,6 +63,8 @@ const jetStream = async () => (await import('../cores/scenarios.js')).JETSTREAM_
 const electionCore = async () => (await import('../cores/scenarios.js')).ELECTION_CORE_SCENARIO;
 const poolCore = async () => (await import('../cores/scenarios.js')).POOL_CORE_SCENARIO;
 const unwellNodes = async () => (await import('../unwell/nodes.js')).UNWELL_NODES;
+const unwellPools = async () => (await import('../unwell/pools.js')).UNWELL_POOLS;
+const unwellJetStream = async () => (await import('../unwell/jetstream.js')).UNWELL_JETSTREAM;
 
 export const SCENARIOS = {
   nodes: entry('', nodes, 50),
@@ -90,6 +92,16 @@ export const SCENARIOS = {
   'pool-core': entry('--pool-core', poolCore, 20),
   balance: entry('--balance', balance, 4),
   'unwell-nodes': { ...entry('--unwell', unwellNodes, 25), ciSeeds: [{ from: 1, count: 300 }], comparedSeeds: 3 },
+  'unwell-pools': {
+    ...entry('--unwell --pools', unwellPools, 10),
+    ciSeeds: [{ from: 1, count: 150 }],
+    comparedSeeds: 3,
+  },
+  'unwell-jetstream': {
+    ...entry('--unwell --jetstream', unwellJetStream, 10),
+    ciSeeds: [{ from: 1, count: 150 }],
+    comparedSeeds: 3,
+  },
 };
 
 export type ScenarioName = keyof typeof SCENARIOS;

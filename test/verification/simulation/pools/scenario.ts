@@ -27,8 +27,10 @@ import { describePoolEvent } from './trace.js';
 /** How long a world is watched once all is well, in multiples of `promiseMs`. */
 const STEADY_PROMISES = 0.5;
 
+type Phase = (world: PoolWorld, playback: Playback<PoolFault>) => Promise<void>;
+
 /** Pools of real members and real voters. */
-export const POOL_SCENARIO: Scenario<PoolPlan, PoolWorldEvent, PoolWorldView> = {
+export const poolScenario = (beforeHealing?: Phase): Scenario<PoolPlan, PoolWorldEvent, PoolWorldView> => ({
   coverage: POOL_COVERAGE,
   drawPlan: drawPoolPlan,
   describePlan: describePoolPlan,
@@ -37,9 +39,11 @@ export const POOL_SCENARIO: Scenario<PoolPlan, PoolWorldEvent, PoolWorldView> = 
   start(plan, { invariants = [], hearers = [] }, untilStep) {
     const service = plannedPoolService(plan, () => plan.quietAtMs - world.nowMs);
     const world: PoolWorld = new PoolWorld({ plan, service, invariants, hearers });
-    return { world, done: play(world, new Playback<PoolFault>(world, untilStep)) };
+    return { world, done: play(world, new Playback<PoolFault>(world, untilStep), beforeHealing) };
   },
-};
+});
+
+export const POOL_SCENARIO = poolScenario();
 
 export function runPoolWorld(
   seed: number,
@@ -48,9 +52,9 @@ export function runPoolWorld(
   return runScenario(POOL_SCENARIO, seed, options);
 }
 
-async function play(world: PoolWorld, playback: Playback<PoolFault>): Promise<void> {
+async function play(world: PoolWorld, playback: Playback<PoolFault>, beforeHealing?: Phase): Promise<void> {
   const { promiseMs } = world.plan;
-  await playback.injectFaults();
+  await playback.injectFaults(beforeHealing && (() => beforeHealing(world, playback)));
   await playback.wait(LEASE_PROMISES * promiseMs);
   // The liveness invariant ends this loop if it takes too long.
   do {

@@ -1,6 +1,6 @@
 import { quorumSize } from '../../../../src/base/quorum.js';
 import type { Playback } from '../../../../src/testing/engine/runner.js';
-import { clocksKeepTime, quorumsOverlap } from '../../../../src/testing/nodes/invariants/ground-rules.js';
+import { clocksKeepTime, quorumsOverlap, timingsOn } from '../../../../src/testing/nodes/invariants/ground-rules.js';
 import { healingMs } from '../../../../src/testing/nodes/invariants/liveness.js';
 import { nodeScenario } from '../../../../src/testing/nodes/scenario.js';
 import type { World } from '../../../../src/testing/nodes/world.js';
@@ -16,6 +16,7 @@ async function playPhase(world: World, playback: Playback): Promise<void> {
   if (!quorumsOverlap(plan) || !clocksKeepTime(plan)) return;
   const timeoutMs = plan.timings.electionTimeoutMinMs;
   const voters = plan.machines.filter(({ observer }) => !observer);
+  let unwell: readonly string[] = [];
   await playUnwellPhase(world, playback, {
     ids: plan.machines.map(({ id }) => id),
     timeoutMs,
@@ -23,15 +24,22 @@ async function playPhase(world: World, playback: Playback): Promise<void> {
     drawAilments(random) {
       const candidate = random.pick(voters.filter(({ priority }) => priority !== 0));
       const others = voters.filter((voter) => voter !== candidate).map(({ id }) => id);
-      const unwell = pickUnwell(random, others, voters.length - quorumSize(voters.length), world.leader?.id);
+      unwell = pickUnwell(random, others, voters.length - quorumSize(voters.length), world.leader?.id);
       return unwell.map((id) => drawAilment(random, id, timeoutMs));
     },
-    findProblem: watchLeaders(() => [['the cluster', world.leader?.fencingToken]]),
+    findProblem: watchLeaders(
+      () => [['the cluster', world.leader?.fencingToken, world.leader?.id]],
+      // A node with a shorter election timeout is the first to campaign after each of its lapses.
+      (_election, former, latest) =>
+        former === latest && unwell.includes(latest) && timingsOn(world, latest).electionTimeoutMinMs < timeoutMs,
+    ),
   });
 }
 
 export const UNWELL_NODES = {
   ...NODE_SCENARIO,
   coverage: ailmentCoverage(),
+  // Without pre-vote, a node that misses heartbeats deposes the leader each time (rule 6).
+  drawPlan: (seed: number) => ({ ...NODE_SCENARIO.drawPlan(seed), preVote: true }),
   start: nodeScenario(undefined, playPhase).start,
 };

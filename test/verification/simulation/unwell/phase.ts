@@ -10,6 +10,10 @@ import { Simulation } from '../../../../src/testing/engine/simulation.js';
 import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
 import { AILMENTS, type Ailment, describeAilment, inflict, LONGEST_PERIOD } from './ailments.js';
 
+const POLLS_PER_TIMEOUT = 4;
+/** The longest that an election may lack a leader under a documented exception. */
+const MAX_EXCUSED_TIMEOUTS = 4;
+
 export const PROGRESS = {
   name: 'progress beside unwell machines',
   kind: 'liveness',
@@ -53,7 +57,7 @@ export async function playUnwellPhase(world: Simulation, playback: Playback, pha
   const beganMs = world.nowMs;
   let problemMs = beganMs;
   while (world.nowMs < problemMs + (LONGEST_PERIOD + 1) * timeoutMs) {
-    await playback.wait(timeoutMs / 4);
+    await playback.wait(timeoutMs / POLLS_PER_TIMEOUT);
     const problem = phase.findProblem();
     if (problem === undefined) continue;
     problemMs = world.nowMs;
@@ -76,13 +80,28 @@ export function pickUnwell(random: PlanRandom, ids: readonly string[], max: numb
   return picked;
 }
 
-/** Makes a `findProblem` from a function that returns each election with its leader's token, if it has a leader. */
-export function watchLeaders(tokens: () => Iterable<readonly [election: string, token: number | undefined]>) {
-  let before = new Map<string, number | undefined>();
+/**
+ * Makes a `findProblem` that requires stable leaders.
+ * @param current returns each election, with the token and id of its leader if it has one.
+ * @param isExcused whether these two leaders in a row are a documented exception. The election must still get a leader each time.
+ */
+export function watchLeaders(
+  current: () => Iterable<readonly [election: string, token: number | undefined, id?: string]>,
+  isExcused = (_election: string, _former?: string, _latest?: string): boolean => false,
+) {
+  const known = new Map<string, { token?: number; former?: string; latest?: string; vacantPolls: number }>();
   return (): string | undefined => {
-    const now = new Map(tokens());
-    const unstable = [...now].find(([election, token]) => token === undefined || token !== before.get(election));
-    before = now;
-    return unstable && `${unstable[0]} has ${unstable[1] === undefined ? 'no' : 'a new'} leader`;
+    let problem: string | undefined;
+    for (const [election, token, id] of current()) {
+      const state = known.get(election) ?? { vacantPolls: 0 };
+      known.set(election, state);
+      state.vacantPolls = token === undefined ? state.vacantPolls + 1 : 0;
+      if (token !== undefined && token === state.token) continue;
+      if (token !== undefined) Object.assign(state, { token, former: state.latest, latest: id });
+      const isBrief = state.vacantPolls <= MAX_EXCUSED_TIMEOUTS * POLLS_PER_TIMEOUT;
+      if (isBrief && isExcused(election, state.former, state.latest)) continue;
+      problem ??= `${election} has ${token === undefined ? 'no' : 'a new'} leader`;
+    }
+    return problem;
   };
 }

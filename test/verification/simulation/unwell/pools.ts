@@ -1,0 +1,69 @@
+import { quorumSize } from '../../../../src/base/quorum.js';
+import type { Playback } from '../../../../src/testing/engine/runner.js';
+import type { PoolPlan } from '../../../../src/testing/pools/plan.js';
+import type { PoolWorld } from '../../../../src/testing/pools/world.js';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
+import { drawPoolPlan } from '../pools/draw-plan.js';
+import { poolScenario } from '../pools/scenario.js';
+import { type Ailment, DISKLESS_AILMENTS, drawAilment } from './ailments.js';
+import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
+
+/** In multiples of `promiseMs`. A member that keeps falling ill gets its share back until its backoff outlasts its good spells. */
+const WITHIN_PROMISES = 50;
+
+/** Most of these worlds have shards. They keep their voters, since a change or a first start can need all of them. */
+export function drawUnwellPoolPlan(seed: number): PoolPlan {
+  const plan = drawPoolPlan(seed);
+  const random = new PlanRandom(derivedRng(seed, 'unwell shards'));
+  return {
+    ...plan,
+    hasBegun: true,
+    shards: random.chance(0.8) ? 1 + Math.floor(random.upTo(9)) : undefined,
+    schedule: plan.schedule.filter((item) => !('voter' in item) && item.kind !== 'loseDisk'),
+  };
+}
+
+/**
+ * The phase for both kinds of pool. Every shard needs a stable leader, and so does every election that a healthy member wants.
+ * @param settleMs the time after which shards move to a new member.
+ */
+export async function playPoolPhase(world: PoolWorld, playback: Playback, ids: readonly string[], settleMs: number) {
+  const { members, voters, shards = 0, promiseMs } = world.plan;
+  const elections = new Set(Array.from({ length: shards }, (_, shard) => `shard.${shard}`));
+  const leaderOf = (election: string) => [...world.members.values()].find((member) => member.isLeader(election));
+  const idsOf = (machines: readonly { id: string }[]) => machines.map(({ id }) => id);
+  // Nothing tells a process that has outlived the settling delay from a healthy one (docs/reference/guarantees.md).
+  const withShortLives = (ailment: Ailment): Ailment =>
+    ailment.kind === 'restarts' ? { ...ailment, goodMs: Math.min(ailment.goodMs, settleMs / 2) } : ailment;
+  let unwell: readonly string[] = [];
+  await playUnwellPhase(world, playback, {
+    ids,
+    timeoutMs: promiseMs,
+    withinMs: WITHIN_PROMISES * promiseMs,
+    drawAilments(random) {
+      const spareVoters = random.chance(0.4) ? voters.length - quorumSize(voters.length) : 0;
+      unwell = pickUnwell(random, idsOf(members), members.length - 1, leaderOf('a')?.id);
+      for (const member of members.filter(({ id }) => !unwell.includes(id))) {
+        for (const election of member.elections) elections.add(election);
+      }
+      return [
+        ...unwell.map((id) => withShortLives(drawAilment(random, id, promiseMs, DISKLESS_AILMENTS))),
+        ...pickUnwell(random, idsOf(voters), spareVoters).map((id) => drawAilment(random, id, promiseMs)),
+      ];
+    },
+    findProblem: watchLeaders(
+      () => [...elections].map((name) => [name, leaderOf(name)?.program.fencingToken(name), leaderOf(name)?.id]),
+      // Two unwell members can take turns at an ordinary election, since only the former leader comes last.
+      (name, former, latest) =>
+        !name.startsWith('shard.') && former !== latest && unwell.includes(former) && unwell.includes(latest),
+    ),
+  });
+}
+
+export const UNWELL_POOLS = {
+  ...poolScenario((world, playback) =>
+    playPoolPhase(world, playback, [...world.voters.keys(), ...world.members.keys()], 6 * world.plan.promiseMs),
+  ),
+  coverage: ailmentCoverage(),
+  drawPlan: drawUnwellPoolPlan,
+};
