@@ -11,7 +11,7 @@ import { withExtraCertificates } from './extra-certificates.mjs';
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 
 /** The commit of each release, oldest first. */
-export const RELEASES = ['d0ad369', '03c27d7', '413ddf5', 'd0b6a89', '9d60578c'];
+export const RELEASES = ['d0ad369', '03c27d7', '413ddf5', 'd0b6a89', '9d60578c', '23bc9617'];
 
 /**
  * Builds a release with its own lock file and build script, once for each checkout.

@@ -1,19 +1,18 @@
 // The manual describes the current release. Only the pages about upgrades and formats name earlier ones.
 import { expect, test } from 'vitest';
-import manifest from '../../package.json' with { type: 'json' };
 import { readPages } from './pages.js';
 
 const ALLOWED = ['CHANGELOG.md', 'docs/internals/formats.md', 'docs/operations/upgrading.md'];
-const CURRENT_MINOR = Number(manifest.version.split('.')[1]);
 
 /** A bare "0.4" may be a measurement, so a release is recognized by the word before it and the lack of a unit. */
 const INTRODUCTION = /\b(?:releases?|versions?|runs?|ran|running|of|before|since|until|from|to|with|in|on|for)\s+/;
-const NUMBER = /0\.(\d)(?:\.\d)?(?!\.?\d)/;
+/** The releases before 1.0. */
+const NUMBER = /0\.[0-6](?:\.\d)?(?!\.?\d)/;
 const NO_UNIT = /(?!(?:\s+to\s+[\d.]+)?\s*(?:%|(?:[mµ]?s|seconds|times|[kKMG]i?B)\b))/;
 const RELEASE = new RegExp(INTRODUCTION.source + NUMBER.source + NO_UNIT.source, 'gi');
 
 function earlierReleasesIn(text: string): readonly string[] {
-  return [...text.matchAll(RELEASE)].filter(([, minor]) => Number(minor) < CURRENT_MINOR).map(([mention]) => mention);
+  return text.match(RELEASE) ?? [];
 }
 
 test('earlier releases are named only in the upgrade guide, the changelog and the formats', async () => {
