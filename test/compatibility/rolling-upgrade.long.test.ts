@@ -78,8 +78,8 @@ async function upgradeReplicas(release: Installation, program: 'replica' | 'host
   await upgrade.end();
 }
 
-describe('A rolling upgrade of what 413ddf5 added', () => {
-  const release = useRelease('413ddf5');
+describe.each(['23bc9617', '413ddf5'])('In a rolling upgrade from %s,', (commit) => {
+  const release = useRelease(commit);
 
   test('three replicas over gRPC lose no acknowledged write', LIMIT, async () => {
     const peers: Record<string, string> = {};
@@ -113,6 +113,7 @@ describe('A rolling upgrade of what 413ddf5 added', () => {
 // Each kind of process is upgraded from the newest release, and from the first that had it. To save processor time, the
 // releases in between share the kinds among them.
 describe.each([
+  ['23bc9617', ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
   ['9d60578c', ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
   ['d0b6a89', ['nodes', 'replicas', 'hosts', 'jetstream']],
   ['413ddf5', ['hosts', 'voters']],

@@ -1,7 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { FIXTURES, SAMPLES, SAMPLES_9D60578C, SAMPLES_413DDF5, SAMPLES_D0B6A89 } from './stored-data-fixtures.js';
+import {
+  FIXTURES,
+  SAMPLES,
+  SAMPLES_9D60578C,
+  SAMPLES_23BC9617,
+  SAMPLES_413DDF5,
+  SAMPLES_D0B6A89,
+} from './stored-data-fixtures.js';
 
 const tests = readdirSync(import.meta.dirname)
   .filter((name) => /^stored-data-.*\.test\.ts$/.test(name))
@@ -13,6 +20,7 @@ test.each([
   ['stored-413ddf5', 'SAMPLES_413DDF5', SAMPLES_413DDF5],
   ['stored-d0b6a89', 'SAMPLES_D0B6A89', SAMPLES_D0B6A89],
   ['stored-9d60578c', 'SAMPLES_9D60578C', SAMPLES_9D60578C],
+  ['stored-23bc9617', 'SAMPLES_23BC9617', SAMPLES_23BC9617],
 ])('every file of %s has expected content, and a test that uses it', (folder, constant, samples) => {
   const files = readdirSync(join(FIXTURES, folder)).filter((name) => !['README.md', 'expected.json'].includes(name));
   expect(

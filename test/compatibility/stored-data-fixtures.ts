@@ -57,6 +57,7 @@ export const SAMPLES: {
 export const SAMPLES_413DDF5 = readSamples('stored-413ddf5');
 export const SAMPLES_D0B6A89 = readSamples('stored-d0b6a89');
 export const SAMPLES_9D60578C = readSamples('stored-9d60578c');
+export const SAMPLES_23BC9617 = readSamples('stored-23bc9617');
 
 function readSamples(folder: string) {
   const samples = JSON.parse(readFixture(join(folder, 'expected.json')));

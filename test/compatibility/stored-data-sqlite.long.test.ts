@@ -1,12 +1,20 @@
 // The SQLite databases, logs and backups of releases give the same rows, with their times and random values.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ensureSqlite } from '../../scripts/ensure-sqlite.mjs';
 import { Replica, restoreSnapshot } from '../../src/host/index.js';
 import { SqliteStateMachine } from '../../src/sqlite/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
-import { FIXTURES, SAMPLES_9D60578C, setWallClockBack, UnpackedSample } from './stored-data-fixtures.js';
+import {
+  EVENTUALLY,
+  FIXTURES,
+  Running,
+  SAMPLES_9D60578C,
+  SAMPLES_23BC9617,
+  setWallClockBack,
+  UnpackedSample,
+} from './stored-data-fixtures.js';
 
 const driver = await ensureSqlite();
 const sample = SAMPLES_9D60578C.sqlite;
@@ -14,13 +22,17 @@ const [first, second] = sample.migrations;
 
 setWallClockBack();
 
-function start(files: UnpackedSample, migrations: readonly string[]) {
+function start(
+  files: UnpackedSample,
+  migrations: readonly string[],
+  { id = 'a', voters = ['a'], network = new MemoryNetwork() } = {},
+) {
   return Replica.start({
-    id: 'a',
-    cluster: { name: 'notes', voters: ['a'] },
-    rpc: new MockRpcDriver(new MemoryNetwork()),
-    directory: files.path('a'),
-    machine: new SqliteStateMachine({ driver, folderOf: () => files.path('a-db'), migrations }),
+    id,
+    cluster: { name: 'notes', voters },
+    rpc: new MockRpcDriver(network),
+    directory: files.path(id),
+    machine: new SqliteStateMachine({ driver, folderOf: () => files.path(`${id}-db`), migrations }),
     timeoutMs: 40_000,
   });
 }
@@ -63,4 +75,20 @@ test.concurrent('a log with lists of statements replays to the same values and c
   expect(await column('SELECT quote(value) FROM items ORDER BY id')).toEqual(expected.values);
   const [bookmark] = await column('SELECT bookmark FROM graft');
   expect(bookmark.split(':')[6]).toBe(expected.outcomes);
+});
+
+// Release 0.6 has applied the lists to the databases of a and b. This code applies them to that of c.
+test.concurrent('a replica that replays the lists of 0.6 gets the values and checksums of the others', async () => {
+  const lists = SAMPLES_23BC9617.lists;
+  const [voters, network] = [['a', 'b', 'c'], new MemoryNetwork()];
+  await using files = await UnpackedSample.of(lists);
+  await using replicas = new Running<Awaited<ReturnType<typeof start>>>();
+  for (const id of voters) replicas.add(await start(files, lists.migrations, { id, voters, network }));
+  for (const replica of replicas.all) {
+    const rows = await replica.read((db) => db.sql('SELECT name, quote(value) FROM cells').raw().all());
+    expect(Object.fromEntries(rows)).toEqual(lists.cells);
+  }
+  const [, , c] = replicas.all;
+  const { appliedIndex } = c.status().replica;
+  await vi.waitFor(() => expect(c.status().replica.verifiedIndex).toBeGreaterThanOrEqual(appliedIndex), EVENTUALLY);
 });

@@ -7,19 +7,25 @@ import { CURRENT, type PoolLibrary, Service } from '../verification/simulation/b
 
 const libraries: Record<string, PoolLibrary> = { new: CURRENT };
 beforeAll(async () => {
-  libraries['old'] = await import(pathToFileURL(join(builtRelease('03c27d7'), 'dist/pool/index.js')).href);
-  libraries['0.3'] = await import(pathToFileURL(join(builtRelease('413ddf5'), 'dist/pool/index.js')).href);
+  for (const [release, commit] of Object.entries({ '0.2': '03c27d7', '0.3': '413ddf5', '0.6': '23bc9617' })) {
+    libraries[release] = await import(pathToFileURL(join(builtRelease(commit), 'dist/pool/index.js')).href);
+  }
 }, 600_000);
 
 const libraryOf = (age: string): PoolLibrary => libraries[age] ?? expect.fail(`there is no ${age} library`);
 
 describe.each([
-  ['voters', 'old old old'],
-  ['voters', 'new new new'],
-  ['voters', 'old new new'],
-  ['voters', 'old old new'],
-  ['jetstream', ''],
-] as const)('on %s %s', (backend, voters) => {
+  ['0.2', 'voters', '0.2 0.2 0.2'],
+  ['0.2', 'voters', 'new new new'],
+  ['0.2', 'voters', '0.2 new new'],
+  ['0.2', 'voters', '0.2 0.2 new'],
+  ['0.2', 'jetstream', ''],
+  ['0.6', 'voters', '0.6 0.6 0.6'],
+  ['0.6', 'voters', 'new new new'],
+  ['0.6', 'voters', '0.6 new new'],
+  ['0.6', 'voters', '0.6 0.6 new'],
+  ['0.6', 'jetstream', ''],
+] as const)('with members of %s on %s %s', (old, backend, voters) => {
   async function serviceOf(members: readonly string[], badShards = 0): Promise<Service> {
     const service = new Service({ seed: 1, backend, shards: 20, drainMs: 200, badShards });
     await service.startBackend(backend === 'voters' ? voters.split(' ').map(libraryOf) : []);
@@ -31,14 +37,14 @@ describe.each([
     expect(await service.untilBalanced(), String(service.spread)).toBeLessThan(30_000);
     const { starts } = service;
     await service.clock.advance(service.settleMs + 2_000);
-    // Old members on JetStream give the remainder to other members than new ones do.
-    expect(service.starts - starts).toBeLessThanOrEqual(backend === 'jetstream' ? 2 : 0);
+    // Members of 0.2 on JetStream give the remainder to other members than new ones do.
+    expect(service.starts - starts).toBeLessThanOrEqual(backend === 'jetstream' && old === '0.2' ? 2 : 0);
     expect([service.isBalanced, service.violation]).toEqual([true, undefined]);
   }
 
   test.each([
-    ['old', 'new'],
-    ['new', 'old'],
+    [old, 'new'],
+    ['new', old],
   ])('%s members are replaced by %s ones, and the shards come to rest after every step', async (from, to) => {
     const service = await serviceOf([from, from]);
     await expectBalanced(service);
@@ -51,14 +57,14 @@ describe.each([
   });
 
   test.each([0, 1])('the shards of crashed member %i go to the others', async (index) => {
-    const service = await serviceOf(['old', 'new', 'old', 'new']);
+    const service = await serviceOf([old, 'new', old, 'new']);
     await expectBalanced(service);
     for (const victim of service.instances.slice(index, index + 1)) service.kill(victim);
     await expectBalanced(service);
   });
 
   test('all other shards are worked on while one always fails', async () => {
-    const service = await serviceOf(['old', 'new', 'new'], 1);
+    const service = await serviceOf([old, 'new', 'new'], 1);
     await service.clock.advance(40_000);
     const working = () => service.spread.reduce((sum, load) => sum + load, 0);
     await service.clock.advanceUntil(() => working() === 19, 5_000);
@@ -67,12 +73,15 @@ describe.each([
 });
 
 test.each([
-  ['voters', '0.3 0.3 new', false],
-  ['voters', '0.3 new new', true],
-  ['jetstream', '', true],
+  ['voters', '0.3 0.3 new', '0.3', false],
+  ['voters', '0.3 new new', '0.3', true],
+  ['jetstream', '', '0.3', true],
+  ['voters', '0.6 0.6 new', '0.6', true],
+  ['voters', '0.6 new new', '0.6', true],
+  ['jetstream', '', '0.6', true],
 ] as const)(
-  'on %s %s, small groups come to rest at each step of an upgrade from 0.3',
-  async (backend, voters, endsEven) => {
+  'on %s %s, small groups come to rest at each step of an upgrade from %s',
+  async (backend, voters, release, endsEven) => {
     const service = new Service({ seed: 1, backend, shards: 16, groups: Array(8).fill(2), drainMs: 200, badShards: 0 });
     await service.startBackend(backend === 'voters' ? voters.split(' ').map(libraryOf) : []);
     async function expectRest(): Promise<void> {
@@ -82,8 +91,8 @@ test.each([
       expect([service.starts - starts, service.isEachGroupBalanced, service.violation]).toEqual([0, true, undefined]);
     }
     const old = [
-      await service.start({ library: libraryOf('0.3') }),
-      await service.start({ library: libraryOf('0.3') }),
+      await service.start({ library: libraryOf(release) }),
+      await service.start({ library: libraryOf(release) }),
     ];
     await expectRest();
     for (const replaced of old) {
@@ -97,8 +106,9 @@ test.each([
 );
 
 test.each([
-  ['old old old', true, 0],
-  ['old new new', true, 2],
+  ['0.2 0.2 0.2', true, 0],
+  ['0.2 new new', true, 2],
+  ['0.6 0.6 0.6', false, 2],
   ['new new new', false, 2],
 ])('named shards on the voters %s: an old one is reported: %s, and %i shards are led', async (voters, isOld, led) => {
   const service = new Service({ seed: 1, backend: 'voters', shards: 1, drainMs: 0, badShards: 0 });

@@ -168,8 +168,11 @@ test('histories of batching clients are linearizable through an upgrade by kills
   expect(checkWatchers(watchers, history)).toMatch(/^a watcher/);
 });
 
-test('a client of release 0.4 shares a counter and a lock with this one', async () => {
-  const { KvClient } = await import(join(await builtRelease('d0b6a89'), 'dist/client/index.js'));
+test.each([
+  ['0.4', 'd0b6a89'],
+  ['0.6', '23bc9617'],
+])('a client of release %s shares a counter and a lock with this one', async (_, commit) => {
+  const { KvClient } = await import(join(await builtRelease(commit), 'dist/client/index.js'));
   const { server } = await serve();
   await using old = new KvClient({ endpoints: [server.url] });
   const clients = [old, clientOf([server])];
@@ -196,6 +199,15 @@ test('a program with idle TLS connections and an abandoned read exits without cl
     console.log(process.getActiveResourcesInfo().filter((name) => /TCP|Timeout/.test(name)));`;
   await using service = new RunningService(await project.program('idle', program), [], project.folder);
   expect([await service.end(), service.output]).toEqual([0, '[]\n']);
+});
+
+test('the client sends batches to a node of release 0.6', async () => {
+  const nodes = await startCluster(join(await builtRelease('23bc9617'), 'dist/cli/main.js'), ['a']);
+  const batches = recordBatches();
+  const { progress, check } = await startWorkload(nodes);
+  await vi.waitUntil(() => batches.some(({ status, calls }) => status === 200 && calls.length > 1), WAIT);
+  await progress();
+  await check();
 });
 
 test.each(Object.entries({ '0.3': '413ddf5', '0.4': 'd0b6a89', '0.5': '9d60578c' }))(
