@@ -3,6 +3,7 @@ import { defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { compiledLibrary } from './scripts/compiled-library.mjs';
 import { commitId } from './test/support/commit.js';
+import { runsReleaseChecks } from './test/support/rounds.js';
 import { SHORT_LIVED } from './test/support/short-lived.js';
 
 /** `quick`, `named` or `all`, from scripts/test.mjs. Undefined when vitest is started directly, as in watch mode. */
@@ -127,8 +128,19 @@ const longAtAnySpeed = [
 ];
 /** These need Go: `npm run test:interop`. */
 const withGo = 'test/verification/interop/**';
+/** Trial runs of benchmarks and development tools, and searches for mutants. `--ci` leaves them out. */
+const releaseOnly = [
+  'test/bench/{command-line,every-benchmark.long}.test.ts',
+  'test/demo/*.long.test.ts',
+  'test/package/prepare.long.test.ts',
+  'test/verification/fuzz/canaries.long.test.ts',
+  'test/verification/model/{replay,symmetry}.long.test.ts',
+  'test/verification/replica-model/members.long.test.ts',
+  'test/verification/simulation/{bugs/caught,command/cli.long}.test.ts',
+];
 
-const excluded = [withGo, long, ...(mode === 'quick' ? expensive : [])];
+const inNoProject = [withGo, ...(runsReleaseChecks ? [] : releaseOnly)];
+const excluded = [...inNoProject, long, ...(mode === 'quick' ? expensive : [])];
 
 /** Files that take much longer than their size suggests. One that started last would leave the other workers idle. */
 const slow = [
@@ -231,11 +243,17 @@ const projects = [
     include: ['test/**/*.test.ts'],
     exclude: [...excluded, ...overRealServers, ...onRealTime],
   },
-  { ...computing, name: 'long, at any speed', include: longAtAnySpeed },
+  { ...computing, name: 'long, at any speed', include: longAtAnySpeed, exclude: inNoProject },
   { ...waiting, name: 'over real servers', include: overRealServers, exclude: excluded, maxWorkers: 5 },
   { ...waiting, name: 'on real time', include: onRealTime, exclude: excluded, maxWorkers: 3 },
-  { ...waiting, name: 'long', include: [long], exclude: [withGo, ...longAtAnySpeed, ...longAlone], maxWorkers: 3 },
-  { ...waiting, name: 'long, alone', include: longAlone, maxWorkers: 1 },
+  {
+    ...waiting,
+    name: 'long',
+    include: [long],
+    exclude: [...inNoProject, ...longAtAnySpeed, ...longAlone],
+    maxWorkers: 3,
+  },
+  { ...waiting, name: 'long, alone', include: longAlone, exclude: inNoProject, maxWorkers: 1 },
 ];
 
 export default defineConfig({

@@ -2,7 +2,7 @@
 // common kind, and uses it there: without a client of any transport, with several versions of TypeScript and of the
 // clients, with bundlers and Jest, and against a real server. It also installs from a git URL, and with each package
 // manager. Both the tarball and the git repository are made from the working tree, including uncommitted changes.
-// `npm run check:package -- types recipes` runs these parts alone.
+// `npm run check:package -- types recipes` runs these parts alone. `--ci` tries only two of the ways to install.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,6 +25,9 @@ import { checkSuccessors, prepareSuccessors } from './package/successors.mjs';
 import { checkTypes, prepareTypes } from './package/types.mjs';
 import { project } from './package/user-project.mjs';
 
+const given = process.argv.slice(2);
+const triesEveryWay = !given.includes('--ci');
+
 /**
  * Each part has two steps. The first installs, and runs slow compilers and bundlers. The second runs programs on real
  * clocks, so it begins when no first step keeps the processors busy any more. The longest parts come first.
@@ -35,7 +38,7 @@ const PARTS = {
   'rolling-timings': [prepareRollingTimings, checkRollingTimings],
   'nats-cluster': [prepareNatsCluster, checkNatsCluster],
   successors: [prepareSuccessors, checkSuccessors],
-  install: [prepareInstalls, checkInstalls],
+  install: [(folder, tarball) => prepareInstalls(folder, tarball, { triesEveryWay }), checkInstalls],
   grpc: [prepareGrpc, checkGrpc],
   newcomer: [prepareNewcomer, checkAsNewcomer],
   types: [prepareTypes, checkTypes],
@@ -45,7 +48,8 @@ const PARTS = {
 /** The second steps mostly wait for election timeouts. */
 const PARTS_AT_ONCE = 3;
 
-const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(PARTS);
+const named = given.filter((one) => one !== '--ci');
+const chosen = named.length > 0 ? named : Object.keys(PARTS);
 const unknown = chosen.filter((name) => !(name in PARTS));
 if (unknown.length > 0) {
   console.error(`${unknown.join(', ')}: no such part; there are ${Object.keys(PARTS).join(', ')}`);

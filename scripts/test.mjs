@@ -11,7 +11,8 @@ const runsAll = given.includes('--all');
 // In vitest.config.ts, the projects of the long tests have names that begin with `long`.
 // vitest runs the projects that match any filter, so ours would undo the caller's.
 const choosesProjects = runsAll || given.some((one) => one.startsWith('--project'));
-const args = [...(choosesProjects ? [] : ['--project=!long*']), ...given.filter((one) => one !== '--all')];
+const forVitest = given.filter((one) => one !== '--all' && one !== '--ci');
+const args = [...(choosesProjects ? [] : ['--project=!long*']), ...forVitest];
 // Expensive files run if they or their folders are named, and count for the coverage.
 const namesFiles = given.some((one) => /^(\.\/)?test\//.test(one));
 const mode = runsAll ? 'all' : namesFiles || given.includes('--coverage') ? 'named' : 'quick';
@@ -23,8 +24,9 @@ try {
   // Installing one takes longer than a test may.
   if (runsAll) await ensureNatsServer({ atLeast: FOR_JETSTREAM_CLUSTERS });
   const built = runsAll && !namesFiles ? { GRAFT_TEST_DIST: join(await builtPackage(), 'dist') } : {};
-  // GRAFT_TESTS is read by vitest.config.ts and test/support/rounds.ts.
-  process.exitCode = await runVitest(args, { GRAFT_NATS_SERVER: path, GRAFT_TESTS: mode, ...built });
+  // These are read by vitest.config.ts and test/support/rounds.ts.
+  const selection = { GRAFT_TESTS: mode, GRAFT_RELEASE_CHECKS: given.includes('--ci') ? '0' : '1' };
+  process.exitCode = await runVitest(args, { GRAFT_NATS_SERVER: path, ...selection, ...built });
 } catch (error) {
   console.error(error.message);
   process.exitCode = 1;

@@ -4,6 +4,10 @@ on:
   push:
     branches: [main]
   pull_request:
+  # These two run `.ci/run --release`.
+  schedule:
+    - cron: '17 3 * * 1'
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -12,12 +16,14 @@ jobs:
   check:
     name: ${{ matrix.command }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
         # .ci/run leaves out the interop tests that need long Go builds.
-        command: [.ci/run, npm run test:interop]
+        command:
+          - ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '.ci/run --release' || '.ci/run' }}
+          - npm run test:interop
     steps:
       - uses: actions/checkout@v5
         with:

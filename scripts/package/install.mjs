@@ -26,14 +26,19 @@ const MANAGERS = [
  */
 const alwaysCompiles = process.env.GRAFT_COMPILE_INSTALLS === '1';
 
-/** Resolves with a list of installations for each package manager. */
-export function prepareInstalls(folder, tarball) {
+/**
+ * Resolves with a list of installations for each package manager. Without `triesEveryWay`, only the manager that
+ * `compiles` installs, into a project: once from git, and once from the tarball.
+ */
+export function prepareInstalls(folder, tarball, { triesEveryWay }) {
   const complete = completeRepository(join(folder, 'complete'));
   const prebuilt = prebuiltRepository(join(folder, 'prebuilt'));
-  const lists = MANAGERS.map(async (manager) => {
+  const managers = MANAGERS.filter(({ compiles }) => triesEveryWay || compiles);
+  const lists = managers.map(async (manager) => {
     const path = await pathWith(manager);
     const installations = [];
-    for (const [index, way] of waysOf(manager, { complete, prebuilt }).entries()) {
+    const ways = waysOf(manager, { complete, prebuilt }).filter(({ isGlobal }) => triesEveryWay || !isGlobal);
+    for (const [index, way] of ways.entries()) {
       const home = join(folder, `${manager.program}-${manager.version}-${index}`);
       const name = `${manager.program} ${manager.version} from ${way.source}${way.isGlobal ? ' with -g' : ''}`;
       await check(`install by ${name}`, async () => {

@@ -8,9 +8,11 @@
 // that a real upgrade does not have: a member that has just stepped down waits before it campaigns again.
 import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { RELEASES } from '../../scripts/built-release.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../scripts/harness/ports.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
+import { runsReleaseChecks } from '../support/rounds.js';
 import { Deployment } from './rolling-upgrade/deployment.js';
 import { type Installation, installCurrentCode, installRelease } from './rolling-upgrade/installation.js';
 import { SHARDS, Upgrade } from './rolling-upgrade/upgrade.js';
@@ -18,6 +20,10 @@ import { SHARDS, Upgrade } from './rolling-upgrade/upgrade.js';
 const BUILD_LIMIT_MS = 900_000;
 const LIMIT = { timeout: 300_000 };
 const POOL = { shards: SHARDS.length, promiseMs: 300 };
+const NEWEST = RELEASES.at(-1);
+
+/** With `--ci`, only the newest release is upgraded. */
+const isTested = (commit: string): boolean => runsReleaseChecks || commit === NEWEST;
 
 let current: Installation;
 beforeAll(async () => {
@@ -78,7 +84,7 @@ async function upgradeReplicas(release: Installation, program: 'replica' | 'host
   await upgrade.end();
 }
 
-describe.each(['23bc9617', '413ddf5'])('In a rolling upgrade from %s,', (commit) => {
+describe.each([NEWEST, '413ddf5'].filter(isTested))('In a rolling upgrade from %s,', (commit) => {
   const release = useRelease(commit);
 
   test('three replicas over gRPC lose no acknowledged write', LIMIT, async () => {
@@ -112,13 +118,15 @@ describe.each(['23bc9617', '413ddf5'])('In a rolling upgrade from %s,', (commit)
 
 // Each kind of process is upgraded from the newest release, and from the first that had it. To save processor time, the
 // releases in between share the kinds among them.
-describe.each([
-  ['23bc9617', ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
+const UPGRADES = [
+  [NEWEST, ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
   ['9d60578c', ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
   ['d0b6a89', ['nodes', 'replicas', 'hosts', 'jetstream']],
   ['413ddf5', ['hosts', 'voters']],
   ['03c27d7', ['replicas', 'voters', 'jetstream']],
-])('A rolling upgrade from %s', (commit, kinds) => {
+] as const;
+
+describe.each(UPGRADES.filter(([commit]) => isTested(commit)))('A rolling upgrade from %s', (commit, kinds) => {
   const release = useRelease(commit);
   const testOf = (kind: string, title: string, body: () => Promise<void>): void => {
     if (kinds.includes(kind)) test(title, LIMIT, body);
@@ -182,8 +190,8 @@ describe.each([
   );
 });
 
-describe('A rolling upgrade from d0ad369', () => {
-  const release = useRelease('d0ad369');
+describe.each(['d0ad369'].filter(isTested))('A rolling upgrade from %s', (commit) => {
+  const release = useRelease(commit);
 
   // A node of d0ad369 does not recognise the vote request of a transfer to an upgraded node, and grants it only once
   // its lease grant to the previous leader has expired. If each leader transferred at once, the two old nodes would

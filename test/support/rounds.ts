@@ -9,6 +9,9 @@ export interface Rounds {
 /** True in `npm test -- --all`. */
 export const runsAll = process.env['GRAFT_TESTS'] === 'all';
 
+/** False with `--ci`, which leaves out the tests that only `.ci/run --release` runs. */
+export const runsReleaseChecks = process.env['GRAFT_RELEASE_CHECKS'] !== '0';
+
 export function rounds({ quick, all }: Rounds): number {
   return runsAll ? all : quick;
 }
