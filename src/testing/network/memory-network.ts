@@ -6,7 +6,16 @@ import { type Clock, systemClock } from '../../runtime/clock.js';
 import { warnIgnored } from '../../runtime/warnings.js';
 import { encodeFrame } from '../../wire/election/codec.js';
 import { seededRng } from '../random.js';
-import { ConditionTable, Cuts, type Direction, drawDelay, type LinkConditions } from './links.js';
+import { ArgumentChecks, CONDITIONS } from './argument-checks.js';
+import {
+  type Chained,
+  ConditionTable,
+  Cuts,
+  type Direction,
+  drawDelay,
+  FrameQueue,
+  type LinkConditions,
+} from './links.js';
 import { SubjectTable } from './subject-table.js';
 
 /** Options of a {@link MemoryNetwork}. The {@link LinkConditions} among them apply to every link. */
@@ -63,16 +72,7 @@ interface Frame extends Chained<Frame> {
 
 const GROUP: OptionGroup = {
   prefix: '',
-  names: {
-    delayMs: true,
-    dropProbability: true,
-    repeatProbability: true,
-    reorder: true,
-    bytesPerSecond: true,
-    clock: true,
-    rng: true,
-    maxInFlight: true,
-  } satisfies OptionNames<MemoryNetworkOptions>,
+  names: { ...CONDITIONS, clock: true, rng: true, maxInFlight: true } satisfies OptionNames<MemoryNetworkOptions>,
 };
 
 const DEFAULT_MAX_IN_FLIGHT = 100_000;
@@ -91,6 +91,7 @@ export class MemoryNetwork {
   readonly #clock: Clock;
   readonly #rng: Rng;
   readonly #maxInFlight: number;
+  readonly #check = new ArgumentChecks();
   readonly #cuts = new Cuts();
   readonly #conditions = new ConditionTable();
   readonly #clusters = new Map<ClusterName, Map<NodeId, Set<Process>>>();
@@ -127,6 +128,7 @@ export class MemoryNetwork {
   /** Connects a process. It receives all frames that arrive from now on, even those that were sent to its id before. */
   attach(attachment: Attachment): Endpoint {
     const { cluster, id } = attachment;
+    this.#check.address('attach', cluster, id);
     const process: Process = { ...attachment, links: new Map() };
     const ids = this.#clusters.get(cluster) ?? new Map<NodeId, Set<Process>>();
     const sameId = ids.get(id) ?? new Set();
@@ -156,21 +158,28 @@ export class MemoryNetwork {
    * @throws GraftError `INVALID_OPTION` when an id is in two groups.
    */
   partition(...groups: readonly (readonly string[])[]): void {
-    this.#cuts.partition(groups);
+    this.#cuts.partition(groups.map((group) => this.#check.group(group)));
   }
 
   /** Cuts one direction between two ids. */
-  cut(direction: Direction): void {
+  cut(direction: Direction): void;
+  cut(direction: Direction, surplus?: unknown): void {
+    this.#check.direction('cut', direction, surplus);
     this.#cuts.cut(direction);
   }
 
   /** Undoes a {@link cut}. Partitions and isolations stay. */
-  uncut(direction: Direction): void {
+  uncut(direction: Direction): void;
+  uncut(direction: Direction, surplus?: unknown): void {
+    this.#check.direction('uncut', direction, surplus);
     this.#cuts.uncut(direction);
   }
 
   /** Cuts `id` off from every other id, in both directions. */
-  isolate(id: string): void {
+  isolate(id: string): void;
+  isolate(id: string, surplus?: unknown): void {
+    this.#check.id('isolate', id);
+    this.#check.surplus('isolate', surplus);
     this.#cuts.isolate(id);
   }
 
@@ -184,6 +193,7 @@ export class MemoryNetwork {
    * @throws GraftError `INVALID_OPTION`
    */
   setConditions(conditions: Partial<LinkConditions>): void {
+    this.#check.conditions('setConditions', conditions);
     this.#conditions.setGeneral(conditions);
   }
 
@@ -192,6 +202,8 @@ export class MemoryNetwork {
    * @throws GraftError `INVALID_OPTION`
    */
   setLinkConditions(direction: Direction, conditions: Partial<LinkConditions>): void {
+    this.#check.direction('setLinkConditions', direction);
+    this.#check.conditions('setLinkConditions', conditions);
     this.#conditions.setSpecial(direction, conditions);
   }
 
@@ -227,6 +239,7 @@ export class MemoryNetwork {
   inject(target: { readonly cluster: ClusterName; readonly to: NodeId }, payload: Message | Uint8Array): void {
     const bytes = payload instanceof Uint8Array ? payload : encodeFrame(payload);
     const { cluster, to } = target;
+    this.#check.address('inject', cluster, to);
     const nothing = { from: undefined, message: undefined, except: undefined, next: undefined };
     this.#transmit(this.#intruderLinks, { ...nothing, cluster, to, bytes });
   }
@@ -386,32 +399,4 @@ export interface FrameCounts {
   readonly sent: number;
   readonly delivered: number;
   readonly dropped: number;
-}
-
-interface Chained<Item> {
-  next: Item | undefined;
-}
-
-/** A linked queue, so that `shift` takes constant time. */
-class FrameQueue<Item extends Chained<Item>> {
-  #first: Item | undefined;
-  #last: Item | undefined;
-
-  get isEmpty(): boolean {
-    return this.#first === undefined;
-  }
-
-  push(item: Item): void {
-    if (this.#last === undefined) this.#first = item;
-    else this.#last.next = item;
-    this.#last = item;
-  }
-
-  shift(): Item | undefined {
-    const item = this.#first;
-    this.#first = item?.next;
-    if (this.#first === undefined) this.#last = undefined;
-    if (item !== undefined) item.next = undefined;
-    return item;
-  }
 }
