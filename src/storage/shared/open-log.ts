@@ -16,6 +16,8 @@ export interface OpenLogOptions
   readonly maxSpares: number;
   /** Calls `callback` at the end of this turn of the event loop. */
   readonly afterTurn: (callback: () => void) => void;
+  /** Default `queueMicrotask`, which the fake timers of a test runner may have replaced. */
+  readonly inMicrotask?: (callback: () => void) => void;
 }
 
 export interface OpenLogPorts {
@@ -252,9 +254,10 @@ export class OpenLog {
   #schedule(): void {
     if (this.#isBusy || this.#queue.length === 0) return;
     this.#isBusy = true;
+    const { afterTurn, inMicrotask = queueMicrotask } = this.#options;
     // A group that has the log to itself has nobody to wait for.
-    const afterTurn = this.#streak < ALONE_AFTER_CHANGES ? this.#options.afterTurn : queueMicrotask;
-    afterTurn(() => this.#writeBatch());
+    const defer = this.#streak < ALONE_AFTER_CHANGES ? afterTurn : inMicrotask;
+    defer(() => this.#writeBatch());
   }
 
   /** A batch takes at most half a segment, which bounds both its memory and the unused end of a segment. */

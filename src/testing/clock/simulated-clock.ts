@@ -1,4 +1,5 @@
 import { AssertionError } from 'node:assert';
+import { setImmediate } from 'node:timers';
 import { GraftError } from '../../base/errors.js';
 import { invalidOption } from '../../base/options.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
@@ -212,11 +213,14 @@ function duration(name: string, ms: number): number {
  * `callback` must not throw.
  */
 function whenSettled(callback: () => void): void {
-  process.nextTick(inMicrotask, callback);
+  // Jest's fake timers replace `nextTick` with a function that has a `clock`, and waits for the test to advance that.
+  // They leave `node:timers` alone.
+  if ('clock' in process.nextTick) setImmediate(inMicrotask, callback);
+  else process.nextTick(inMicrotask, callback);
 }
 
-/** Like `queueMicrotask`, but cheaper, because it does not track the async context. */
-function inMicrotask(callback: () => void): void {
+/** Like `queueMicrotask`, but cheaper, because it does not track the async context. Fake timers do not affect it. */
+export function inMicrotask(callback: () => void): void {
   void SETTLED.then(callback);
 }
 

@@ -2,6 +2,7 @@ import { parseClusterName, parseNodeId } from '../../base/names.js';
 import type { CleaningLimits } from '../../storage/shared/cleaner.js';
 import type { HostStorage, HostStoragePorts, SharedLog } from '../../storage/shared/host-storage.js';
 import { SegmentedSharedLog } from '../../storage/shared/shared-log.js';
+import { inMicrotask } from '../clock/simulated-clock.js';
 import { SIMULATED_SEGMENT_BYTES, type SimulatedLogStorageOptions, SimulatedStorage } from './simulated-log-storage.js';
 
 /** Options of {@link SimulatedHostStorage}. */
@@ -21,7 +22,7 @@ export class SimulatedHostStorage extends SimulatedStorage<SimulatedHostStorageO
     const { segmentBytes = SIMULATED_SEGMENT_BYTES } = this.options;
     const owner = { cluster: parseClusterName(this.options.owner.cluster), id: parseNodeId(this.options.owner.id) };
     const cleaning = { afterBytes: 16 * segmentBytes, pieceBytes: segmentBytes / 4, ...this.options.cleaning };
-    const process = { release: async () => undefined, nowMs: () => 0, afterTurn: queueMicrotask };
+    const process = { release: async () => undefined, nowMs: () => 0, afterTurn: inMicrotask, inMicrotask };
     return SegmentedSharedLog.open(
       { ...process, fs: this.mount(), directory: '/', owner, segmentBytes, cleaning },
       ports,
