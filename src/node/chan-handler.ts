@@ -5,7 +5,7 @@ import { checkValue, integerIn } from '../base/options.js';
 import { AsyncQueue } from '../runtime/async-queue.js';
 import { warn, warnIgnored } from '../runtime/warnings.js';
 import type { Handler } from './handler.js';
-import { checkHooks, NODE_STARTED } from './handler.js';
+import { checkHooks, NODE_STARTED, warnAboutGoNames } from './handler.js';
 
 /** A change of state as a reader of {@link ChanHandler.stateChanges} receives it. */
 export interface ObservedChange extends StateChange {
@@ -38,8 +38,11 @@ export class ChanHandler implements Handler {
   #latest: ObservedChange | undefined;
   /** Whether the newest reader of changes came after `CLOSED`. It may have been meant for the next node. */
   #isLastReaderLate = false;
+  /** Whether the options are an instance with a `stateChange` method, and nobody has read changes to pass to it. */
+  #hasUncalledHook = false;
 
-  constructor(options: ChanHandlerOptions = {}) {
+  constructor(options?: ChanHandlerOptions);
+  constructor(options: ChanHandlerOptions = {}, channel?: unknown) {
     // Unknown names are allowed, since `options` may be an application object that has the hooks among other methods.
     if (typeof options !== 'object' || options === null) {
       throw new GraftError(
@@ -48,6 +51,8 @@ export class ChanHandler implements Handler {
       );
     }
     checkHooks(options, 'options');
+    // A subclass may have its own use for further options and arguments.
+    if (new.target === ChanHandler) this.#checkUnusedInput(options, channel);
     const { capacity = 64 } = options;
     this.#capacity = checkValue('capacity', capacity, integerIn(1, 65_536));
     for (const hook of ['currentState', 'grantVote'] as const) {
@@ -75,6 +80,10 @@ export class ChanHandler implements Handler {
   stateChange(change: StateChange): void {
     this.#latest = { ...change, missed: 0 };
     for (const reader of this.#changeReaders) reader.push(this.#latest);
+    if (change.to === 'LEADER' && this.#hasUncalledHook) {
+      this.#hasUncalledHook = false;
+      warnUnused('does not call options.stateChange');
+    }
     if (change.to === 'LEADER' && this.#isLastReaderLate) {
       this.#isLastReaderLate = false;
       warn({
@@ -101,6 +110,7 @@ export class ChanHandler implements Handler {
    * Reads state changes from now on, beginning with the latest one if there was one. Ends after the change to `CLOSED`.
    */
   stateChanges(): AsyncIterableIterator<ObservedChange> {
+    this.#hasUncalledHook = false;
     const reader = new AsyncQueue<ObservedChange>({
       capacity: this.#capacity,
       overflow: { merge: (older, newer) => ({ ...newer, from: older.from, missed: older.missed + newer.missed + 1 }) },
@@ -127,4 +137,23 @@ export class ChanHandler implements Handler {
     else this.#errorReaders.add(reader);
     return reader;
   }
+
+  #checkUnusedInput(options: Handler, channel: unknown): void {
+    if (channel !== undefined) warnUnused('takes no channels');
+    warnAboutGoNames(options, 'options', ['currentState', 'grantVote']);
+    if (Object.getPrototypeOf(options) !== Object.prototype) {
+      this.#hasUncalledHook = Boolean(options.stateChange);
+      return;
+    }
+    for (const name of Object.keys(options)) {
+      if (/^(on)?(stateChange|asyncError)$/i.test(name) && typeof Reflect.get(options, name) === 'function') {
+        warnUnused(`does not call options.${name}`);
+      }
+    }
+  }
+}
+
+function warnUnused(problem: string): void {
+  const advice = 'read its stateChanges() and errors(), or give the node { stateChange, asyncError } as its handler';
+  warnIgnored(new GraftError('INVALID_OPTION', `ChanHandler ${problem}: ${advice}`));
 }

@@ -2,6 +2,7 @@ import { fullCauseText, GraftError } from '../base/errors.js';
 import type { Message } from '../base/messages.js';
 import type { StateChange } from '../base/node-events.js';
 import { invalidOption, nearestName, type OptionNames } from '../base/options.js';
+import { warnAboutFromTo } from '../runtime/events.js';
 import { catchRejection, type Reporter } from '../runtime/reporter.js';
 import { warn, warnIgnored } from '../runtime/warnings.js';
 
@@ -37,6 +38,9 @@ type InternalHandler = Handler & { [NODE_STARTED]?(): void };
 
 /** Leaves out `currentState` and `grantVote`, for a replica, whose log decides about votes. */
 export function withoutVoteHooks(handler: InternalHandler | undefined): InternalHandler {
+  // checkHandler() will see only the wrapper.
+  warnAboutFromTo(handler?.stateChange, 'handler.stateChange');
+  warnAboutGoNames(Object(handler), 'handler', ['stateChange', 'asyncError']);
   const asyncError = handler?.asyncError?.bind(handler);
   return {
     ...(asyncError && { asyncError }),
@@ -48,8 +52,8 @@ export function withoutVoteHooks(handler: InternalHandler | undefined): Internal
 const HOOKS: OptionNames<Handler> = { stateChange: true, asyncError: true, currentState: true, grantVote: true };
 
 /**
- * Warns about a misspelled hook, which would silently never be called. Only plain objects are checked for that, since a
- * class may have other methods.
+ * Warns about a misspelled hook, which would silently never be called. A class may have other methods, so it is checked
+ * only for Go's names.
  * @throws GraftError `INVALID_OPTION` if `handler` is not an object, or has a hook that is not a function.
  */
 export function checkHandler(handler: Handler): void {
@@ -57,7 +61,11 @@ export function checkHandler(handler: Handler): void {
     throw invalidOption('handler', handler, 'give a ChanHandler or a Handler, or none');
   }
   checkHooks(handler, 'handler');
-  if (Object.getPrototypeOf(handler) !== Object.prototype) return;
+  warnAboutFromTo(handler.stateChange, 'handler.stateChange');
+  if (Object.getPrototypeOf(handler) !== Object.prototype) {
+    warnAboutGoNames(handler, 'handler', Object.keys(HOOKS));
+    return;
+  }
   for (const [name, value] of Object.entries(handler)) {
     if (typeof value !== 'function' || Object.hasOwn(HOOKS, name)) continue;
     const meant = nearestName(name, Object.keys(HOOKS));
@@ -78,6 +86,15 @@ export function checkHooks(owner: Handler, what: string): void {
     const hook: unknown = Reflect.get(owner, name);
     if (hook === undefined || hook === null || hook === false || typeof hook === 'function') continue;
     throw invalidOption(`${what}.${name}`, hook, 'give a function');
+  }
+}
+
+/** Warns about each of `hooks` that `owner` has only with a capital letter, as in Go graft. */
+export function warnAboutGoNames(owner: object, what: string, hooks: readonly string[]): void {
+  for (const hook of hooks) {
+    const goName = hook.charAt(0).toUpperCase() + hook.slice(1);
+    if (Reflect.get(owner, hook) || !(goName in owner) || typeof Reflect.get(owner, goName) !== 'function') continue;
+    warnIgnored(new GraftError('INVALID_OPTION', `${what}.${goName} is not a hook: did you mean ${hook}?`));
   }
 }
 

@@ -4,6 +4,7 @@ import { describe } from '../base/names.js';
 import type { NodeEvents } from '../base/node-events.js';
 import { nearestName, type OnIgnored, type OptionNames, throwIgnored } from '../base/options.js';
 import { AsyncContext } from './async-context.js';
+import { warnIgnored } from './warnings.js';
 
 /** A listener of one event, by default of a node. */
 export type Listener<Name extends keyof Events, Events = NodeEvents> = (event: Events[Name]) => void;
@@ -80,6 +81,7 @@ export class GuardedEvents<Events> {
     this.#guarded.set(listener, ofListener);
     const known = ofListener.get(name);
     if (known !== undefined) return known;
+    if (name === 'stateChange') warnAboutFromTo(listener, "a listener of 'stateChange'");
     const guard = this.#guard;
     // A listener of 'asyncError' that throws causes a nested emit. The outer one then goes on with its old list, which
     // still has the `once` listeners that the nested one has called.
@@ -90,4 +92,13 @@ export class GuardedEvents<Events> {
     ofListener.set(name, guarded);
     return guarded;
   }
+}
+
+/** Warns about a callback with the parameters of Go graft's `StateChange(from, to)`, whose `to` would be undefined. */
+export function warnAboutFromTo(callback: unknown, what: string): void {
+  if (typeof callback !== 'function' || callback.length < 2) return;
+  // One that destructures its first parameter expects an object, and has the second for other callers.
+  if (/^[^(]*\(\s*\{/.test(String(callback))) return;
+  const text = `${what} has a second parameter, but receives one object: write ({ from, to }) instead of (from, to)`;
+  warnIgnored(new GraftError('INVALID_OPTION', text));
 }

@@ -16,7 +16,10 @@ const BY_ORIGIN = {
   Jest: 'jest.useFakeTimers()',
   Kubernetes: 'LeaseDuration OnDelete emptyDir',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
-  'Go graft, croner and SQL': 'BIGINT Cron Cron() CurrentState GrantVote',
+  'croner and SQL': 'BIGINT Cron Cron()',
+  'Go graft': `AsyncError Close ClusterInfo CurrentState CurrentTerm() ErrClusterName ErrClusterSize ErrHandlerReq ErrLogCorrupt
+    ErrLogNoExist ErrLogNoState ErrLogReq ErrRpcDriverReq GrantVote HeartBeat Init Leader() New() NewChanHandler() NewMockRpc()
+    NewNatsRpc() NewNatsRpcFromConn() RPCDriver RequestVote SendVoteResponse`,
   SQLite: `ANALYZE ATTACH BEGIN COMMIT CURRENT_TIMESTAMP RAISE() REINDEX ROLLBACK SQLITE_TMPDIR VACUUM datetime() dbstat graft_migrations last_insert_rowid()
     localtime now randomblob() sqlite_version() state.db unixepoch() utc INTEGER pragma_table_info`,
   'drizzle, and code in the SQLite guide':
