@@ -4,7 +4,12 @@ import { Client, type ClientConfig } from 'pg';
 import { PubSubRpcDriver } from './pub-sub-driver.js';
 import type { Connection } from './session.js';
 
-const NOTIFY_ALL = 'SELECT pg_notify(channel, payload) FROM unnest($1::text[], $2::text[]) AS batch(channel, payload)';
+// All commits that notify take one lock. A backend that waits for it does not notice that its client has left, so it must
+// give up before the session's probes do, or every reconnection would leave one more behind. The setting is local to the
+// transaction, so that a pooler does not pass it on to other clients.
+const NOTIFY_ALL = `
+  SELECT set_config('lock_timeout', '3s', true), pg_notify(channel, payload)
+  FROM unnest($1::text[], $2::text[]) AS batch(channel, payload)`;
 
 export class PostgresRpcDriver extends PubSubRpcDriver {
   /** @param server a URL such as `postgres://user:password@host:5432/database`, or the options of a `pg` client. */

@@ -39,6 +39,12 @@ function createConnection(url: string, options: Options): Connection {
     async publish(batch) {
       await Promise.all(batch.map(({ topic, payload }) => publisher.publish(channelOf(topic), payload)));
     },
+    // A failover leaves clients connected to the demoted server, whose messages do not reach the new primary.
+    async check() {
+      // Unlike ROLE, HELLO needs no permission. A server or proxy that refuses it is assumed to be the primary.
+      const reply = await publisher.hello().catch((): unknown[] => []);
+      if (reply[reply.indexOf('role') + 1] === 'replica') throw new Error('the server is a replica, not the primary');
+    },
     destroy() {
       for (const client of clients) client.disconnect();
     },

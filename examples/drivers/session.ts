@@ -20,6 +20,8 @@ export interface Connection {
   open(topics: readonly string[], onPayload: (payload: string) => void, onLost: (cause: Error) => void): Promise<void>;
   /** Publishes in order. Calls do not overlap. */
   publish(batch: readonly Publication[]): Promise<void>;
+  /** Rejects if the server is unsuitable even though probes return. Called after `open`, and with every later probe. */
+  check?(): Promise<void>;
   /** Closes its sockets without waiting for the server, even during `open`. */
   destroy(): void;
 }
@@ -75,6 +77,7 @@ export class Session {
     };
     this.#connection = createConnection();
     await this.#connection.open([...topics, probeTopic], receive, this.#end);
+    await this.#connection.check?.();
     if (this.#state === 'ended') return;
     this.#state = 'open';
     this.publish(this.#probe);
@@ -100,6 +103,7 @@ export class Session {
     this.#silentIntervals += 1;
     if (this.#silentIntervals < MAX_SILENT_INTERVALS) {
       this.publish(this.#probe);
+      if (this.#state === 'open') this.#connection?.check?.().catch(this.#end);
       return;
     }
     const problem = this.#state === 'open' ? 'published messages did not come back' : 'no response';

@@ -1,10 +1,11 @@
 // examples/drivers, on the real clients and servers.
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { transformSync } from 'rolldown/utils';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { installNpmPackages } from '../../../scripts/install-npm-package.mjs';
@@ -141,6 +142,67 @@ describe.concurrent('on a running server', () => {
     await bench.deliver(heartbeat(1), { from: peer, to: [peer] });
     expect(peer.reported).toMatchObject([{ code: 'DRIVER_FAILED', message: expect.stringContaining('currentState') }]);
   });
+});
+
+const loadClient = (name: string) => createRequire(join(project.folder, 'index.js'))(name);
+
+describe('the role of a Redis server', () => {
+  async function startRedis(...settings: string[]): Promise<URL> {
+    const server = await createRedis(...settings);
+    onTestFinished(() => server.remove());
+    await server.start();
+    return new URL(server.url);
+  }
+
+  test('a driver leaves a demoted server, and reaches a node that has connected to the new primary', async () => {
+    const [demoted, promoted] = [await startRedis(), await startRedis()];
+    let target = demoted;
+    await using link = await Link.open('primary', () => Number(target.port));
+    await using bench = await createBench('Redis', urlWith('Redis', { port: link.port }));
+    const early = await bench.join({ id: 'a' });
+    const admin = new (loadClient('ioredis').Redis)(urlWith('Redis', { port: demoted.port, username: 'admin' }));
+    await admin.replicaof('127.0.0.1', promoted.port).finally(() => admin.disconnect());
+    await bench.until(() => early.reported.length > 0, 'the report');
+    expect(early.reported[0]).toMatchObject({ code: 'DRIVER_DISCONNECTED', message: expect.stringMatching(/replica/) });
+    await expect(bench.join({ id: 'c' })).rejects.toThrow('the server is a replica');
+
+    target = promoted;
+    await bench.deliver(heartbeat(1), { from: early, to: [await bench.join({ id: 'b' })] });
+  });
+
+  test('a server that refuses to report it is used', async () => {
+    await using bench = await createBench('Redis', (await startRedis('rename-command HELLO ""')).href);
+    const peer = await bench.join({ id: 'a' });
+    await bench.deliver(heartbeat(1), { from: peer, to: [peer] });
+    expect(peer.reported).toEqual([]);
+  });
+});
+
+// Not concurrent, since the stall affects the whole server.
+test('Postgres: a stalled commit with NOTIFY leaves no abandoned connection on the server', async () => {
+  const [admin, writer] = [0, 1].map(() => new (loadClient('pg').Client)(servers.Postgres.url));
+  for (const client of [admin, writer]) {
+    await client.connect();
+    onTestFinished(() => client.end());
+  }
+  await using bench = await createBench('Postgres', urlWith('Postgres', { search: '?application_name=stalled' }));
+  const peer = await bench.join({ cluster: 'stalled', id: 'a' });
+  const backends = async () =>
+    (await admin.query("SELECT pid FROM pg_stat_activity WHERE application_name = 'stalled'")).rows.map(
+      ({ pid }) => pid,
+    );
+  const first = await backends();
+  expect(first).toHaveLength(2);
+
+  const commit = writer.query('SET synchronous_commit = on; CREATE TABLE orders (); NOTIFY orders');
+  try {
+    await bench.until(() => peer.reported.length > 0, 'the report');
+    await vi.waitFor(async () => expect((await backends()).filter((pid) => first.includes(pid))).toEqual([]), WAIT);
+  } finally {
+    await admin.query('SELECT pg_cancel_backend($1)', [writer.processID]);
+    await commit;
+  }
+  await bench.deliver(heartbeat(1), { from: peer, to: [peer] });
 });
 
 // A suite of its own, so that it does not restart a server while the tests above use it.

@@ -45,8 +45,8 @@ async function environmentWith(tool: string) {
   return { PATH: stdout.trim(), LC_ALL: 'C' };
 }
 
-/** Its user has only the permissions that the manual lists. */
-export async function createRedis(): Promise<Server> {
+/** The user in its URL has only the permissions that the manual lists. The user `admin` has all. */
+export async function createRedis(...moreSettings: string[]): Promise<Server> {
   const env = await environmentWith('redis');
   const folder = await mkdtemp(join(tmpdir(), 'graft-redis-'));
   const port = await freePort();
@@ -56,6 +56,8 @@ export async function createRedis(): Promise<Server> {
     'save ""',
     'user default off',
     `user graft on >${PASSWORD} &graft:* +publish +subscribe +select`,
+    `user admin on >${PASSWORD} &* ~* +@all`,
+    ...moreSettings,
   ];
   await writeFile(join(folder, 'redis.conf'), settings.join('\n'));
   const spawn = () => new Subprocess('redis-server', ['./redis.conf'], { cwd: folder, env });
@@ -82,6 +84,8 @@ export async function createPostgres(): Promise<Server> {
   // MD5, since SCRAM would cost processor time for each of the suite's hundreds of connections.
   await execute('initdb', ['-D', 'data', '-U', 'graft', '--auth=md5', '--pwfile=password', '--no-sync'], options);
   const args = ['-D', 'data', '-h', '127.0.0.1', '-p', String(port), '-k', '', '-F'];
+  // A session that sets synchronous_commit to `on` stalls in its commit, waiting for this standby.
+  args.push('-c', 'synchronous_standby_names=absent', '-c', 'synchronous_commit=local');
   // SIGQUIT is like a crash, but unlike SIGKILL it leaves no child processes or shared memory behind.
   const spawn = () => new Subprocess('postgres', args, { ...options, stopSignal: 'SIGQUIT' });
   return new Server(`postgres://graft:${PASSWORD}@127.0.0.1:${port}/postgres`, folder, spawn);
