@@ -5,7 +5,7 @@ const BY_ORIGIN = {
     process.on process.on() requestCert signal.throwIfAborted()`,
   'npm, TypeScript and bundlers': `--allow-git --external --format -g EALLOWGIT ERR_PNPM_GIT_DEP_PREPARE_NOT_ALLOWED allowScripts
     commonjs esnext node16 nodenext onlyBuiltDependencies prepare`,
-  'operating systems and supervisors': `--init CAP_DAC_OVERRIDE CAP_FOWNER ENOTEMPTY F_FULLFSYNC ReadWritePaths TMPDIR fdatasync kill_timeout maxslewrate mv
+  'operating systems and supervisors': `--init -i CAP_DAC_OVERRIDE CAP_FOWNER ENOTEMPTY F_FULLFSYNC ReadWritePaths TMPDIR fdatasync maxslewrate mv
     nohup`,
   HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT Via non_idempotent',
   TLS: 'CERT_HAS_EXPIRED INVALID_PURPOSE clientAuth serverAuth socket.authorizationError tlsClientError',
@@ -13,9 +13,13 @@ const BY_ORIGIN = {
   NATS: `allow_responses credsAuthenticator() domain max_bytes max_subscriptions response_type sync_interval tls_first
     urls`,
   'Next.js': 'NEXT_MANUAL_SIG_HANDLE',
+  Jest: 'jest.useFakeTimers()',
   Kubernetes: 'LeaseDuration OnDelete emptyDir',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
-  'Go graft, croner and SQL': 'BIGINT Cron Cron() CurrentState GrantVote',
+  'croner and SQL': 'BIGINT Cron Cron()',
+  'Go graft': `AsyncError Close ClusterInfo CurrentState CurrentTerm() ErrClusterName ErrClusterSize ErrHandlerReq ErrLogCorrupt
+    ErrLogNoExist ErrLogNoState ErrLogReq ErrRpcDriverReq GrantVote HeartBeat Init Leader() New() NewChanHandler() NewMockRpc()
+    NewNatsRpc() NewNatsRpcFromConn() RPCDriver RequestVote SendVoteResponse`,
   SQLite: `ANALYZE ATTACH BEGIN COMMIT CURRENT_TIMESTAMP RAISE() REINDEX ROLLBACK SQLITE_TMPDIR VACUUM datetime() dbstat graft_migrations last_insert_rowid()
     localtime now randomblob() sqlite_version() state.db unixepoch() utc INTEGER pragma_table_info`,
   'drizzle, and code in the SQLite guide':
