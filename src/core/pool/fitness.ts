@@ -17,6 +17,7 @@ export type FitnessState = 'fit' | 'late' | 'unsteady';
 export class Fitness {
   #isLate = false;
   #backoffMs = 0;
+  #relapses = 0;
   /** When the backoff ends, or has ended. */
   #fitFromMs = Number.NEGATIVE_INFINITY;
 
@@ -29,6 +30,16 @@ export class Fitness {
     return this.#backoffMs;
   }
 
+  /** Whether the member has relapsed twice. After the first time, it has yet to learn whether the others did too. */
+  get keepsRelapsing(): boolean {
+    return this.#relapses > 1;
+  }
+
+  /** Most members have relapsed, so the cause does not lie with this one. */
+  excuseRelapses(): void {
+    this.#relapses = 0;
+  }
+
   state(nowMs: number): FitnessState {
     if (this.#isLate) return 'late';
     return nowMs < this.#fitFromMs ? 'unsteady' : 'fit';
@@ -39,8 +50,10 @@ export class Fitness {
    * @param settleMs how long a new member waits for its share, which is also the first backoff.
    */
   lapse(nowMs: number, settleMs: number): void {
+    if (this.#isLate) return;
     // A lapse during the backoff moves no shards, so it only starts that backoff again.
-    if (this.state(nowMs) === 'fit') this.#backoffMs = this.nextBackoffMs(nowMs - this.#fitFromMs, settleMs);
+    if (nowMs >= this.#fitFromMs) this.#backoffMs = this.nextBackoffMs(nowMs - this.#fitFromMs, settleMs);
+    this.#relapses = this.#backoffMs === 0 ? 0 : this.#relapses + 1;
     this.#isLate = true;
   }
 

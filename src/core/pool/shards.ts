@@ -37,6 +37,8 @@ export interface ShardOffer {
   readonly refused?: readonly string[] | undefined;
   /** How many of {@link refused}, counted from the end, have not failed: their work is still stopping. */
   readonly stopping?: number | undefined;
+  /** The member is paused only for its backoff after repeated lapses, and could lead. */
+  readonly isUnsteady?: boolean | undefined;
   /** Identifies the list of a group with named shards. */
   readonly digest?: number | undefined;
   /** That list. It is sent only when a reader may not know it. */

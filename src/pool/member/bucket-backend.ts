@@ -56,6 +56,8 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   #lastRequest = 0;
   /** Numbers the requests of schedules and lookups below zero, to tell their replies from those to the rules. */
   readonly #nextRequest = (): number => --this.#lastRequest;
+  /** One function for all releases, so that the member calls it once per step. */
+  readonly #hasHandedOver = (): boolean => !this.rules.isHandingOver;
 
   constructor(settings: PoolSettings, bucketSettings: BucketSettings, profile: OwnProfile) {
     const { promiseMs } = bucketSettings;
@@ -65,7 +67,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     this.#settings = settings;
     this.#bucketSettings = bucketSettings;
     this.#profile = profile;
-    this.#fitness = new FitnessReport(this.rules.fitness, `bucket ${bucketSettings.bucket}`);
+    this.#fitness = new FitnessReport(this.rules, `bucket ${bucketSettings.bucket}`);
   }
 
   /** Resolves once the bucket responds. */
@@ -195,7 +197,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   }
 
   watchReleases(): (() => boolean) | undefined {
-    return this.rules.isHandingOver ? () => !this.rules.isHandingOver : undefined;
+    return this.rules.isHandingOver ? this.#hasHandedOver : undefined;
   }
 
   async close(): Promise<void> {

@@ -3,17 +3,22 @@ import type { Fitness, FitnessState } from '../../core/pool/fitness.js';
 /** Late responses also arrive at the end of an outage, but only for a moment. */
 const REPORT_AFTER_MS = 2_000;
 
+interface ReportedRules {
+  readonly fitness: Fitness;
+  readonly isLeading: boolean;
+}
+
 /** Explains why a member takes no shards although it gets responses. The backends report silence themselves. */
 export class FitnessReport {
-  readonly #fitness: Fitness;
+  readonly #rules: ReportedRules;
   readonly #source: string;
   readonly #reported = new Set<FitnessState>();
   #state: FitnessState = 'fit';
   #sinceMs = 0;
 
-  constructor(fitness: Fitness, source: string) {
+  constructor(rules: ReportedRules, source: string) {
     this.#source = source;
-    this.#fitness = fitness;
+    this.#rules = rules;
   }
 
   /**
@@ -21,17 +26,20 @@ export class FitnessReport {
    * @returns a message, once for each state until the member is fit again.
    */
   check(nowMs: number): string | undefined {
-    const state = this.#fitness.state(nowMs);
+    const { fitness } = this.#rules;
+    const state = fitness.state(nowMs);
     if (this.#state === 'fit') this.#sinceMs = nowMs;
     this.#state = state;
     if (state === 'fit') this.#reported.clear();
     if (state === 'fit' || nowMs < this.#sinceMs + REPORT_AFTER_MS || this.#reported.has(state)) return undefined;
+    // After repeated outages of the whole pool, every member is unsteady and leads its share as usual.
+    if (state === 'unsteady' && this.#rules.isLeading) return undefined;
     this.#reported.add(state);
     const problem =
       state === 'late'
-        ? 'arrive too late to keep a lease, so this member leads nothing and takes no shards'
+        ? 'arrive too late to keep a lease, so this member takes no elections or shards'
         : 'have repeatedly been too late to keep a lease, so this member leaves shards to others until they have ' +
-          `been in time for ${Math.round(this.#fitness.backoffMs)} ms`;
+          `been in time for ${Math.round(fitness.backoffMs)} ms`;
     return `responses of ${this.#source} ${problem}: check its connection to NATS and its event loop, or raise promiseMs`;
   }
 }

@@ -121,9 +121,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
         return backend.rules.handle({ nowMs, wallMs, dateMs: toCalendarMs(clock, wallMs), ...input });
       },
       perform: (effect) => this.#perform(effect),
-      afterStep: () => {
-        for (const [resolve, isDone] of this.#flushes) if (isDone()) resolve();
-      },
+      afterStep: () => this.#resolveFlushes(),
       delayed: (delayMs) => this.#checkDelay(delayMs),
       failureText: "the pool's state machine has failed, so this instance closes",
       failed: (error) => {
@@ -230,6 +228,15 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
       else this.post({ kind: 'close' });
     });
     await this.#release();
+  }
+
+  /** Hundreds of shards that are handed over together can share a condition that has to look at every election. */
+  #resolveFlushes(): void {
+    let last: { readonly isDone: () => boolean; readonly result: boolean } | undefined;
+    for (const [resolve, isDone] of this.#flushes) {
+      if (last?.isDone !== isDone) last = { isDone, result: isDone() };
+      if (last.result) resolve();
+    }
   }
 
   #release(): Promise<void> {

@@ -264,6 +264,7 @@ function readShardCount(fields: JsonObject): ShardCount | undefined {
     ...(isCount(shards) && shards <= MAX_CLAIMS && { shards }),
     ...(isPaused === true && { isPaused }),
     ...(isDraining === true && { isDraining }),
+    ...(fields['isUnsteady'] === true && { isUnsteady: true }),
     ...(isCount(limit) && { limit }),
     ...(isCount(stopping) && { stopping }),
     ...(isCount(load) && { load }),

@@ -200,11 +200,11 @@ export function checkWorkFailure(what: string, m: RawWorkFailure) {
 export interface ShardGroup {
   group: string; shards: number; isPaused?: boolean | undefined; isDraining?: boolean | undefined;
   limit?: number | undefined; refused?: readonly string[] | undefined; digest?: number | undefined;
-  names?: readonly string[] | undefined; stopping?: number | undefined;
+  names?: readonly string[] | undefined; stopping?: number | undefined; isUnsteady?: boolean | undefined;
 }
 export interface RawShardGroup {
   group: string; shards: number; isPaused: boolean; isDraining: boolean; limit: number; refused: string[];
-  digest: WireInteger; names: string[]; stopping: number;
+  digest: WireInteger; names: string[]; stopping: number; isUnsteady: boolean;
 }
 export function writeShardGroup(w: WireWriter, m: ShardGroup): WireWriter {
   if (m.group) w.tag(10).string(m.group);
@@ -216,11 +216,13 @@ export function writeShardGroup(w: WireWriter, m: ShardGroup): WireWriter {
   if (m.digest) w.tag(56).integer(m.digest);
   if (m.names) for (const each of m.names) w.tag(66).string(each);
   if (m.stopping) w.tag(72).uint32(m.stopping);
+  if (m.isUnsteady) w.tag(80).bool(m.isUnsteady);
   return w;
 }
 export function readShardGroup(r: WireReader, m?: RawShardGroup): RawShardGroup {
   m ??= {
     group: '', shards: 0, isPaused: false, isDraining: false, limit: 0, refused: [], digest: 0, names: [], stopping: 0,
+    isUnsteady: false,
   };
   while (r.pos < r.len) {
     const tag = r.tag();
@@ -233,6 +235,7 @@ export function readShardGroup(r: WireReader, m?: RawShardGroup): RawShardGroup 
     else if (tag === 56) m.digest = r.integer();
     else if (tag === 66) m.names.push(r.text());
     else if (tag === 72) m.stopping = r.uint32();
+    else if (tag === 80) m.isUnsteady = r.bool();
     else r.skipField(tag);
   }
   return m;
@@ -246,6 +249,7 @@ export function checkShardGroup(what: string, m: RawShardGroup) {
     ...(m.digest ? { digest: readInteger(what, 'Digest', m.digest) } : undefined),
     ...(m.names.length > 0 ? { names: m.names.map((each) => readId(what, 'Names', each)) } : undefined),
     ...(m.stopping ? { stopping: m.stopping } : undefined),
+    ...(m.isUnsteady ? { isUnsteady: m.isUnsteady } : undefined),
   };
 }
 

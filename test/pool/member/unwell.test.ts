@@ -95,6 +95,28 @@ describe.each([
       await advance(service.settleMs + 1_000);
       expect(service.starts).toBe(12 * round);
     }
+    expect(service.instances.flatMap(({ errors }) => errors).join()).not.toContain('too late');
+  });
+
+  /** Two of the three members relapse together. Returns the spread while their backoffs last. */
+  async function relapseTogether() {
+    const { service, advance } = await start();
+    for (let round = 0; round < 3; round++) {
+      for (const instance of service.instances.slice(1)) service.setDelay(instance, { inMs: lateMs });
+      await advance(3 * service.promiseMs);
+      for (const instance of service.instances) service.setDelay(instance, {});
+      await advance(1.6 * service.settleMs);
+    }
+    return service.spread;
+  }
+
+  test('if most members relapse, their backoffs do not count', async () => {
+    expect(await relapseTogether()).toEqual([4, 4, 4]);
+  });
+
+  test('mutant: if they count, one member keeps all shards', async () => {
+    vi.spyOn(GroupLedger.prototype, 'areMostUnsteady').mockReturnValue(false);
+    expect(await relapseTogether()).toEqual([12, 0, 0]);
   });
 
   /** Returns the spread after a member has crashed and restarted so often. */
@@ -138,7 +160,7 @@ test.each([
 });
 
 test.each([
-  ['another member takes over from a leader whose lease expires twice', false],
+  ['another member takes over from a leader whose lease keeps expiring', false],
   ['mutant: without that rule, the leader resumes every time', true],
 ])('on JetStream, %s', async (_, isMutant) => {
   if (isMutant) vi.spyOn(BucketElections.prototype, 'giveWay').mockReturnValue();
@@ -148,7 +170,7 @@ test.each([
   const findLeader = () => service.instances.find(({ pool }) => pool.isLeader(ELECTION));
   const leader = findLeader();
   const leaders = [];
-  for (let count = 0; count < 2; count++) {
+  for (let count = 0; count < 3; count++) {
     leader.clock.pause();
     await service.clock.advance(
       leader.pool.status().elections.find(({ election }) => election === ELECTION).leaseLeftMs + 1,
@@ -157,7 +179,19 @@ test.each([
     await service.clock.advance(2_000);
     leaders.push(findLeader().name);
   }
-  expect(leaders.map((name) => name === leader.name)).toEqual([true, isMutant]);
+  expect(leaders.map((name) => name === leader.name)).toEqual([true, true, isMutant]);
+});
+
+test('on JetStream, a member that hands over 100 shards does not scan its elections for each of them at every step', async () => {
+  const service = new Service({ seed: 1, backend: 'jetstream', shards: 200, drainMs: 0, badShards: 0 });
+  await service.start();
+  await service.untilBalanced();
+  const scans = vi.spyOn(BucketElections.prototype, 'isHandingOver', 'get');
+  const steps = vi.spyOn(BucketElections.prototype, 'endLapsed');
+  await service.start();
+  await service.untilBalanced();
+  expect(service.spread).toEqual([100, 100]);
+  expect(scans.mock.calls.length).toBeLessThan(steps.mock.calls.length);
 });
 
 test('the backoff doubles up to a minute, and is forgotten after a minute without a lapse', () => {

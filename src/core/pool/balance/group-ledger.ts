@@ -425,6 +425,16 @@ export class GroupLedger {
     }
   }
 
+  /** The cause is then a common one, such as a job that blocks every instance. The few others must not get all shards (rule P15). */
+  areMostUnsteady(): boolean {
+    let balance = 0;
+    for (const { offer } of this.#sharers.values()) {
+      if (offer.isUnsteady === true) balance += 1;
+      else if (offer.isPaused !== true) balance -= 1;
+    }
+    return balance > 0;
+  }
+
   /** Members that have not settled by `nowMs` get no more than they hold. Free shards are divided too. */
   #divide(band: Band, nowMs: number): Division {
     let total = band.size;
@@ -436,14 +446,16 @@ export class GroupLedger {
       failingHeld.set(shard.holder, (failingHeld.get(shard.holder) ?? 0) + 1);
     }
     const stakes: Stake[] = [];
+    const ignoresBackoffs = this.areMostUnsteady();
     for (const sharer of this.#sharers.values()) {
       const { session, list, offer, joinedMs } = sharer;
       if (offer.isDraining === true || !band.lists.has(list.id)) continue;
       const held = (band.held.get(session)?.size ?? 0) - (failingHeld.get(session) ?? 0);
-      const room = nowMs < joinedMs + this.#settleMs ? 0 : roomOf(offer, this.heldBy(session));
+      const counted = ignoresBackoffs && offer.isUnsteady === true ? { ...offer, isPaused: false } : offer;
+      const room = nowMs < joinedMs + this.#settleMs ? 0 : roomOf(counted, this.heldBy(session));
       stakes.push({ sharer, held, cap: held + room });
     }
-    // After repeated outages all members are paused. They get the free shards anyway, and should get equal numbers.
+    // During an outage all members are late. They are invited anyway, and should win equal numbers when it ends.
     if (nowMs === Number.POSITIVE_INFINITY && stakes.every(({ sharer }) => sharer.offer.isPaused === true)) {
       for (const stake of stakes) stake.cap = Number.POSITIVE_INFINITY;
     }
@@ -458,7 +470,7 @@ function addToBand(shard: Shard): void {
 
 function isSameOffer(one: ShardOffer, other: ShardOffer): boolean {
   if (one.isPaused !== other.isPaused || one.isDraining !== other.isDraining || one.limit !== other.limit) return false;
-  if (one.stopping !== other.stopping) return false;
+  if (one.stopping !== other.stopping || one.isUnsteady !== other.isUnsteady) return false;
   const [refused, otherRefused] = [one.refused ?? [], other.refused ?? []];
   return refused.length === otherRefused.length && refused.every((name, index) => name === otherRefused[index]);
 }

@@ -1,4 +1,5 @@
 import { BackOff, type BackOffOptions } from '../../../base/backoff.js';
+import type { FitnessState } from '../fitness.js';
 import type { ElectionName } from '../ids.js';
 import {
   DEFAULT_MAX_MOVES,
@@ -63,14 +64,15 @@ export class OwnGroups {
   }
 
   /** One for each group that has shards, without the names. */
-  offers(nowMs: number): readonly ShardOffer[] {
+  offers(nowMs: number, fitness: FitnessState = 'fit'): readonly ShardOffer[] {
     let maxRefused = MAX_REFUSED;
     return [...this.all()]
       .filter(({ list }) => list.size > 0)
       .map((own) => {
         const offer = own.offer(nowMs, maxRefused);
         maxRefused -= offer.refused?.length ?? 0;
-        return offer;
+        if (fitness === 'fit' || offer.isPaused === true) return offer;
+        return { ...offer, isPaused: true, ...(fitness === 'unsteady' && { isUnsteady: true }) };
       });
   }
 }

@@ -63,7 +63,8 @@ export class BucketElections {
 
   /** Whether a released election may not be free for others yet. */
   get isHandingOver(): boolean {
-    return [...this.#elections.values()].some(({ isReleased }) => isReleased);
+    for (const { isReleased } of this.#elections.values()) if (isReleased) return true;
+    return false;
   }
 
   get holders(): ReadonlySet<number | undefined> {
@@ -235,7 +236,7 @@ export class BucketElections {
     if (this.#leaseLeftMs(at) > 0 || !this.isLeading) return;
     const led = [...this.#elections.values()].filter(({ leads }) => leads !== undefined);
     this.resign();
-    if (this.deps.fitness.backoffMs > 0) this.giveWay(led, at);
+    if (this.deps.fitness.keepsRelapsing) this.giveWay(led, at);
   }
 
   /** A member whose lease keeps expiring would resume each time, before the others may end its session (rule J15). */
@@ -244,7 +245,11 @@ export class BucketElections {
     const turnsMs = Math.min(settings.promiseMs, others.countPresent(at.nowMs) * TURN_MS);
     this.#release(lapsed, at);
     // The order for a shard already puts its former holder last.
-    for (const one of lapsed) if (one.shard === undefined) one.yieldsUntilMs = at.nowMs + turnsMs;
+    for (const one of lapsed.filter(({ shard }) => shard === undefined)) {
+      one.yieldsUntilMs = at.nowMs + turnsMs;
+      // Marking the key free would make the others wait for their turns again.
+      if (one.isReleased) one.freeMs = one.yieldsUntilMs;
+    }
   }
 
   resign(): void {

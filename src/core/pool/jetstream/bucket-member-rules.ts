@@ -106,6 +106,10 @@ export class BucketMemberRules {
     return `${name} uses ${describeBucket(own)}, but ${other.member} uses ${describeBucket(other.bucket)}, so ${consequence}`;
   }
 
+  get isLeading(): boolean {
+    return this.#elections.isLeading;
+  }
+
   get isHandingOver(): boolean {
     return this.#elections.isHandingOver;
   }

@@ -101,8 +101,7 @@ export class BucketShares {
 
   /** Brings the ledgers up to date at the start of a pass. */
   update(nowMs: number): void {
-    const isPaused = this.#deps.fitness.state(nowMs) === 'unsteady';
-    this.#offers = this.#groups.offers(nowMs).map((offer) => (isPaused ? { ...offer, isPaused } : offer));
+    this.#offers = this.#groups.offers(nowMs, this.#deps.fitness.state(nowMs));
     for (const own of this.#views.keys()) {
       if (this.#groups.get(own.group) !== own || own.list.size === 0) this.#views.delete(own);
     }
@@ -123,6 +122,7 @@ export class BucketShares {
     }
     for (const [own, view] of this.#views) this.#compare(own, view, others);
     const ledgers = [...this.#views.values()].map(({ ledger }) => ledger);
+    if (ledgers.some((ledger) => ledger.size > 1 && ledger.areMostUnsteady())) this.#deps.fitness.excuseRelapses();
     for (const [session, expiredMs] of silent) {
       const joinedMs = this.#deps.others.get(session)?.sinceMs;
       if (joinedMs !== undefined) for (const ledger of ledgers) ledger.noteExpiry({ joinedMs, expiredMs });

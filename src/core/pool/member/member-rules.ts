@@ -77,6 +77,10 @@ export class MemberRules {
     return participation?.kind === 'leads' && leaseLeftMs(this.#participations.leaseOf(participation), at) > 0;
   }
 
+  get isLeading(): boolean {
+    return this.#participations.expiries.isLeading;
+  }
+
   /** The first heartbeat that reflects every call made so far. */
   get flushFrame(): FrameNumber {
     return this.#schedule.isHurried ? this.voters.nextFrame : this.voters.nextFrame - 1;
@@ -461,7 +465,7 @@ export class MemberRules {
     const { heartbeatMs, idleMs, settleMs } = voters.pace;
     const leftMs = (quorumEnd(voters.quorum, voters.all)?.endMs ?? nowMs) - nowMs;
     // A member that leads nothing sends its heartbeats that much later.
-    const slackMs = this.#participations.expiries.isLeading ? 0 : idleMs - heartbeatMs;
+    const slackMs = this.isLeading ? 0 : idleMs - heartbeatMs;
     const wasLate = fitness.isLate;
     if (leftMs > heartbeatMs) fitness.recover(nowMs);
     else if (leftMs + slackMs <= 0) fitness.lapse(nowMs, settleMs);
@@ -498,7 +502,7 @@ export class MemberRules {
       number: voters.send(at),
       epochs: this.#suspended.epochs(),
       claims: elections.flatMap((election) => this.#participations.get(election)?.claim ?? []),
-      ...this.#shares.announce(at.nowMs, { isPaused: this.isContested() || this.fitness.state(at.nowMs) !== 'fit' }),
+      ...this.#shares.announce(at.nowMs, this.isContested() ? 'late' : this.fitness.state(at.nowMs)),
     };
     this.#namedGroupsIn =
       frame.namedGroups === undefined ? Number.POSITIVE_INFINITY : Math.min(this.#namedGroupsIn, frame.number);
@@ -516,7 +520,7 @@ export class MemberRules {
   #needs(): HeartbeatNeeds {
     return {
       isCampaigning: this.#participations.expiries.isCampaigning,
-      isLeading: this.#participations.expiries.isLeading,
+      isLeading: this.isLeading,
       hasUnacknowledged: () => this.#hasUnacknowledged(),
     };
   }

@@ -1,5 +1,6 @@
 import type { Surplus } from '../balance/group-ledger.js';
 import type { OwnGroups } from '../balance/own-groups.js';
+import type { FitnessState } from '../fitness.js';
 import type { ElectionName } from '../ids.js';
 import type { Answer, Frame, GroupShare } from '../messages.js';
 import { shardKeyOf } from '../shards.js';
@@ -18,13 +19,12 @@ export class Shares {
   }
 
   /** The groups as they appear in the next heartbeat. It has room for one list of names. */
-  announce(nowMs: number, { isPaused }: { readonly isPaused: boolean }): Pick<Frame, 'groups' | 'namedGroups'> {
+  announce(nowMs: number, fitness: FitnessState): Pick<Frame, 'groups' | 'namedGroups'> {
     if (this.#groups.size === 0) return { groups: undefined };
     const [listed] = this.#neededNames;
     if (listed !== undefined) this.#neededNames.delete(listed);
-    const offers = this.#groups.offers(nowMs).map((offer) => ({
+    const offers = this.#groups.offers(nowMs, fitness).map((offer) => ({
       ...offer,
-      ...(isPaused && { isPaused }),
       ...(offer.group === listed && { names: this.#groups.get(listed)?.list.names }),
     }));
     const groups = offers.filter(({ digest }) => digest === undefined);

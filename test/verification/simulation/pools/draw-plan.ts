@@ -83,7 +83,7 @@ function drawShards(seed: number): number | undefined {
  * Limits the delay of messages, so that a heartbeat and its answer fit into a lease. Otherwise a leader could lose its
  * lease although nothing is wrong. Storms have longer delays.
  */
-function networkFor(promiseMs: number, network: NetworkPlan): NetworkPlan {
+export function networkFor(promiseMs: number, network: NetworkPlan): NetworkPlan {
   const [shortestMs, longestMs] = network.delayMs;
   return { ...network, delayMs: [shortestMs, Math.min(longestMs, promiseMs / 5)] };
 }

@@ -1,9 +1,11 @@
 import { quorumSize } from '../../../../src/base/quorum.js';
+import { shortestMs } from '../../../../src/testing/engine/process-timings.js';
 import type { Playback } from '../../../../src/testing/engine/runner.js';
 import { clocksKeepTime, quorumsOverlap, timingsOn } from '../../../../src/testing/nodes/invariants/ground-rules.js';
 import { healingMs } from '../../../../src/testing/nodes/invariants/liveness.js';
 import { nodeScenario } from '../../../../src/testing/nodes/scenario.js';
 import type { World } from '../../../../src/testing/nodes/world.js';
+import { networkFor } from '../pools/draw-plan.js';
 import { NODE_SCENARIO } from '../unequal-timings/nodes.js';
 import { drawAilment } from './ailments.js';
 import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
@@ -39,7 +41,12 @@ async function playPhase(world: World, playback: Playback): Promise<void> {
 export const UNWELL_NODES = {
   ...NODE_SCENARIO,
   coverage: ailmentCoverage(),
-  // Without pre-vote, a node that misses heartbeats deposes the leader each time (rule 6).
-  drawPlan: (seed: number) => ({ ...NODE_SCENARIO.drawPlan(seed), preVote: true }),
+  drawPlan(seed: number) {
+    const plan = NODE_SCENARIO.drawPlan(seed);
+    // A quorum is healthy only if its own round trips fit into a lease.
+    const network = networkFor(shortestMs(plan, 'electionTimeoutMinMs'), plan.network);
+    // Without pre-vote, a node that misses heartbeats deposes the leader each time (rule 6).
+    return { ...plan, network, preVote: true };
+  },
   start: nodeScenario(undefined, playPhase).start,
 };

@@ -51,7 +51,13 @@ export async function playUnwellPhase(world: Simulation, playback: Playback, pha
   const ailments = phase.drawAilments(random);
   if (ailments.length === 0) return;
   const description = ailments.map(describeAilment).join(', and ');
-  world.emit({ kind: 'fault', text: description });
+  const longestDelayMs = Math.max(...ailments.map(({ delayMs }) => delayMs));
+  // The bound on messages in flight depends on the longest delay, which it learns from storms.
+  world.emit({
+    kind: 'fault',
+    text: description,
+    begins: { kind: 'storm', network: { delayMs: [0, longestDelayMs] } },
+  });
   const cures = ailments.map((ailment) => inflict(world, ailment, ids));
 
   const beganMs = world.nowMs;
@@ -67,7 +73,7 @@ export async function playUnwellPhase(world: Simulation, playback: Playback, pha
   for (const { kind } of ailments) world.emit({ kind: 'note', text: `progress despite ${kind}` });
   for (const cure of cures) cure();
   // The engine does not know of these delays, and would call the world healed while messages are still in flight.
-  await playback.wait(Math.max(...ailments.map(({ delayMs }) => delayMs)));
+  await playback.wait(longestDelayMs);
 }
 
 /** Picks one of `ids`, and sometimes more, up to `max`. The first is `leader` more often than not. */

@@ -9,7 +9,7 @@ import { type Ailment, DISKLESS_AILMENTS, drawAilment } from './ailments.js';
 import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
 
 /** In multiples of `promiseMs`. A member that keeps falling ill gets its share back until its backoff outlasts its good spells. */
-const WITHIN_PROMISES = 50;
+const WITHIN_PROMISES = 100;
 
 /** Most of these worlds have shards. They keep their voters, since a change or a first start can need all of them. */
 export function drawUnwellPoolPlan(seed: number): PoolPlan {
@@ -36,6 +36,8 @@ export async function playPoolPhase(world: PoolWorld, playback: Playback, ids: r
   const withShortLives = (ailment: Ailment): Ailment =>
     ailment.kind === 'restarts' ? { ...ailment, goodMs: Math.min(ailment.goodMs, settleMs / 2) } : ailment;
   let unwell: readonly string[] = [];
+  const withoutRecovery = (ailment: Ailment): Ailment =>
+    ailment.kind === 'one-way cut' ? ailment : { ...ailment, kind: 'delay', delayMs: promiseMs + ailment.delayMs };
   await playUnwellPhase(world, playback, {
     ids,
     timeoutMs: promiseMs,
@@ -47,7 +49,10 @@ export async function playPoolPhase(world: PoolWorld, playback: Playback, ids: r
         for (const election of member.elections) elections.add(election);
       }
       return [
-        ...unwell.map((id) => withShortLives(drawAilment(random, id, promiseMs, DISKLESS_AILMENTS))),
+        ...unwell
+          .map((id) => withShortLives(drawAilment(random, id, promiseMs, DISKLESS_AILMENTS)))
+          // Backoffs count only while the relapsing members do not outnumber the healthy ones.
+          .map((ailment, index) => (index < members.length - unwell.length ? ailment : withoutRecovery(ailment))),
         ...pickUnwell(random, idsOf(voters), spareVoters).map((id) => drawAilment(random, id, promiseMs)),
       ];
     },
