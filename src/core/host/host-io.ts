@@ -168,8 +168,10 @@ export interface NameState extends Requester {
   barrier?: { readonly number: GroupNumber; readonly expiresAtMs: number } | undefined;
   /** When this host hands the leadership to a preferred one. */
   balanceAtMs: number | undefined;
-  /** Set once a transfer for balancing has failed during this leadership. */
+  /** Set once a transfer for balancing has been tried. It also applies to a leadership that returns soon. */
   balanceBackoffMs: number | undefined;
+  /** When this host stopped leading. Set only while it has a backoff and does not lead. */
+  ledUntilMs?: number | undefined;
 }
 
 export type RequestEvent =

@@ -9,8 +9,10 @@ import { isReachable, type Target, targetOf, targetVoters, votersAmong } from '.
 
 /** How long the preferred host must have covered a group before it gets the leadership (rule G13, balance). */
 const BALANCE_AFTER_MS = 3_000;
-/** That time doubles after each failed transfer, up to this, because every attempt pauses the group's writes and work. */
+/** That time doubles after each transfer, up to this, because every attempt pauses the group's writes and work. */
 const MAX_BALANCE_BACKOFF_MS = 300_000;
+/** A transfer has succeeded only if the leadership stays away for this long. */
+const BALANCE_RESET_AFTER_MS = 60_000;
 
 /**
  * What a host does for a group while it leads it: reports its members, makes them follow the target, and hands the group to
@@ -50,8 +52,12 @@ export class LeaderRules {
     const copy = state.copies.find(({ phase }) => phase.kind === 'running');
     const view = copy && this.facts.viewOf(copy.number);
     const to = this.#options.balance ? view?.betterLeader : undefined;
+    if (view?.leaderTerm !== undefined && state.ledUntilMs !== undefined) {
+      if (this.resetsBalanceBackoff(step.nowMs - state.ledUntilMs)) state.balanceBackoffMs = undefined;
+      state.ledUntilMs = undefined;
+    }
     scheduleBalancing(state, to, step.nowMs);
-    if (view?.leaderTerm === undefined) state.balanceBackoffMs = undefined;
+    if (view?.leaderTerm === undefined && state.balanceBackoffMs !== undefined) state.ledUntilMs ??= step.nowMs;
     if (copy === undefined || view?.leaderTerm === undefined) return undefined;
     const { number } = copy;
     const group = this.#groupOf(state, number);
@@ -118,6 +124,11 @@ export class LeaderRules {
   }
 
   // ---------------------------------------------------------------- the conditions
+
+  /** Rule G13: a host in a crash loop accepts every transfer, and each of its crashes would cost the group an election. */
+  protected resetsBalanceBackoff(followedForMs: number): boolean {
+    return followedForMs >= BALANCE_RESET_AFTER_MS;
+  }
 
   /**
    * Rule G17: each retry takes the next step in turn. A reachable host's replica may have failed, and the group then refuses to

@@ -58,7 +58,7 @@ export class CallRouter<Group> {
   readonly #host: RouterParts<Group>;
   readonly #codec: CallCodec;
   readonly #waiting = new CallBudget();
-  /** The host that last served each group, unless the catalogue lists it first. At most `maxGroups`, oldest first. */
+  /** The host that last served each group, unless it is the preferred leader. At most `maxGroups`, oldest first. */
   readonly #foundOn = new Map<string, NodeId>();
   /** Only groups with waiting calls. */
   readonly #refused = new Map<string, RefusedGroup>();
@@ -169,16 +169,18 @@ export class CallRouter<Group> {
     payload: Uint8Array,
     { signal, isOverdue }: Waiting & { readonly isOverdue: boolean },
   ): Promise<Served | Pick<RefusedGroup, 'reasons'>> {
-    const { clock, facts, requests, settings } = this.#host;
+    const { catalogue, clock, facts, requests, settings } = this.#host;
     const { timeoutMs } = settings.catalogue;
     const endsAtMs = clock.nowMs() + timeoutMs;
     const group = this.#leastNumberOf(name);
-    const listed = this.#listedHosts(name);
+    const listing = catalogue.machine.listings.get(name);
+    const location = listing === undefined ? { hosts: [], target: [] } : this.#locationOf(listing);
     const attempts: Attempt[] = [];
     const lastResorts: Attempt[] = [];
-    for (const host of this.#candidates(name, listed, { isOverdue })) {
+    for (const host of this.#candidates(name, location, { isOverdue })) {
       (isDown(facts, host) ? lastResorts : attempts).push({ host, leaderOnly: true });
     }
+    attempts.sort((one, other) => Number(this.isLate(one.host)) - Number(this.isLate(other.host)));
     const next = (): Attempt | undefined => attempts.shift() ?? lastResorts.shift();
     const reasons: string[] = [];
     for (let attempt = next(); attempt !== undefined; attempt = next()) {
@@ -189,7 +191,7 @@ export class CallRouter<Group> {
       if (outcome.kind === 'answer') {
         this.#refused.delete(name);
         this.#foundOn.delete(name);
-        if (host !== listed[0]) this.#remember(name, host);
+        if (this.isWorthRemembering(host, location)) this.#remember(name, host);
         return { response: this.#codec.decodeResponse(outcome.payload, { name, host }) };
       }
       const reason = `host ${host} ${outcome.reason}`;
@@ -203,6 +205,17 @@ export class CallRouter<Group> {
     }
     this.#foundOn.delete(name);
     return { reasons };
+  }
+
+  /** A host behind so slow a route probably holds no lease, and its refusal may arrive only after the caller has given up. */
+  protected isLate(host: NodeId): boolean {
+    const { clock, facts, settings } = this.#host;
+    return !facts.hasAnsweredSince(host, clock.nowMs() - settings.catalogue.settings.timings.electionTimeoutMinMs);
+  }
+
+  /** Also while the preferred leader is unreachable: in a crash loop, it would be asked first after each of its starts. */
+  protected isWorthRemembering(host: NodeId, { target }: GroupLocation): boolean {
+    return host !== target[0];
   }
 
   #remember(name: string, host: NodeId): void {
@@ -264,7 +277,7 @@ export class CallRouter<Group> {
   /** If the catalogue may be far behind, as after a restart without its quorum, any host may have the group. */
   #candidates(
     name: string,
-    listed: readonly NodeId[],
+    { hosts, target }: GroupLocation,
     { isOverdue }: { readonly isOverdue: boolean },
   ): readonly NodeId[] {
     const { catalogue, server } = this.#host;
@@ -272,15 +285,8 @@ export class CallRouter<Group> {
     const mayBeStale = isOverdue || !catalogue.isCurrent || !catalogue.control.hasLeader;
     const found = this.#foundOn.get(name);
     const others = mayBeStale ? catalogue.hosts.map(({ id }) => id) : [];
-    return [...new Set([...(found === undefined ? [] : [found]), ...listed, ...others])];
-  }
-
-  /** A host of the target may vote before the report says so. */
-  #listedHosts(name: string): readonly NodeId[] {
-    const listing = this.#host.catalogue.machine.listings.get(name);
-    if (listing === undefined) return [];
-    const { hosts, target } = this.#locationOf(listing);
-    return hosts.concat(target.filter((id) => !hosts.includes(id)));
+    // A host of the target may vote before the report says so.
+    return [...new Set([...(found === undefined ? [] : [found]), ...hosts, ...target, ...others])];
   }
 
   #locationOf(listing: Listing): GroupLocation {

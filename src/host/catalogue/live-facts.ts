@@ -89,10 +89,14 @@ export class LiveFacts implements HostFacts {
     return this.isReachable(id) ? undefined : (this.#silentSinceMs.get(id) ?? this.#sources.clock.nowMs());
   }
 
+  /** Whether that host is this one, or has answered a beat that was sent since then. */
+  hasAnsweredSince(id: NodeId, sinceMs: number): boolean {
+    return id === this.id || this.#sources.beats.answeredBeatSentAtMs(id) >= sinceMs;
+  }
+
   /** Whether every host that counts as reachable has been alive since then. One that has just died still counts for a while. */
   isConfirmedSince(sinceMs: number): boolean {
-    const { beats } = this.#sources;
-    return this.hosts.every(({ id }) => !beats.isReachable(id) || beats.answeredBeatSentAtMs(id) >= sinceMs);
+    return this.hosts.every(({ id }) => !this.isReachable(id) || this.hasAnsweredSince(id, sinceMs));
   }
 
   /** Call it when the hosts or their conditions have changed. */
