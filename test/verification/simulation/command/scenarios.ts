@@ -53,8 +53,10 @@ function entry<Plan extends ScheduledPlan, Event extends Occurrence, View extend
 const nodes = async () => (await import('../unequal-timings/nodes.js')).NODE_SCENARIO;
 const pools = async () => (await import('../pools/scenario.js')).POOL_SCENARIO;
 const replicas = async () => (await import('../replicas/scenario.js')).MAP_SCENARIO;
+const unwellReplicas = async () => (await import('../unwell/replicas.js')).UNWELL_REPLICAS;
 const operator = async () => (await import('../replicas/operator/scenario.js')).OPERATOR_SCENARIO;
 const hosts = async () => (await import('../hosts/scenario.js')).HOST_SCENARIO;
+const unwellHosts = async () => (await import('../unwell/hosts.js')).UNWELL_HOSTS;
 const hostOperator = async () => (await import('../hosts/operator/scenario.js')).HOST_OPERATOR_SCENARIO;
 const placement = async () => (await import('../hosts/placement/scenario.js')).PLACEMENT_SCENARIO;
 const manyHosts = async () => (await import('../hosts/placement/scenario.js')).LARGE_SCENARIO;
@@ -68,8 +70,18 @@ export const SCENARIOS = {
   nodes: entry('', nodes, 50),
   pools: entry('--pools', pools, 50),
   replicas: entry('--replicas', replicas, 10),
+  'unwell-replicas': {
+    ...entry('--unwell --replicas', unwellReplicas, 10),
+    ciSeeds: [{ from: 1, count: 150 }],
+    comparedSeeds: 3,
+  },
   operator: { ...entry('--operator', operator, 15), ciSeeds: [{ from: 1, count: 200 }], comparedSeeds: 10 },
   hosts: { ...entry('--hosts', hosts, 15), ciSeeds: [{ from: 1, count: 50 }], comparedSeeds: 4 },
+  'unwell-hosts': {
+    ...entry('--unwell --hosts', unwellHosts, 10),
+    ciSeeds: [{ from: 1, count: 100 }],
+    comparedSeeds: 3,
+  },
   'host-operator': {
     ...entry('--hosts --operator', hostOperator, 5),
     ciSeeds: [{ from: 1, count: 50 }],
