@@ -427,12 +427,14 @@ export class GroupLedger {
 
   /** The cause is then a common one, such as a job that blocks every instance. The few others must not get all shards (rule P15). */
   areMostUnsteady(): boolean {
-    let balance = 0;
-    for (const { offer } of this.#sharers.values()) {
-      if (offer.isUnsteady === true) balance += 1;
-      else if (offer.isPaused !== true) balance -= 1;
+    // By name, since a member on JetStream whose session was ended appears twice for a moment.
+    const unsteady = new Set<string>();
+    let healthy = 0;
+    for (const { member, offer } of this.#sharers.values()) {
+      if (offer.isUnsteady === true) unsteady.add(member);
+      else if (offer.isPaused !== true) healthy += 1;
     }
-    return balance > 0;
+    return unsteady.size > healthy;
   }
 
   /** Members that have not settled by `nowMs` get no more than they hold. Free shards are divided too. */
