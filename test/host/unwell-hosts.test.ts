@@ -29,7 +29,7 @@ describe('balancing', () => {
     const { crash } = await start();
     expect([await crash(5_000), await crash(5_000), await crash(5_000)]).toEqual([true, false, false]);
     expect(await crash(70_000)).toBe(true);
-    // It has led for over a minute, so the backoff is reset.
+    // It has led for over 15 s, so the backoff is reset.
     expect(await crash(5_000)).toBe(true);
   });
 

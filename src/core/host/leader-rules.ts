@@ -11,8 +11,8 @@ import { isReachable, type Target, targetOf, targetVoters, votersAmong } from '.
 const BALANCE_AFTER_MS = 3_000;
 /** That time doubles after each transfer, up to this, because every attempt pauses the group's writes and work. */
 const MAX_BALANCE_BACKOFF_MS = 300_000;
-/** A transfer has succeeded only if the leadership stays away for this long. */
-const BALANCE_RESET_AFTER_MS = 60_000;
+/** A transfer has succeeded only if the leadership stays away for this long. Deploys and periodic jobs are rarer. */
+const BALANCE_RESET_AFTER_MS = 15_000;
 
 /**
  * What a host does for a group while it leads it: reports its members, makes them follow the target, and hands the group to
