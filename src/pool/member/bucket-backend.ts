@@ -67,7 +67,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     this.#settings = settings;
     this.#bucketSettings = bucketSettings;
     this.#profile = profile;
-    this.#fitness = new FitnessReport(this.rules, `bucket ${bucketSettings.bucket}`);
+    this.#fitness = new FitnessReport(this.rules, profile, `bucket ${bucketSettings.bucket}`);
   }
 
   /** Resolves once the bucket responds. */

@@ -1,4 +1,5 @@
 import type { Fitness, FitnessState } from '../../core/pool/fitness.js';
+import type { OwnProfile } from './own-profile.js';
 
 /** Late responses also arrive at the end of an outage, but only for a moment. */
 const REPORT_AFTER_MS = 2_000;
@@ -11,12 +12,14 @@ interface ReportedRules {
 /** Explains why a member takes no shards although it gets responses. The backends report silence themselves. */
 export class FitnessReport {
   readonly #rules: ReportedRules;
+  readonly #profile: OwnProfile;
   readonly #source: string;
   readonly #reported = new Set<FitnessState>();
   #state: FitnessState = 'fit';
   #sinceMs = 0;
 
-  constructor(rules: ReportedRules, source: string) {
+  constructor(rules: ReportedRules, profile: OwnProfile, source: string) {
+    this.#profile = profile;
     this.#source = source;
     this.#rules = rules;
   }
@@ -32,8 +35,8 @@ export class FitnessReport {
     this.#state = state;
     if (state === 'fit') this.#reported.clear();
     if (state === 'fit' || nowMs < this.#sinceMs + REPORT_AFTER_MS || this.#reported.has(state)) return undefined;
-    // After repeated outages of the whole pool, every member is unsteady and leads its share as usual.
-    if (state === 'unsteady' && this.#rules.isLeading) return undefined;
+    // The backoff costs nothing if the member wants no shards, or leads its share, as after outages of the whole pool.
+    if (state === 'unsteady' && (this.#profile.isDraining || this.#rules.isLeading)) return undefined;
     this.#reported.add(state);
     const problem =
       state === 'late'

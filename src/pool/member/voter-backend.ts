@@ -54,7 +54,7 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterCon
     this.#driver = driver;
     this.#profile = profile;
     this.#silence = new SilenceWatch(pool);
-    this.#fitness = new FitnessReport(this.rules, `the voters of pool ${pool}`);
+    this.#fitness = new FitnessReport(this.rules, profile, `the voters of pool ${pool}`);
     this.#profiles = new ProfileSchedule(profile);
   }
 

@@ -61,8 +61,9 @@ describe.each([
   });
 
   /** Counts the starts of work during the last two of six bad spells. The good spells outlast the settling delay. */
-  async function flap() {
+  async function flap({ isDrained = false } = {}) {
     const { service, unwell, advance } = await start();
+    if (isDrained) await service.drain(unwell);
     for (let round = 0; round < 6; round++) {
       if (round === 4) service.starts = 0;
       service.setDelay(unwell, { inMs: lateMs });
@@ -78,6 +79,11 @@ describe.each([
     expect([service.spread, service.starts]).toEqual([[0, 6, 6], 0]);
     expect(unwell.errors.map(({ message }) => message)).toContainEqual(expect.stringContaining('repeatedly'));
     expect(await service.untilBalanced()).toBeLessThan(2 * service.settleMs);
+  });
+
+  test('a drained member does not report its backoff', async () => {
+    const { unwell } = await flap({ isDrained: true });
+    expect(unwell.errors.join()).not.toContain('repeatedly');
   });
 
   test('mutant: without the backoff, it keeps moving them', async () => {

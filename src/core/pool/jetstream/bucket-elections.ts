@@ -242,11 +242,11 @@ export class BucketElections {
   /** A member whose lease keeps expiring would resume each time, before the others may end its session (rule J15). */
   protected giveWay(lapsed: readonly BucketElection[], at: Instant): void {
     const { others, settings } = this.deps;
-    const turnsMs = Math.min(settings.promiseMs, others.countPresent(at.nowMs) * TURN_MS);
+    if (others.countPresent(at.nowMs) === 0) return;
     this.#release(lapsed, at);
     // The order for a shard already puts its former holder last.
     for (const one of lapsed.filter(({ shard }) => shard === undefined)) {
-      one.yieldsUntilMs = at.nowMs + turnsMs;
+      one.yieldsUntilMs = at.nowMs + settings.promiseMs;
       // Marking the key free would make the others wait for their turns again.
       if (one.isReleased) one.freeMs = one.yieldsUntilMs;
     }

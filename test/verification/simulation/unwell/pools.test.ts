@@ -8,6 +8,7 @@ test.each([
   ['a member that keeps pausing does not win back the election that it has released', 976, UNWELL_JETSTREAM],
   ['two sessions of one relapsing member do not outnumber a healthy member', 1048, UNWELL_JETSTREAM],
   ['the only other candidate gets its turn, although other members come before it', 1910, UNWELL_JETSTREAM],
+  ['a relapsing leader gives way although its release arrives late', 3393, UNWELL_JETSTREAM],
 ])('%s (seed %i)', { timeout: 120_000 }, async (_, seed, scenario) => {
   expect((await runScenario(scenario, seed)).breach).toBeUndefined();
 });

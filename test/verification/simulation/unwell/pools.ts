@@ -38,6 +38,14 @@ export async function playPoolPhase(world: PoolWorld, playback: Playback, ids: r
   let unwell: readonly string[] = [];
   const withoutRecovery = (ailment: Ailment): Ailment =>
     ailment.kind === 'one-way cut' ? ailment : { ...ailment, kind: 'delay', delayMs: promiseMs + ailment.delayMs };
+  let ailments: readonly Ailment[] = [];
+  const isExcused = (election: string, former?: string, latest?: string): boolean => {
+    if (unwell.length < 2 || !unwell.includes(former) || !unwell.includes(latest)) return false;
+    // Two unwell members can take turns at an ordinary election, since only the former leader comes last.
+    if (former !== latest) return !election.startsWith('shard.');
+    // On JetStream, the next process of a crash loop can win while the healthy members wait for another one's turn.
+    return voters.length === 0 && ailments.some(({ whom, kind }) => whom === latest && kind === 'restarts');
+  };
   await playUnwellPhase(world, playback, {
     ids,
     timeoutMs: promiseMs,
@@ -48,19 +56,18 @@ export async function playPoolPhase(world: PoolWorld, playback: Playback, ids: r
       for (const member of members.filter(({ id }) => !unwell.includes(id))) {
         for (const election of member.elections) elections.add(election);
       }
-      return [
+      ailments = [
         ...unwell
           .map((id) => withShortLives(drawAilment(random, id, promiseMs, DISKLESS_AILMENTS)))
           // Backoffs count only while the relapsing members do not outnumber the healthy ones.
           .map((ailment, index) => (index < members.length - unwell.length ? ailment : withoutRecovery(ailment))),
         ...pickUnwell(random, idsOf(voters), spareVoters).map((id) => drawAilment(random, id, promiseMs)),
       ];
+      return ailments;
     },
     findProblem: watchLeaders(
       () => [...elections].map((name) => [name, leaderOf(name)?.program.fencingToken(name), leaderOf(name)?.id]),
-      // Two unwell members can take turns at an ordinary election, since only the former leader comes last.
-      (name, former, latest) =>
-        !name.startsWith('shard.') && former !== latest && unwell.includes(former) && unwell.includes(latest),
+      isExcused,
     ),
   });
 }
