@@ -28,7 +28,7 @@ describe('balancing', () => {
   test('stops handing a group to a host in a crash loop, and resumes when that stays up', async () => {
     const { crash } = await start();
     expect([await crash(5_000), await crash(5_000), await crash(5_000)]).toEqual([true, false, false]);
-    expect(await crash(70_000)).toBe(true);
+    expect(await crash(40_000)).toBe(true);
     // It has led for over 15 s, so the backoff is reset.
     expect(await crash(5_000)).toBe(true);
   });

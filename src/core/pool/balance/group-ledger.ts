@@ -425,7 +425,10 @@ export class GroupLedger {
     }
   }
 
-  /** The cause is then a common one, such as a job that blocks every instance. The few others must not get all shards (rule P15). */
+  /**
+   * Whether the members in a backoff outnumber the healthy ones. The cause is then a common one, such as a job that blocks
+   * every instance, and the few others must not get all shards (rule P15).
+   */
   areMostUnsteady(): boolean {
     // By name, since a member on JetStream whose session was ended appears twice for a moment.
     const unsteady = new Set<string>();
