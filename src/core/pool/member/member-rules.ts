@@ -462,10 +462,12 @@ export class MemberRules {
   #checkFitness(nowMs: number): void {
     const { voters, fitness } = this;
     if ((this.#groups.size === 0 && !fitness.isLate) || !voters.isAcknowledged(1)) return;
-    const { heartbeatMs, idleMs, settleMs } = voters.pace;
-    const leftMs = (quorumEnd(voters.quorum, voters.all)?.endMs ?? nowMs) - nowMs;
-    // A member that leads nothing sends its heartbeats that much later.
-    const slackMs = this.isLeading ? 0 : idleMs - heartbeatMs;
+    const { heartbeatMs, settleMs } = voters.pace;
+    const link = quorumEnd(voters.quorum, voters.all);
+    if (link === undefined) return;
+    const leftMs = link.endMs - nowMs;
+    // A leader would have sent its next heartbeat that much earlier.
+    const slackMs = this.isLeading ? 0 : Math.max(0, voters.intervalAfter(link.answered) - heartbeatMs);
     const wasLate = fitness.isLate;
     if (leftMs > heartbeatMs) fitness.recover(nowMs);
     else if (leftMs + slackMs <= 0) fitness.lapse(nowMs, settleMs);

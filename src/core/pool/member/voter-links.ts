@@ -1,5 +1,5 @@
 import type { Instant } from '../../../base/instants.js';
-import { type LeaseEnd, leaseDurationMs, SentRounds } from '../../../base/lease.js';
+import { leaseDurationMs, SentRounds } from '../../../base/lease.js';
 import type { NodeId } from '../../../base/names.js';
 import { quorumSize } from '../../../base/quorum.js';
 import type { Epoch, FrameNumber, JournalId } from '../ids.js';
@@ -95,6 +95,12 @@ export class VoterLinks {
   /** `-Infinity` if the heartbeat is too old to be remembered. */
   sentAtMs(frame: FrameNumber): number {
     return this.#sent.sentAtMs(frame);
+  }
+
+  /** The time between this heartbeat and the next. It is `idleMs` at most, and while the next one has not been sent. */
+  intervalAfter(frame: FrameNumber): number {
+    const intervalMs = this.sentAtMs(frame + 1) - this.sentAtMs(frame);
+    return Number.isFinite(intervalMs) ? Math.min(intervalMs, this.#pace.idleMs) : this.#pace.idleMs;
   }
 
   /** Whether a quorum has responded to this heartbeat or a later one. */
@@ -197,8 +203,8 @@ export class VoterLinks {
 }
 
 /** Until when a quorum of these voters' grants lasts, counting the longest ones; `undefined` without a quorum. */
-export function quorumEnd(quorum: number, links: readonly VoterLink[]): LeaseEnd | undefined {
-  let best: LeaseEnd | undefined;
+export function quorumEnd(quorum: number, links: readonly VoterLink[]): Readonly<VoterLink> | undefined {
+  let best: VoterLink | undefined;
   for (const link of links) {
     if (best !== undefined && link.endMs <= best.endMs) continue;
     let atLeastAsLong = 0;

@@ -1,4 +1,5 @@
 import { quorumSize } from '../../../../src/base/quorum.js';
+import { placeInOrder } from '../../../../src/core/pool/ids.js';
 import type { Playback } from '../../../../src/testing/engine/runner.js';
 import type { PoolPlan } from '../../../../src/testing/pools/plan.js';
 import type { PoolWorld } from '../../../../src/testing/pools/world.js';
@@ -39,12 +40,18 @@ export async function playPoolPhase(world: PoolWorld, playback: Playback, ids: r
   const withoutRecovery = (ailment: Ailment): Ailment =>
     ailment.kind === 'one-way cut' ? ailment : { ...ailment, kind: 'delay', delayMs: promiseMs + ailment.delayMs };
   let ailments: readonly Ailment[] = [];
+  /** While the voters invite this member in vain, the former leader can return and take its place in the order again. */
+  const nextInLine = (election: string, leader: string): string | undefined =>
+    idsOf(members.filter(({ id, elections }) => id !== leader && elections.includes(election))).sort(
+      (one, other) => placeInOrder(election, one) - placeInOrder(election, other),
+    )[0];
   const isExcused = (election: string, former?: string, latest?: string): boolean => {
     if (unwell.length < 2 || !unwell.includes(former) || !unwell.includes(latest)) return false;
     // Two unwell members can take turns at an ordinary election, since only the former leader comes last.
     if (former !== latest) return !election.startsWith('shard.');
+    if (voters.length > 0) return !election.startsWith('shard.') && unwell.includes(nextInLine(election, latest));
     // On JetStream, the next process of a crash loop can win while the healthy members wait for another one's turn.
-    return voters.length === 0 && ailments.some(({ whom, kind }) => whom === latest && kind === 'restarts');
+    return ailments.some(({ whom, kind }) => whom === latest && kind === 'restarts');
   };
   await playUnwellPhase(world, playback, {
     ids,
