@@ -1,4 +1,5 @@
 import type { HostVitals } from '../../base/host-vitals.js';
+import type { Term } from '../../base/messages.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import type { MemberStep, MembershipView } from '../membership/membership-view.js';
 import type { RosterMember, StorageId } from '../membership/seats.js';
@@ -170,8 +171,8 @@ export interface NameState extends Requester {
   balanceAtMs: number | undefined;
   /** Set once a transfer for balancing has been tried. It also applies to a leadership that returns soon. */
   balanceBackoffMs: number | undefined;
-  /** When this host stopped leading. Set only while it has a backoff and does not lead. */
-  ledUntilMs?: number | undefined;
+  /** This host's latest leadership, and when that ended. It is recorded once the host has had a better successor. */
+  led?: { readonly term: Term; untilMs?: number };
 }
 
 export type RequestEvent =

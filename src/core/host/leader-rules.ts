@@ -1,3 +1,4 @@
+import type { Term } from '../../base/messages.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import type { MemberRole, MemberStep, MembershipView } from '../membership/membership-view.js';
 import type { Listing, Reservation } from './catalogue-records.js';
@@ -11,7 +12,7 @@ import { isReachable, type Target, targetOf, targetVoters, votersAmong } from '.
 const BALANCE_AFTER_MS = 3_000;
 /** That time doubles after each transfer, up to this, because every attempt pauses the group's writes and work. */
 const MAX_BALANCE_BACKOFF_MS = 300_000;
-/** A transfer has succeeded only if the leadership stays away for this long. Deploys and periodic jobs are rarer. */
+/** A transfer has succeeded only if the following terms last this long on average. Deploys and periodic jobs are rarer. */
 const BALANCE_RESET_AFTER_MS = 15_000;
 
 /**
@@ -52,12 +53,8 @@ export class LeaderRules {
     const copy = state.copies.find(({ phase }) => phase.kind === 'running');
     const view = copy && this.facts.viewOf(copy.number);
     const to = this.#options.balance ? view?.betterLeader : undefined;
-    if (view?.leaderTerm !== undefined && state.ledUntilMs !== undefined) {
-      if (this.resetsBalanceBackoff(step.nowMs - state.ledUntilMs)) state.balanceBackoffMs = undefined;
-      state.ledUntilMs = undefined;
-    }
+    if (to !== undefined || state.led !== undefined) this.#noteLeadership(state, view?.leaderTerm, step.nowMs);
     scheduleBalancing(state, to, step.nowMs);
-    if (view?.leaderTerm === undefined && state.balanceBackoffMs !== undefined) state.ledUntilMs ??= step.nowMs;
     if (copy === undefined || view?.leaderTerm === undefined) return undefined;
     const { number } = copy;
     const group = this.#groupOf(state, number);
@@ -68,6 +65,19 @@ export class LeaderRules {
     // A voter outside the target would hand the group back, in order to be removed.
     if (group !== undefined && !targetOf(this.facts, group).has(to)) return undefined;
     return step.isDue(state.balanceAtMs ?? 0) ? { kind: 'transfer', number, to } : undefined;
+  }
+
+  /** Resets the balancing backoff if this host leads again after others have led steadily. */
+  #noteLeadership(state: NameState, term: Term | undefined, nowMs: number): void {
+    const { led } = state;
+    if (term === undefined) {
+      if (led !== undefined) led.untilMs ??= nowMs;
+      return;
+    }
+    if (led?.untilMs !== undefined && this.resetsBalanceBackoff(nowMs - led.untilMs, term - led.term - 1)) {
+      state.balanceBackoffMs = undefined;
+    }
+    state.led = { term };
   }
 
   #groupOf({ name }: NameState, number: GroupNumber): Listing | Reservation | undefined {
@@ -125,9 +135,12 @@ export class LeaderRules {
 
   // ---------------------------------------------------------------- the conditions
 
-  /** Rule G13: a host in a crash loop accepts every transfer, and each of its crashes would cost the group an election. */
-  protected resetsBalanceBackoff(followedForMs: number): boolean {
-    return followedForMs >= BALANCE_RESET_AFTER_MS;
+  /**
+   * Rule G13: a host in a crash loop accepts every transfer, and each of its crashes would cost the group an election. Terms
+   * are counted because the healthy hosts may win those elections in turn, and one's wait must not reset the other's backoff.
+   */
+  protected resetsBalanceBackoff(followedForMs: number, terms: number): boolean {
+    return followedForMs >= BALANCE_RESET_AFTER_MS * Math.max(1, terms);
   }
 
   /**

@@ -20,6 +20,12 @@ const MAX_THINK_TIME = 3;
 /** `host.call()` has one timeout for finding a host, and one for its response. */
 const CALL_LIMIT = 2 * CALL_TIMEOUT;
 
+/**
+ * A preferred host whose terms last 15 s gets its groups back every time (docs/reference/guarantees.md). A term includes the
+ * failover that ends it, and is measured on a clock that may run fast.
+ */
+const MAX_GOOD_MS = 12_000;
+
 /** Stands for the catalogue among the names of groups. */
 const CATALOGUE = 'the catalogue';
 /** These change the members of a group, and so which hosts are a healthy quorum. */
@@ -112,7 +118,9 @@ class UnwellHostWorld extends HostWorld {
     });
     if (this.#watched.some((name) => unwell.includes(this.#leaderOf(name)?.id))) this.note('a leader becomes unwell');
     for (const id of ids.filter(isHealthy)) this.#runClient(this.machine(id)).catch((cause) => this.abort(cause));
-    return unwell.map((id) => drawAilment(random, id, this.#timeoutMs));
+    return unwell
+      .map((id) => drawAilment(random, id, this.#timeoutMs))
+      .map((ailment) => ({ ...ailment, goodMs: Math.min(ailment.goodMs, MAX_GOOD_MS) }));
   }
 
   async #runClient(machine: HostMachine): Promise<void> {
