@@ -386,7 +386,8 @@ class ShardsAreSpread implements PoolInvariant {
   readonly name = 'shards are spread evenly';
   readonly source = 'rule P12';
   readonly kind = 'liveness';
-  readonly hears = ['deposed', 'step', 'end'] as const;
+  readonly hears = ['sent', 'deposed', 'step', 'end'] as const;
+  #hasSeenBackoff = false;
   /** The time since which the shards have been spread evenly; `undefined` while they are not. */
   #evenSinceMs: number | undefined;
   #nextPollMs = 0;
@@ -394,6 +395,11 @@ class ShardsAreSpread implements PoolInvariant {
   observe(event: PoolWorldEvent, world: PoolWorldView): string | undefined {
     const { nowMs, quietSinceMs, plan } = world;
     const { shards = 0, promiseMs } = plan;
+    if (event.kind === 'sent') {
+      const offers = event.message.kind === 'frame' ? event.message.groups : undefined;
+      this.#hasSeenBackoff ||= offers?.some(({ isUnsteady }) => isUnsteady) === true;
+      return undefined;
+    }
     if (shards === 0 || nowMs < quietSinceMs) return undefined;
     if (event.kind === 'deposed') {
       if (!event.election.startsWith('shard.')) return undefined;
@@ -407,8 +413,10 @@ class ShardsAreSpread implements PoolInvariant {
     const problem = findImbalance(world);
     this.#evenSinceMs = problem === undefined ? (this.#evenSinceMs ?? nowMs) : undefined;
     const tookMs = nowMs - quietSinceMs;
+    // Without voters, no heartbeat shows the backoffs.
+    const mayBackOff = this.#hasSeenBackoff || plan.voters.length === 0;
     // Each backoff of a member exceeds the settling delay by the sum of those that it has completed (rule P15).
-    const backoffMs = Math.min(quietSinceMs, MAX_FITNESS_BACKOFF_MS);
+    const backoffMs = mayBackOff ? Math.min(quietSinceMs, MAX_FITNESS_BACKOFF_MS) : 0;
     const withinMs = backoffMs + promiseMs * (SETTLING_PROMISES + MOVING_PROMISES * shards);
     if (problem === undefined || (tookMs <= withinMs && event.kind !== 'end')) return undefined;
     return `${problem} at ${instant(nowMs)}, ${instant(tookMs)} after the last fault`;
