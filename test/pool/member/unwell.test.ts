@@ -10,6 +10,25 @@ import { ELECTION, PoolSim } from '../pool-sim.js';
 const CUT = Number.POSITIVE_INFINITY;
 afterEach(() => void vi.restoreAllMocks());
 
+/** A third member joins over a route that is slow, but good enough for a lease. Counts the starts of work after 10 s. */
+async function joinSlowly(backend, inMs: number) {
+  const service = new Service({ seed: 1, backend, shards: 24, drainMs: 20, badShards: 0 });
+  await service.startBackend();
+  for (let count = 0; count < 2; count++) await service.start();
+  await service.untilBalanced();
+  service.setDelay(await service.start(), { inMs });
+  await service.clock.advance(10_000);
+  service.starts = 0;
+  await service.clock.advance(2_000);
+  return { spread: service.spread, starts: service.starts };
+}
+
+test('voters wait for a slow member that was outrun; mutant: otherwise, the others hand shards over forever', async () => {
+  expect(await joinSlowly('voters', 300)).toEqual({ spread: [8, 8, 8], starts: 0 });
+  vi.spyOn(Elections.prototype, 'noteCandidacy').mockReturnValue();
+  expect((await joinSlowly('voters', 300)).starts).toBeGreaterThan(10);
+});
+
 describe.each([
   { backend: 'voters', code: 'VOTERS_SILENT', lateMs: 400 },
   { backend: 'jetstream', code: 'BUCKET_SILENT', lateMs: 1_500 },
@@ -58,6 +77,10 @@ describe.each([
     service.setDelay(unwell, { inMs: 100, outMs: 100 });
     await advance(8_000);
     expect([service.spread, service.starts, unwell.errors]).toEqual([[4, 4, 4], 0, []]);
+  });
+
+  test.each([0.3, 0.5])('one that joins with %f of that delay gets its share, and shards stop moving', async (part) => {
+    expect(await joinSlowly(backend, part * lateMs)).toEqual({ spread: [8, 8, 8], starts: 0 });
   });
 
   /** Counts the starts of work during the last two of six bad spells. The good spells outlast the settling delay. */
@@ -186,6 +209,28 @@ test.each([
     leaders.push(findLeader().name);
   }
   expect(leaders.map((name) => name === leader.name)).toEqual([true, true, isMutant]);
+});
+
+test.each([
+  ['members that relapse together resume their elections', false],
+  ['mutant: if each blames itself, the election stays vacant while they give way', true],
+])('on JetStream, %s', async (_, isMutant) => {
+  if (isMutant) vi.spyOn(Fitness.prototype, 'excuseRelapses').mockReturnValue();
+  const service = new Service({ seed: 1, backend: 'jetstream', shards: 2, drainMs: 0, badShards: 0 });
+  const { pool } = await service.start();
+  void pool.lead(ELECTION, () => undefined);
+  await service.start();
+  await service.clock.advance(5_000);
+  const resumed = [];
+  for (let count = 0; count < 3; count++) {
+    for (const { clock } of service.instances) clock.pause();
+    await service.clock.advance(service.promiseMs);
+    for (const { clock } of service.instances) clock.resume();
+    await service.clock.advance(1_000);
+    resumed.push(pool.isLeader(ELECTION));
+    await service.clock.advance(3_000);
+  }
+  expect(resumed).toEqual([true, true, !isMutant]);
 });
 
 test('on JetStream, a member that hands over 100 shards does not scan its elections for each of them at every step', async () => {

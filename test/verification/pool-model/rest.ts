@@ -21,6 +21,7 @@ function restFields(fields: Fields): void {
     // A session: its promise is about no election.
     if (key === 'granted') {
       fields['aliveUntilMs'] = Number.POSITIVE_INFINITY;
+      fields['slowUntilMs'] = undefined;
       if (fields['granted'] instanceof Set && fields['granted'].size === 0) fields['promisedUntilMs'] = 0;
     }
     // An election: here any member may be invited at any time, so the order makes no difference.

@@ -296,6 +296,15 @@ export class Elections {
     if (nowMs >= known.grantedMs + 2 * this.#intervals.heartbeatMs) this.#free.slowDown(nowMs);
   }
 
+  /**
+   * A candidate has asked for a shard that went to the next in line first. That one will hand a shard over again, and so
+   * on forever, unless the candidate's invitations stay open for longer (rule P15).
+   */
+  noteCandidacy(session: KnownSession, { group, standsBy }: KnownElection, nowMs: number): void {
+    if (group === undefined || standsBy === 0 || standsBy === session.session) return;
+    session.slowUntilMs = nowMs + this.#timings.settleMs;
+  }
+
   /** Delays the next invitation: a leader exists and will request this voter's grant again. */
   leaveToLeader(known: KnownElection, nowMs: number): void {
     if (known.turn === 'taken') return;
@@ -339,6 +348,9 @@ export class Elections {
         // No invitation is open, so it must not occupy the small window of a slowed pool for as long as one.
         this.#free.delay(known, Math.min(known.inviteMs, nowMs + 2 * this.#intervals.heartbeatMs));
         continue;
+      }
+      if (round !== undefined && nowMs < (this.#sessions.get(session)?.slowUntilMs ?? nowMs)) {
+        this.#free.delay(known, Math.max(known.inviteMs, nowMs + this.#intervals.promiseMs));
       }
       round?.assign(key, session);
       yield { election, session, isFailing: group?.isRefusedElsewhere(key, session) === true };

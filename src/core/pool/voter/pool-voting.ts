@@ -304,6 +304,7 @@ export class PoolVoting {
     if (this.#elections.size >= maxElections && this.#elections.get(election) === undefined) return respond('full');
     const known = this.#elections.enter(session, election, nowMs);
     if (kind === 'leads' && known.standsBy === 0) this.learnLeader(session, known, nowMs);
+    if (kind === 'stands') this.#elections.noteCandidacy(session, known, nowMs);
     const stance = kind === 'waits' ? 'noted' : this.#decide(kind, term, session, known, nowMs);
     if (stance === 'standsBy') {
       this.#rememberPromise();

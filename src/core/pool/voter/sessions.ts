@@ -20,6 +20,8 @@ export interface KnownSession {
   readonly granted: Set<ElectionName>;
   /** The shard groups in which it wants a share (rule P12, fair share). */
   readonly groups: Set<ElectionName>;
+  /** Until when its invitations to shards stay open for longer (rule P15, unwell members). */
+  slowUntilMs: number | undefined;
   missingNames?: MissingNames;
   /** The latest profile, and when it arrived. */
   profile?: MemberProfile & { readonly receivedMs: number };
@@ -63,7 +65,7 @@ export class Sessions {
     const elections = new Set<ElectionName>();
     const granted = new Set<ElectionName>();
     const groups = new Set<ElectionName>();
-    const initial = { newestFrame: 0, promisedUntilMs: 0, aliveUntilMs: 0 };
+    const initial = { newestFrame: 0, promisedUntilMs: 0, aliveUntilMs: 0, slowUntilMs: undefined };
     const known = { session, member, epoch, ...initial, elections, granted, groups };
     this.#known.set(session, known);
     return known;

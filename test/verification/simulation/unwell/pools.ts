@@ -16,10 +16,12 @@ const WITHIN_PROMISES = 100;
 export function drawUnwellPoolPlan(seed: number): PoolPlan {
   const plan = drawPoolPlan(seed);
   const random = new PlanRandom(derivedRng(seed, 'unwell shards'));
+  const shards = random.chance(0.8) ? 1 + Math.floor(random.upTo(9)) : undefined;
   return {
     ...plan,
     hasBegun: true,
-    shards: random.chance(0.8) ? 1 + Math.floor(random.upTo(9)) : undefined,
+    // With a few shards, a slow member gets its share by luck.
+    shards: seed % 20 === 0 ? 24 : shards,
     schedule: plan.schedule.filter((item) => !('voter' in item) && item.kind !== 'loseDisk'),
   };
 }
