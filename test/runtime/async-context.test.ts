@@ -3,6 +3,9 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterAll, expect, test } from 'vitest';
 import { Replica, ReplicaHost } from '../../src/host/index.js';
 import { MemoryLog, Node } from '../../src/index.js';
+import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
+import { MigrationGate } from '../../src/replica/machine/persistent/migration-gate.js';
+import { AsyncContext } from '../../src/runtime/async-context.js';
 import {
   MemoryNetwork,
   MockRpcDriver,
@@ -11,6 +14,8 @@ import {
   seededRng,
 } from '../../src/testing/index.js';
 import { PoolSim } from '../pool/pool-sim.js';
+import { Cluster } from '../replica/members/cluster.js';
+import { mutate } from '../replica/persistent/ledger.js';
 import { every, MemoryStore } from './schedule/stage.js';
 
 const tenant = new AsyncLocalStorage();
@@ -136,3 +141,34 @@ test(
     });
   }),
 );
+
+const USERS = ['ada', 'bob', 'eve'];
+const currentUser = async () => tenant.getStore();
+const asEachUser = (call) => Promise.all(USERS.map((user) => tenant.run(user, call, user)));
+
+function readsDuringMigration() {
+  const gate = new MigrationGate({ readMissing: async () => [] });
+  return asEachUser(() => gate.pass(currentUser, 0, undefined));
+}
+
+test('reads that wait for the migrations', async () => {
+  expect(await readsDuringMigration()).toEqual(USERS);
+});
+
+test('mutant: unless the gate restores their contexts, all reads run as the first user', async () => {
+  mutate(AsyncContext, 'run', (call) => call());
+  expect(await readsDuringMigration()).toEqual(['ada', 'ada', 'ada']);
+});
+
+test('the snapshot() of backups that wait for the state machine', async () => {
+  const queue = new ApplyQueue({ clock: new SimulatedClock() });
+  void tenant.run('start', () => queue.replace(1, async () => undefined));
+  expect(await asEachUser(() => queue.betweenEntries(currentUser))).toEqual(USERS);
+});
+
+test('reads that share a round trip, and updates that queue for one key', async () => {
+  const cluster = new Cluster();
+  const [, { map }] = await cluster.found('abc');
+  expect(await cluster.settled(asEachUser(() => map.replica.read(currentUser)))).toEqual(USERS);
+  expect(await cluster.settled(asEachUser(() => map.update('user', currentUser)))).toEqual(USERS);
+});

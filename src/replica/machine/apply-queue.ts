@@ -1,6 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { RaftGroup } from '../../core/raft/raft-group.js';
 import type { LogEntry, LogIndex } from '../../core/replication/log.js';
+import { bindContext } from '../../runtime/async-context.js';
 import type { Clock } from '../../runtime/clock.js';
 import { untilAborted } from '../../runtime/timeouts.js';
 import { APPLY_TURN_MS, type ReplicaLimits } from '../limits/limits.js';
@@ -150,7 +151,7 @@ export class ApplyQueue {
     if (this.#closed !== undefined) throw this.#closed.reason;
     if (this.#steps === undefined && this.#restoring === undefined && !this.#isInTransaction) return action();
     return await new Promise((resolve, reject) => {
-      this.#afterEntry.push({ run: () => resolve(this.betweenEntries(action)), reject });
+      this.#afterEntry.push({ run: bindContext(() => resolve(this.betweenEntries(action))), reject });
     });
   }
 

@@ -1,4 +1,5 @@
 import { GraftError } from '../../../base/errors.js';
+import { bindContext } from '../../../runtime/async-context.js';
 import { untilAborted } from '../../../runtime/timeouts.js';
 import { encodeMigration, type Migration } from './managed-database.js';
 
@@ -32,7 +33,9 @@ export class MigrationGate {
     signal?.throwIfAborted();
     if (this.#waitingBytes >= WAITING.maxBytes) throw stillMigrating();
     this.#waitingBytes += bytes + WAITING.callBytes;
-    const result = new Promise<Result>((resolve, reject) => this.#waiting.push({ run: () => resolve(call()), reject }));
+    // The gate opens in the first caller's async context, where the callback of a read would see another request's user.
+    const run = bindContext(call);
+    const result = new Promise<Result>((resolve, reject) => this.#waiting.push({ run: () => resolve(run()), reject }));
     if (this.#waiting.length === 1) void this.#migrate();
     return await untilAborted(result, signal);
   }
