@@ -256,7 +256,7 @@ export class ReplicaControl {
     return id !== settings.id && (heartbeats === undefined ? id === leader : !heartbeats.isSilent(id));
   }
 
-  get reporter(): Pick<Reporter, 'report' | 'log'> {
+  get reporter(): Pick<Reporter, 'report' | 'log' | 'warn'> {
     return this.shell.reporter;
   }
 

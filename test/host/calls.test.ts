@@ -1,4 +1,5 @@
 // call() and locate() in simulated time (docs/internals/groups.md, rule G28). Hosts a to e; the group `g` is on a, b and c.
+import { inspect } from 'node:util';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { CallRouter } from '../../src/host/calls/call-router.js';
 import { CallServer } from '../../src/host/calls/call-server.js';
@@ -106,6 +107,22 @@ describe.each([
     for (const value of [undefined, null, { error: 'é' }]) expect(await call(id, value)).toEqual(value);
     world.serve = (_map, request, name) => [typeof request, name, new Date(0)];
     expect(await call(id, new Date(0))).toEqual(['string', 'g', '1970-01-01T00:00:00.000Z']);
+  });
+
+  test('logs the causes of an error on the serving host, if the caller does not get them', async () => {
+    const logger = { debug() {}, info() {}, warn: vi.fn(), error: vi.fn() };
+    const world = await start({ voters: ['a'], logger });
+    logger.warn.mockClear();
+    const cause = new Error('postgres://ada:hunter2@db has no such column');
+    for (const error of [new Error('sold out'), cause, new Error('the query failed', { cause })]) {
+      world.serve = () => Promise.reject(error);
+      await expect(world.call(id)).rejects.toMatchObject({ code: 'CALL_FAILED', cause: { message: error.message } });
+    }
+    expect(logger.warn.mock.calls.map(([text]) => text)).toEqual([
+      expect.stringMatching(/\/a: serve threw for group "g": the query failed: .* has no such column$/),
+    ]);
+    expect(inspect(logger.warn.mock.calls, { depth: 8 })).not.toContain('hunter2');
+    expect(logger.error).not.toHaveBeenCalled();
   });
 
   test('that hangs has an unknown outcome after an abort, the timeout or close(), and is not repeated', async () => {

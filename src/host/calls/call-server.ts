@@ -1,5 +1,6 @@
-import { causeText, GraftError } from '../../base/errors.js';
-import type { GroupNumber, NodeId } from '../../base/names.js';
+import { causeText, fullCauseText, GraftError, rawMessage } from '../../base/errors.js';
+import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
+import { redacted } from '../../base/printable.js';
 import type { MemberStep } from '../../core/membership/membership-view.js';
 import type { ReplicaControl } from '../../replica/replica-control.js';
 import { bindContext } from '../../runtime/async-context.js';
@@ -117,11 +118,20 @@ export class CallServer<Group> {
       if (refusal !== undefined) return notRun(refusal);
       return { kind: 'answer', payload: this.#codec.encodeResponse(await serve(handle, request, name)) };
     } catch (error) {
+      this.#logCauses(name, error);
       return { kind: 'answer', payload: this.#codec.encodeError(error, { hasReturned: false }) };
     } finally {
       this.running.remove(name, payload);
       reconciler.wake(name);
     }
+  }
+
+  /** The caller does not get the messages of an error's causes. This is no `asyncError`, which a program may treat as fatal. */
+  #logCauses(name: string, error: unknown): void {
+    const text = fullCauseText(error);
+    if (text === causeText(error) || text === redacted(rawMessage(error))) return;
+    const fields = { code: 'CALL_FAILED', group: name };
+    this.#host.catalogue.control.reporter.warn(`serve threw for group ${describe(name)}: ${text}`, fields);
   }
 
   /**
