@@ -187,9 +187,9 @@ export class ReplicaParts<Command, Result> {
       comparison: options.compareChecksums === false ? undefined : this.compared.comparison,
       ...deps,
     });
-    const hasOwnSql = state instanceof PersistentState && state.managed?.hasOwnCommands() === true;
-    this.hasOwnSql = hasOwnSql;
-    this.migrationTrim = hasOwnSql ? new MigrationTrim(deps, state, this.compactor) : undefined;
+    const isSqlite = state instanceof PersistentState && state.managed !== undefined;
+    this.hasOwnSql = isSqlite && state.managed.hasOwnCommands();
+    this.migrationTrim = isSqlite ? new MigrationTrim(deps, state, this.compactor) : undefined;
     this.space = environment.createSpace({
       compactor: this.compactor,
       snapshotAfterBytes: options.snapshotAfterBytes,

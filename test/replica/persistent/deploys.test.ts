@@ -1,5 +1,6 @@
 // How a replica keeps old commands from the next release's execute(), with a ledger in place of SQLite, on the simulated clock.
 import { expect, test, vi } from 'vitest';
+import { Replicator } from '../../../src/core/replication/replicator.js';
 import { Replica } from '../../../src/host/index.js';
 import { manageDatabase } from '../../../src/replica/machine/persistent/managed-database.js';
 import { ReplicaShell } from '../../../src/replica/replica-shell.js';
@@ -140,6 +141,43 @@ test('neither the migrations of a new database nor those beside plain statements
   const fresh = await new Cluster().found('abc', () => memberWith(release(2)));
   const plain = await migrated(new Cluster(), false);
   expect([...fresh, ...plain].flatMap((member) => machineOf(member).calls)).not.toContain('sync');
+});
+
+/** No member has restarted, so the leader's whole log is in its cache. */
+async function neverMigrated(cluster: Cluster, hasOwnCommands = false) {
+  const members = await cluster.found('abc', () => memberWith(release(2, undefined, hasOwnCommands)));
+  await cluster.write('second');
+  return members;
+}
+
+test.each([
+  ['plain statements', (cluster) => neverMigrated(cluster)],
+  ['its own commands and no later migration', (cluster) => neverMigrated(cluster, true)],
+  ['plain statements after a restart', (cluster) => migrated(cluster, false)],
+])('an empty follower of a database with %s gets a snapshot', async (_what, prepare) => {
+  const cluster = new Cluster();
+  expect(await refill(cluster, (await prepare(cluster))[2])).toEqual([]);
+  expect(machineOf(await cluster.join('d', memberWith(release(2)))).applied).toEqual([]);
+});
+
+test.each([
+  ['withholds', MigrationTrim],
+  ['evict', Replicator],
+])('mutant: without %s(), an empty follower computes the old commands again', async (method, owner) => {
+  mutate(owner, method, () => false);
+  const cluster = new Cluster();
+  expect(await refill(cluster, (await neverMigrated(cluster))[2])).toContain('first');
+});
+
+test('a follower that only lags still gets entries after an empty one has got a snapshot', async () => {
+  const cluster = new Cluster();
+  const [, , c] = await neverMigrated(cluster);
+  const heal = cluster.cutOff(c);
+  await cluster.write('missed');
+  await cluster.join('d', memberWith(release(2, undefined, false)));
+  heal();
+  await cluster.until(() => machineOf(c).commands.includes('missed'));
+  expect(machineOf(c).count('restore')).toBe(0);
 });
 
 /** Closes a follower that has acknowledged a command, and has yet to learn of its commit. */
