@@ -46,11 +46,11 @@ export class MigrationList {
     return missing;
   }
 
-  /** Applies a migration from the log, whichever instance has proposed it. */
-  apply(writer: SqliteWriter, migration: Migration, entry: Entry): void {
+  /** Applies a migration from the log, whichever instance has proposed it. If `before` throws, the migration fails. */
+  apply(writer: SqliteWriter, migration: Migration, entry: Entry, before: () => void): void {
     const startMs = this.#nowMs();
     try {
-      applyMigration(writer, migration, entry);
+      applyMigration(writer, migration, entry, before);
     } catch (error) {
       const [{ position, sql }, nowMs] = [migration, this.#nowMs()];
       const untilMs = nowMs + Math.max(BACKOFF.minMs, BACKOFF.durations * (nowMs - startMs));
@@ -78,12 +78,13 @@ function missingMigrations(db: NativeDatabase, migrations: readonly Migration[])
 }
 
 /** Applies a migration as a command, unless another instance was first. @throws GraftError `INVALID_OPTION`. */
-function applyMigration(writer: SqliteWriter, migration: Migration, entry: Entry): void {
+function applyMigration(writer: SqliteWriter, migration: Migration, entry: Entry, before?: () => void): void {
   const { db } = writer;
   const statements = splitScript(migration.sql);
   const suspendsForeignKeys = statements.some(({ outline }) => SUSPENDS_FOREIGN_KEYS.test(outline));
   const migrate = (): void => {
     if (missingMigrations(db, [migration]).length === 0) return;
+    before?.();
     runScript(writer, statements);
     if (suspendsForeignKeys) assertForeignKeys(db);
     db.exec('CREATE TABLE IF NOT EXISTS graft_migrations (position INTEGER PRIMARY KEY, digest TEXT NOT NULL)');

@@ -124,7 +124,8 @@ function wrongSchema(cause: unknown, { applied, own }: Readonly<Record<'applied'
       ? 'If the others have migrated already, refill it. Otherwise run the previous release until it has caught up, and then ' +
         'deploy the migration before the code that needs it'
       : "Start the release that has the database's migrations";
-  return new GraftError('STATE_MACHINE_FAILED', `${text}. ${advice} (docs/guide/sqlite.md#changing-execute)`, {
-    cause,
-  });
+  const wayOut =
+    'But if no release has applied the command, let execute() throw before that statement while the schema does not fit ' +
+    '(docs/guide/sqlite-execute.md#changing-execute)';
+  return new GraftError('STATE_MACHINE_FAILED', `${text}. ${advice}. ${wayOut}`, { cause });
 }

@@ -45,7 +45,7 @@ const CONTENT_PRAGMAS =
 
 type Refusal = readonly [outline: RegExp, reason: string];
 
-export const IMPORT_GUIDE = 'docs/guide/sqlite.md#importing-an-existing-database';
+export const IMPORT_GUIDE = 'docs/operations/sqlite.md#importing-an-existing-database';
 
 const ANYWHERE: readonly Refusal[] = [
   [/^PRAGMA WRITABLE_SCHEMA /, `this PRAGMA is not replicated: if it is part of a dump, see ${IMPORT_GUIDE}`],

@@ -10,7 +10,7 @@ import {
   type PersistentSnapshot,
   PersistentStateMachine,
 } from '../replica/machine/persistent/persistent-state-machine.js';
-import { describeRefused, type Entry } from '../replica/state-machine.js';
+import { describeRefused, type Entry, isThenable, tagOf } from '../replica/state-machine.js';
 import { DatabaseFolder, databaseClosed } from './database-folder.js';
 import { loadSqliteDriver, type SqliteDriver } from './driver.js';
 import { createSchema, MigrationList, migrateWithoutLog } from './migrations.js';
@@ -43,6 +43,12 @@ export interface SqliteOptions {
   readonly schema?: string | undefined;
   /** The absolute path of better-sqlite3, if this package cannot resolve it, as after `npm link`. */
   readonly driver?: string | undefined;
+  /**
+   * Called synchronously before this replica applies a command, to find or skip one that never ends
+   * (docs/operations/sqlite.md#a-command-never-ends). Throwing rejects the command, so it must throw on all replicas or on none.
+   * A list arrives as `[{ sql, params }]` in JSON values, and a migration as `{ position, sql }`. Do not modify them.
+   */
+  readonly beforeCommand?: ((command: unknown, entry: Entry) => void) | undefined;
 }
 
 const OPTIONS: OptionTable<SqliteOptions> = {
@@ -53,6 +59,10 @@ const OPTIONS: OptionTable<SqliteOptions> = {
   },
   schema: ofType('string', 'give SQL'),
   driver: ofType('string', 'give the path of better-sqlite3'),
+  beforeCommand: {
+    accepts: (hook) => tagOf(hook) === 'Function',
+    advice: 'give a function that is neither async nor a generator',
+  },
 };
 
 /**
@@ -107,7 +117,7 @@ export class SqliteStateMachine<
    * undone, and the proposer gets the error. The default returns the statement's rows, or else how many it has changed.
    *
    * A class that overrides it gets all the commands that it proposes, including arrays, so it has no built-in lists of
-   * statements. Before you change it or its tables, read docs/guide/sqlite.md#changing-execute.
+   * statements. Before you change it or its tables, read docs/guide/sqlite-execute.md#changing-execute.
    */
   execute(command: Command, _entry: Entry): Result {
     if (!Array.isArray(command)) {
@@ -152,11 +162,18 @@ export class SqliteStateMachine<
   apply(command: Command, entry: Entry): Result {
     const writer = this.#writer;
     try {
-      if (isMigration(command)) return this.#migrations.apply(writer, command, entry) as Result;
-      if (isDecodedList(command))
-        return writer.command(() => runStoredList(writer, command.statements), entry) as Result;
+      if (isMigration(command)) {
+        const before = (): void => this.#beforeCommand({ position: command.position, sql: command.sql }, entry);
+        return this.#migrations.apply(writer, command, entry, before) as Result;
+      }
+      const list = isDecodedList(command) ? command.statements : undefined;
+      const run = (): Result => {
+        this.#beforeCommand(list ?? command, entry);
+        return list === undefined ? this.execute(command, entry) : (runStoredList(writer, list) as Result);
+      };
+      if (list !== undefined) return writer.command(run, entry);
       const check = (failed: FailedStatement): void => this.#guard.check(writer.db, command, failed);
-      return writer.checkedCommand(() => this.execute(command, entry), entry, check);
+      return writer.checkedCommand(run, entry, check);
     } catch (error) {
       this.#rejection = writer.hasLocalFailure ? undefined : { error };
       throw error;
@@ -203,6 +220,15 @@ export class SqliteStateMachine<
     const { writer, readers } = this.#openFolder.connections;
     return writer.isInBatch ? writer : readers;
   };
+
+  /** It runs inside the command, so an I/O error of a hook that logs closes the replica instead of rejecting the command. */
+  #beforeCommand(command: unknown, entry: Entry): void {
+    const returned: unknown = this.#options.beforeCommand?.(command, entry);
+    if (!isThenable(returned)) return;
+    // A rejection would drop every command, including those that other replicas have acknowledged.
+    const text = `beforeCommand() returned ${describeRefused(returned)}: make it synchronous, and return nothing`;
+    this.#writer.failLocally(new GraftError('INVALID_OPTION', text));
+  }
 
   #initialize(writer: SqliteWriter): void {
     createSchema(writer, this.#options.schema ?? '');

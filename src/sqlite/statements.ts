@@ -5,6 +5,8 @@ import { assertReplicable, needsOwnTransaction, sqlOutline } from './sql-text.js
 export interface SqliteStatement<Row = unknown> {
   /** Whether it returns rows. */
   readonly reader: boolean;
+  /** Whether SQLite finds that it writes nothing. It is always set, and optional only so that a test double may omit it. */
+  readonly readonly?: boolean;
   /** `lastInsertRowid` is 0 until the command has inserted a row. */
   run(...params: unknown[]): { readonly changes: number; readonly lastInsertRowid: number | bigint };
   get(...params: unknown[]): Row | undefined;
@@ -54,6 +56,10 @@ export class StatementHandle<Row> implements SqliteStatement<Row> {
 
   get reader(): boolean {
     return this.#executor().prepare(this.#query).statement.reader;
+  }
+
+  get readonly(): boolean {
+    return this.#executor().prepare(this.#query).statement.readonly;
   }
 
   run(...params: unknown[]): ReturnType<SqliteStatement['run']> {

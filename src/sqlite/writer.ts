@@ -112,6 +112,12 @@ export class SqliteWriter implements SqlExecutor {
     }
   }
 
+  /** Fails the batch with an error of this process, so that the current command does not count as rejected. */
+  failLocally(error: GraftError): never {
+    this.#localFailure ??= error;
+    throw error;
+  }
+
   /** Creates the initial state. No log entry belongs to it, so its time is 0 on every replica. */
   initialize(body: () => void): void {
     this.#functions.setCommand({ index: 0, timeMs: 0 });

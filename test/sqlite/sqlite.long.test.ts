@@ -1,8 +1,8 @@
 // graft-election/sqlite and its example on real SQLite. It is one file, so that a fresh checkout compiles better-sqlite3 only once.
 // The variable GRAFT_SQLITE_KILLS sets how many processes are killed.
-import { stat, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, stat, symlink, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { ensureDrizzle } from '../../scripts/ensure-sqlite.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
@@ -22,11 +22,17 @@ import { Database, packages } from './example-copy.js';
 import { FILE_RULES } from './file-rules.js';
 import { GENERATED_DEPLOYS } from './generated-deploys.js';
 import { GENERATED_SQL } from './generated-sql.js';
+import { followRunbook, HOOK_RULES } from './hook-rules.js';
 import { LIST_RULES } from './list-rules.js';
-import { insert, loadMachine, NUMBERS } from './machines.js';
+import { insert, loadMachine, migration, NUMBERS } from './machines.js';
 
-const guide = await readPage('docs/guide/sqlite.md');
-const shown = (mark: string) => codeBlocks(guide.path, guide.text).find((block) => block.mark === mark).code;
+const pages = [
+  await readPage('docs/guide/sqlite.md'),
+  await readPage('docs/guide/sqlite-execute.md'),
+  await readPage('docs/operations/sqlite.md'),
+];
+const blocks = pages.flatMap(({ path, text }) => codeBlocks(path, text));
+const shown = (mark: string) => blocks.find((block) => block.mark === mark).code;
 const load = createRequire(import.meta.url);
 const ALONE = { voters: ['a'] };
 
@@ -36,6 +42,7 @@ describe.each([
   ...CLUSTER_RULES,
   ...LIST_RULES,
   ...DEPLOY_RULES,
+  ...HOOK_RULES,
   ...GENERATED_SQL,
   ...GENERATED_DEPLOYS,
 ])('the state machine', ({ title, check, mutants }) => {
@@ -110,6 +117,58 @@ test("the guide's drizzle example compiles, and gives three replicas the same id
   const twice = db.select({ one: files.id, other: files.id }).from(files);
   expect(await db.batch([twice])).toEqual([[{ one: file.id, other: file.id }]]);
   for (const replica of replicas) expect(await connect(replica).select().from(files)).toEqual([file]);
+
+  using propose = vi.spyOn(replicas[0], 'propose');
+  for (const text of ['WITH one AS (SELECT 1) SELECT * FROM one', '\nselect 1', '/* why */ SELECT 1', 'VALUES (1)']) {
+    expect(await db.all(text)).toEqual([[1]]);
+  }
+  await db.batch([twice, twice]);
+  expect(propose).not.toHaveBeenCalled();
+  const code = 'SQLITE_CONSTRAINT_PRIMARYKEY';
+  await expect(db.insert(files).values(file)).rejects.toMatchObject({ cause: { code } });
+  await expect(db.batch([db.insert(files).values(file)])).rejects.toMatchObject({ code });
+  expect(await db.all('WITH one AS (SELECT 1) DELETE FROM files RETURNING id')).toEqual([[file.id]]);
+  await db.run('DROP TABLE IF EXISTS absent');
+  expect(propose).toHaveBeenCalledTimes(4);
+});
+
+test("the guide's loader reads both layouts of drizzle-kit, and fails if it finds nothing", async () => {
+  await using project = await UserProject.create();
+  const program = await project.program('loader', `${shown('runs: loader')}\nconsole.log(migrations.join());`);
+  const outputFor = async (layout, names) => {
+    for (const name of names) {
+      const path = join(project.folder, layout, 'drizzle', name);
+      await mkdir(dirname(path), { recursive: true });
+      await writeFile(path, name[0]);
+    }
+    await using run = new RunningService(program, [], join(project.folder, layout));
+    await run.end();
+    return run.output.trim();
+  };
+  expect(await outputFor('files', ['2_a.sql', '1_b.sql', 'meta/_journal.json'])).toBe('1,2');
+  expect(await outputFor('folders', ['2_a/migration.sql', '1_b/migration.sql', '1_b/snapshot.json'])).toBe('1,2');
+  expect(await outputFor('empty', ['meta/_journal.json'])).toContain('has no .sql file');
+});
+
+test("the schema guard's advice gets past a command that every release rejects, in a deploy and a rollback", async () => {
+  await using example = loadMachine();
+  await using project = await UserProject.create();
+  const { Users } = load(await project.program('users', shown('runs: schema check')));
+  const [optional, required] = ['', 'NOT NULL'].map(
+    (rule) => `DROP TABLE IF EXISTS users; CREATE TABLE users (name, phone ${rule})`,
+  );
+  for (const [migrations, applied] of [
+    [[required, optional], [required]],
+    [[optional], [optional, required]],
+  ]) {
+    const machine = example.create(crypto.randomUUID(), { migrations });
+    await machine.open();
+    machine.commit('migrated', ...applied.map((sql, position) => migration(position, sql)));
+    const unchecked = () => machine.sql("INSERT INTO users VALUES ('bob', NULL)").run();
+    expect(() => machine.commit('next', unchecked)).toThrow('let execute() throw before that statement');
+    machine.execute = Users.prototype.execute;
+    expect(machine.outcomes({ name: 'bob' }, { name: 'ada', phone: '1' })).toEqual(['Error: give a phone number', 1]);
+  }
 });
 
 test("the guide's simulation catches an id that execute() generates", async () => {
@@ -118,6 +177,11 @@ test("the guide's simulation catches an id that execute() generates", async () =
   await using run = new RunningService(program, [], project.folder, { NODE_PATH: join(packages.sqlite, '..') });
   expect(await run.end()).toBe(1);
   expect(run.output).toMatch(/replicas reach the same state.*id: '[\w-]{36}'.*id: '[\w-]{36}'/s);
+});
+
+test('the runbook gets three processes past an endless list, and a refill works after the hook is removed', async () => {
+  await using example = loadMachine();
+  await followRunbook(example, shown('runs: skip'));
 });
 
 /** The size of the imported database. */
@@ -158,6 +222,12 @@ test(`a file of ${IMPORT_MB} MB with a full-text index is imported into a cluste
   expect(await (await host.open('tenant')).read(search)).toEqual([[14, 'note7', IMPORT_MB * 100]]);
   const [before, after] = await Promise.all(['a', 'tenant'].map((name) => stat(join(folder, name, 'state.db'))));
   expect(after.size).toBeLessThan(before.size / 10);
+});
+
+test('the guide keeps the headings that errors of earlier releases link to', () => {
+  for (const heading of ['Changing `execute`', 'Importing an existing database', 'Versions of SQLite']) {
+    expect(pages[0].text).toContain(`# ${heading}\n`);
+  }
 });
 
 test('a dump that is refused names the procedure for an import', async () => {

@@ -14,18 +14,19 @@ const BY_ORIGIN = {
     urls`,
   'Next.js': 'NEXT_MANUAL_SIG_HANDLE',
   Jest: 'jest.useFakeTimers()',
-  Kubernetes: 'LeaseDuration OnDelete emptyDir',
+  Kubernetes: 'LeaseDuration OnDelete emptyDir failureThreshold',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
   'croner and SQL': 'BIGINT Cron Cron()',
   'Go graft': `AsyncError Close ClusterInfo CurrentState CurrentTerm() ErrClusterName ErrClusterSize ErrHandlerReq ErrLogCorrupt
     ErrLogNoExist ErrLogNoState ErrLogReq ErrRpcDriverReq GrantVote HeartBeat Init Leader() New() NewChanHandler() NewMockRpc()
     NewNatsRpc() NewNatsRpcFromConn() RPCDriver RequestVote SendVoteResponse`,
   SQLite: `ANALYZE ATTACH BEGIN COMMIT CURRENT_TIMESTAMP RAISE() REINDEX ROLLBACK SQLITE_TMPDIR VACUUM datetime() dbstat graft_migrations last_insert_rowid()
-    localtime now randomblob() sqlite_version() state.db unixepoch() utc INTEGER pragma_table_info`,
+    localtime now randomblob() sqlite_version() state.db unixepoch() utc INTEGER WITH pragma_table_info`,
   'drizzle, and code in the SQLite guide':
-    'blob db.batch() migrations.slice() query.toSQL() randomUUID() select super.apply super.execute()',
+    'blob db.batch() error.cause.code migrations.slice() query.toSQL() randomUUID() select super.execute()',
   'units and time zones': 'UTC',
-  'examples and placeholders': 'DIR.SUFFIX VOTERS _ acme.com b c log.old orders.eu password url x x.b',
+  'examples and placeholders':
+    'DIR.SUFFIX LAST_COMMAND_FILE SKIP_COMMANDS VOTERS _ acme.com b c log.old orders.eu password url x x.b',
   'ours, but described as removed or internal': 'VoteRequest.leadershipTransfer d0ad369 d0b6a89',
   'ours, in input or output that has no public type':
     'CRON_TZ GraftPoolSchedule GraftWarning TZ current err err.cause periods reigns rejects replica.map ttl yes',

@@ -60,7 +60,7 @@ export class MigrationGate {
       await this.#deps.propose(encodeMigration(migration));
     } catch (cause) {
       if (!(cause instanceof GraftError) || cause.code !== 'COMMAND_TOO_LARGE') throw cause;
-      const advice = 'For a dump, see docs/guide/sqlite.md#importing-an-existing-database';
+      const advice = 'For a dump, see docs/operations/sqlite.md#importing-an-existing-database';
       throw new GraftError(cause.code, `migrations[${migration.position}]: ${cause.message}. ${advice}`, { cause });
     }
   }
