@@ -62,6 +62,8 @@ export class BucketMemberRules {
   #reportedConflict: 'rival' | 'independent' | undefined;
   /** The earliest time of the next pass over all elections. */
   #passMs = Number.NEGATIVE_INFINITY;
+  /** When the session's lease last expired before that of the id. Only a later read is a recovery, or one outage would count twice. */
+  #sessionLapsedMs = Number.NEGATIVE_INFINITY;
   #closeMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
 
@@ -268,7 +270,8 @@ export class BucketMemberRules {
     const isAnswered = this.#identity.isPrompt && this.#identity.leaseLeftMs(at) > 0;
     if (!isAnswered || (this.#own.leaseLeftMs(at) <= 0 && this.#elections.isLeading)) {
       this.fitness.lapse(at.nowMs, SETTLED_AFTER * this.#settings.promiseMs);
-    } else {
+      if (isAnswered) this.#sessionLapsedMs = at.nowMs;
+    } else if (this.#identity.verifySince(this.#sessionLapsedMs)) {
       this.fitness.recover(at.nowMs);
     }
   }

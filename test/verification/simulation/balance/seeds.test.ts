@@ -23,3 +23,7 @@ test('an instance is not paused for shards whose backoff has just ended on all t
 test('an instance that closes right after a presence notice moves only its own shards', async () => {
   expect((await runScenario(ONE_GROUP, 381)).breach).toBeUndefined();
 });
+
+test('one outage of JetStream is one lapse, although the session expires before the last read of the id', async () => {
+  expect((await runScenario(BALANCE_SCENARIO, 177)).breach).toBeUndefined();
+});
