@@ -79,7 +79,7 @@ const expensive = [
   'test/replica/integrity/{files,foreign-files,repair,vanished}.test.ts',
   'test/replica/members/{distance,existing-cluster,failed-disks,neighbours,replaced-directories,simulated-faults}.test.ts',
   'test/replica/nats/{message-size,snapshot-barriers,subscriptions}.test.ts',
-  'test/replica/persistent/groups.test.ts',
+  'test/replica/persistent/{groups,shared-paths}.test.ts',
   'test/replica/recovery/{same-id,stored-hold,woken-follower,working-cluster}.test.ts',
   'test/replica/{comparison,slow-joins,slow-link,snapshot-window}.test.ts',
   'test/replica/{map/clock-steps,persistent/managed,recovery/succession}.test.ts',

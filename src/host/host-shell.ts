@@ -245,6 +245,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       peerVersions: new HostVersions(() => this.facts.isUpgraded),
       disk,
       deleteDatabase: settings.deleteDatabase,
+      deletesById: settings.deletesById,
       usedMachines: new WeakSet(),
       options: { ...forGroups, clock: clock.watchDelay === undefined ? clock : groupClock },
       reconciler,

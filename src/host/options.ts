@@ -61,6 +61,7 @@ export interface HostOptions<Group = unknown>
   /**
    * Deletes the database of a group's `PersistentStateMachine`, once this host has no further use for it. `id` is what its
    * `open` was given. The machine is closed, or was never opened. It is called again after an error or a crash.
+   * Put `id` into the path: the call is skipped if the database may be another copy's (docs/guide/replicas.md#databases-of-groups).
    */
   readonly deleteDatabase?: ((id: string, name: string) => unknown) | undefined;
   /** False to leave each group with its leader, instead of handing it to its preferred host. Default true. */
@@ -136,6 +137,8 @@ export interface HostSettings {
   readonly catalogue: CatalogueSettings;
   readonly storage: HostStorage;
   readonly deleteDatabase: HostOptions['deleteDatabase'];
+  /** False if `deleteDatabase` may choose its path by anything but the id. */
+  readonly deletesById: boolean;
   readonly maxGroups: number;
   readonly balance: boolean;
   readonly copies: number | undefined;
@@ -236,7 +239,8 @@ export function parseHostOptions(options: HostOptions & ServeOptions<never>, mac
   const owner = { cluster: parseClusterName(options.cluster.name), id: parseNodeId(options.id) };
   const shared = storage ?? new DirectoryHostStorage({ directory: directory ?? '', owner });
   const deleteDatabase = unbound && bindContext(unbound);
-  return { catalogue, storage: shared, deleteDatabase, maxGroups, balance, copies, zone, repairAfterMs, forGroups };
+  const deletion = { deleteDatabase, deletesById: unbound === undefined || unbound.length === 1 };
+  return { catalogue, storage: shared, ...deletion, maxGroups, balance, copies, zone, repairAfterMs, forGroups };
 }
 
 /** Control characters and unpaired surrogates. */

@@ -7,18 +7,20 @@ import type { Clock } from '../runtime/clock.js';
 import type { Administered } from './admin.js';
 import { DiskSpace, type DiskSpaceDeps, type ReplicaSpace } from './capacity/disk-space.js';
 import { ownLimits, type ReplicaLimits } from './limits/limits.js';
+import type { DatabaseGate } from './machine/persistent/managed-database.js';
 import type { ReplicaConditions, ReplicaPolicy } from './policy.js';
 import type { ReplicaControl } from './replica-control.js';
+import type { Entry } from './state-machine.js';
 
 // The seam between a replica and a `ReplicaHost` (docs/internals/groups.md, rule G1, ordinary replicas).
 
 /** The options with which the user's `start` function starts a replica, as far as a host checks them. */
 export type StartedOptions = Readonly<
-  Partial<Record<'id' | 'cluster' | 'storage' | 'timings' | 'clock' | 'join' | 'role' | 'rejoin' | 'machine', unknown>>
->;
+  Partial<Record<'id' | 'cluster' | 'storage' | 'timings' | 'clock' | 'join' | 'role' | 'rejoin', unknown>>
+> & { readonly machine?: { apply(command: unknown, entry: Entry): unknown } | undefined };
 
 /** Everything that a replica gets from the process around it, besides driver, storage and clock. */
-export interface ReplicaEnvironment extends ReplicaConditions {
+export interface ReplicaEnvironment extends DatabaseGate, ReplicaConditions {
   readonly limits: ReplicaLimits;
   /** Set on a host, where it tells the databases of persistent machines apart. The catalogue has 0. */
   readonly groupNumber: GroupNumber | undefined;

@@ -152,7 +152,7 @@ export class ReplicaParts<Command, Result> {
     });
     this.persistence =
       state instanceof PersistentState
-        ? new DatabasePersistence({ clock, limits, log, queue, state })
+        ? new DatabasePersistence({ clock, environment, limits, log, queue, state })
         : new SnapshotPersistence({ clock, log, queue, state });
     // Spread this last. V8 gives `{ ...deps, more }` a new hidden class each time, and with hundreds of replicas every read
     // of it would miss the inline caches.

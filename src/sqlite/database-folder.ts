@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { access, constants, type FileHandle, mkdir, open, rename, rm, stat } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { access, constants, type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
 import { GraftError } from '../base/errors.js';
-import type { CommandPosition } from '../replica/machine/persistent/managed-database.js';
+import type { CommandPosition, DatabaseLocation } from '../replica/machine/persistent/managed-database.js';
 import type { PersistentSnapshot } from '../replica/machine/persistent/persistent-state-machine.js';
 import type { Clock, Timer } from '../runtime/clock.js';
 import { untilAborted } from '../runtime/timeouts.js';
@@ -21,6 +21,7 @@ import { SqliteReaders } from './readers.js';
 import { IMPORT_GUIDE } from './sql-text.js';
 import { SqliteWriter } from './writer.js';
 
+const FILE_NAME = 'state.db';
 const CHECKPOINT_PAGES = 1_000;
 /** Page caches are emptied this long after their first use. Refilling one is cheap, and a host may have thousands. */
 const RELEASE_AFTER_MS = 2_000;
@@ -54,7 +55,7 @@ export class DatabaseFolder {
 
   constructor(folder: string, deps: DatabaseFolderDeps) {
     this.#deps = deps;
-    this.#file = resolve(folder, 'state.db');
+    this.#file = resolve(folder, FILE_NAME);
     this.#scratch = `${this.#file}-scratch`;
   }
 
@@ -233,6 +234,29 @@ export class DatabaseFolder {
   async #removeCopy(path: string): Promise<void> {
     await Promise.all(['', '-wal', '-shm'].map((suffix) => rm(path + suffix, { force: true })));
     this.#copies.delete(path);
+  }
+}
+
+export function locateDatabase(driver: SqliteDriver, folder: string, id: string): DatabaseLocation {
+  const path = resolve(folder);
+  return { path, hasId: path.includes(id), readBookmark: () => readBookmark(driver, path) };
+}
+
+async function readBookmark(driver: SqliteDriver, folder: string): Promise<string | undefined> {
+  const files = await readdir(folder, { recursive: true }).catch((error: NodeJS.ErrnoException): string[] => {
+    if (error.code === 'ENOENT' && error.path === folder) return [];
+    throw error;
+  });
+  // The folder of the group `acme` contains that of `acme/eu`.
+  const nested = files.find((file) => file !== FILE_NAME && basename(file) === FILE_NAME);
+  if (nested !== undefined) throw new GraftError('STATE_MACHINE_FAILED', `${folder} also contains ${nested}`);
+  if (!files.includes(FILE_NAME)) return undefined;
+  const db = new driver.Database(join(folder, FILE_NAME), { readonly: true });
+  try {
+    if (db.prepare('SELECT name FROM sqlite_schema').get() === undefined) return undefined;
+    return db.prepare('SELECT bookmark FROM graft').pluck().get()?.toString();
+  } finally {
+    db.close();
   }
 }
 

@@ -6,6 +6,8 @@ import type { FinalState } from '../../core/host/stop-confirmations.js';
 import { votersAmong } from '../../core/host/target.js';
 import type { MembershipView } from '../../core/membership/membership-view.js';
 import { CLOSE_TIMEOUT_MS } from '../../node/shell.js';
+import type { DatabaseLocation, ResumeDatabase } from '../../replica/machine/persistent/managed-database.js';
+import type { PersistentStateMachine } from '../../replica/machine/persistent/persistent-state-machine.js';
 import type { ReplicaControl } from '../../replica/replica-control.js';
 import { untilAborted, within } from '../../runtime/timeouts.js';
 import type { SharedLog } from '../../storage/shared/host-storage.js';
@@ -13,8 +15,10 @@ import { type HostTask, RANK, type Rank } from '../capacity/rationed-queue.js';
 import type { Catalogue } from '../catalogue/catalogue.js';
 import type { Reconciler } from '../catalogue/reconciler.js';
 import type { GroupOptions } from '../options.js';
+import { DATABASES_GUIDE, type DatabaseCopy, type GroupDatabases } from './group-databases.js';
 import { ALL_HOSTS } from './group-driver.js';
 import { GroupRun, type RunContext, type RunListener } from './group-run.js';
+import { MachineProbe } from './machine-probe.js';
 import { explainStartFailure, StartCheck, wrongStart } from './start-check.js';
 
 /** What all copies of a host share. */
@@ -29,6 +33,7 @@ export interface CopyContext<Group> extends RunContext {
   readonly usedMachines: WeakSet<object>;
   readonly groups: {
     readonly copies: ReadonlyMap<GroupNumber, unknown>;
+    readonly databases: GroupDatabases;
     lastStopMs(name: string): number;
     noteStart(number: GroupNumber, outcome: 'started' | 'failed'): void;
     noteStop(name: string, number: GroupNumber, final: FinalState | undefined): void;
@@ -57,7 +62,7 @@ const RETRIES: Readonly<Partial<Record<GraftErrorCode, Retry>>> = {
  * A host's copy of one group. It calls the user's `start` function and closes the replica when the core says so, and keeps what
  * a pure core cannot: the user's object, and the last error.
  */
-export class GroupCopy<Group> implements HostTask, RunListener {
+export class GroupCopy<Group> implements DatabaseCopy, HostTask, RunListener {
   readonly number: GroupNumber;
   readonly name: string;
   readonly turn: number;
@@ -71,6 +76,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   /** The result of `start`. */
   #handle: Group | undefined;
   #starting: { readonly aborts: AbortController; readonly ended: Promise<unknown> } | undefined;
+  #lastMachine: StartCheck['accepted'];
   #catchUpEndsAtMs: number | undefined;
   /** Set from the end of the replica's election until it has closed. */
   #final: FinalState | undefined;
@@ -194,12 +200,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   /** @returns the error if the start has failed. Its driver is closed then. */
   async #start(run: GroupRun, { role, rejoin }: StartEffect, aborts: AbortController): Promise<unknown> {
     const context = this.#context;
-    const handler = {
-      asyncError: (error: GraftError) => context.report(this.name, advise(error, groupAdvice(this.name))),
-    };
-    const own = { rpc: run.driver, storage: context.log.storageOf(this.number), handler, signal: aborts.signal };
-    // Without `cluster.voters` no copy can found a cluster. One that is no member joins (rule G3, new groups).
-    const options = { ...context.options, ...own, join: ALL_HOSTS, role, rejoin };
+    const options = { ...this.#optionsFor(run.driver, aborts.signal), role, rejoin };
     try {
       run.startCheck = new StartCheck(options, context.usedMachines);
       const handle = await this.#callStart(options, aborts.signal);
@@ -222,9 +223,45 @@ export class GroupCopy<Group> implements HostTask, RunListener {
       await run.driver.close();
       return failure;
     } finally {
+      this.#lastMachine = run.startCheck?.accepted ?? this.#lastMachine;
       run.startCheck = undefined;
       this.#starting = undefined;
     }
+  }
+
+  /** Calls the user's `start` function only to get a new machine for this copy. Undefined if that has no database. */
+  async findMachine(): Promise<PersistentStateMachine<unknown, unknown> | undefined> {
+    const { clock, timeoutMs, usedMachines } = this.#context;
+    const aborts = new AbortController();
+    const probe = new MachineProbe((started) => {
+      check.checkOptions(started);
+      aborts.abort(stopped(this.name));
+    });
+    const options = this.#optionsFor(probe, aborts.signal);
+    const check = new StartCheck(options, usedMachines);
+    const timer = clock.setTimer(timeoutMs, () => aborts.abort(wrongStart(`has given no machine in ${timeoutMs} ms`)));
+    const ended = this.#callStart(options, aborts.signal).then(
+      () => wrongStart('has returned without starting a replica on its options'),
+      (error: unknown) => error,
+    );
+    this.#starting = { aborts, ended };
+    const failure = await ended;
+    this.#starting = undefined;
+    timer.cancel();
+    // An application may refuse to start a tenant that it has removed.
+    const found = check.accepted ?? this.#lastMachine;
+    if (found === undefined) throw failure;
+    return found.persistent;
+  }
+
+  #optionsFor(rpc: GroupOptions['rpc'], signal: AbortSignal): GroupOptions {
+    const context = this.#context;
+    const handler = {
+      asyncError: (error: GraftError) => context.report(this.name, advise(error, groupAdvice(this.name))),
+    };
+    const own = { rpc, storage: context.log.storageOf(this.number), handler, signal };
+    // Without `cluster.voters` no copy can found a cluster. One that is no member joins (rule G3, new groups).
+    return { ...context.options, ...own, join: ALL_HOSTS };
   }
 
   /** The user's function may ignore the signal. Waiting for it would block `close()` and the removal of the group. */
@@ -273,6 +310,10 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     const { number, voters, report } = this.#context.catalogue.machine.listings.get(this.name) ?? {};
     if (number !== this.number || voters === undefined || report === undefined) return true;
     return voters.includes(host) || report.members.some(({ id }) => id === host);
+  }
+
+  openDatabase(location: DatabaseLocation | undefined, resume: ResumeDatabase): Promise<void> {
+    return this.#context.groups.databases.open(this, location, resume);
   }
 
   onStep(replica: ReplicaControl): void {
@@ -328,6 +369,7 @@ export function notReady(name: string, timeoutMs: number): GraftError {
 function groupAdvice(name: string): Advice {
   return {
     replaceData: `If the group has a leader elsewhere, call refill(${describe(name)}) on this host, which replaces only this copy`,
+    replaceDatabase: `Name each database after the id that open() is given. Move this one away only if no group uses it, not even one that is being replaced, and keep it: it may be the last copy (${DATABASES_GUIDE})`,
     recoverCluster:
       'If a majority is lost for good, restore the group with replace: true (docs/operations/recovery.md#hosts)',
   };

@@ -5,6 +5,7 @@ import type { GroupCovers } from '../../core/covers/group-covers.js';
 import type { Administered } from '../../replica/admin.js';
 import type { DiskSpaceDeps, ReplicaSpace } from '../../replica/capacity/disk-space.js';
 import type { StartedOptions } from '../../replica/environment.js';
+import type { DatabaseLocation, ResumeDatabase } from '../../replica/machine/persistent/managed-database.js';
 import type { ReplicaPolicy } from '../../replica/policy.js';
 import type { ReplicaControl } from '../../replica/replica-control.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
@@ -58,6 +59,7 @@ export interface RunListener {
   admits(id: NodeId): boolean;
   promotes(id: NodeId): boolean;
   mayBeOn(host: NodeId): boolean;
+  openDatabase(location: DatabaseLocation | undefined, resume: ResumeDatabase): Promise<void>;
   /** Never rejects. */
   onClosing(run: GroupRun): Promise<void>;
 }
@@ -206,6 +208,10 @@ export class GroupRun implements DriverOwner {
 
   createSpace(deps: DiskSpaceDeps): ReplicaSpace {
     return this.#context.disk.createSpace(this.#listener.number, deps);
+  }
+
+  openDatabase(location: DatabaseLocation | undefined, resume: ResumeDatabase): Promise<void> {
+    return this.#listener.openDatabase(location, resume);
   }
 
   attach(replica: ReplicaControl): void {

@@ -30,10 +30,10 @@ export class LocalGroups<Group> implements CopyStoreListener {
   readonly copies = new Map<GroupNumber, GroupCopy<Group>>();
   /** The first few groups that have failed to start since the last one succeeded. They stay when their copies are deleted. */
   readonly failedStarts = new Set<GroupNumber>();
+  readonly databases: GroupDatabases;
   hasStartedCopy = false;
   readonly #context: CopyContext<Group> & LocalGroupsOptions<Group>;
   readonly #store: CopyStore;
-  readonly #databases: GroupDatabases | undefined;
   /** When the last replica of a name stopped, for as long as the next one has to wait for its lease grants (rule G3). */
   readonly #stops = new Map<string, Stop>();
   /** No replica of a former process has granted anything since, because this one holds the log. */
@@ -42,7 +42,7 @@ export class LocalGroups<Group> implements CopyStoreListener {
   constructor(options: LocalGroupsOptions<Group>) {
     this.#context = { ...options, groups: this };
     this.#store = new CopyStore(options, this);
-    this.#databases = options.deleteDatabase && new GroupDatabases(options);
+    this.databases = new GroupDatabases(options);
     this.#openedAtMs = options.clock.nowMs();
   }
 
@@ -88,7 +88,7 @@ export class LocalGroups<Group> implements CopyStoreListener {
         void copy?.stop(effect);
         return;
       case 'delete':
-        void this.#store.delete(number, copy && this.#databases?.delete.bind(this.#databases, number, copy.name));
+        void this.#store.delete(number, copy && this.#context.deleteDatabase && (() => this.databases.delete(copy)));
         return;
       default:
         effect satisfies never;

@@ -1,5 +1,9 @@
 import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { StartedOptions } from '../../replica/environment.js';
+import {
+  isPersistent,
+  type PersistentStateMachine,
+} from '../../replica/machine/persistent/persistent-state-machine.js';
 import type { GroupOptions } from '../options.js';
 
 /**
@@ -13,6 +17,8 @@ const ADVICE = 'write (options) => Replica.start({ ...options, machine: new Mach
 
 /** Checks one call of the user's `start` function (docs/internals/groups.md, rule G1, ordinary replicas). */
 export class StartCheck {
+  /** Set once options have passed the check. A machine in memory is left out, so that its state can be freed. */
+  accepted: { readonly persistent: PersistentStateMachine<unknown, unknown> | undefined } | undefined;
   readonly #given: GroupOptions;
   readonly #usedMachines: WeakSet<object>;
 
@@ -34,6 +40,7 @@ export class StartCheck {
       throw new GraftError('INVALID_OPTION', `${text}: create a new one in each call`);
     }
     this.#usedMachines.add(machine);
+    this.accepted = { persistent: isPersistent(machine) ? machine : undefined };
   }
 }
 

@@ -14,6 +14,7 @@ import type { CapturedState, Persistence, SendableSnapshot } from '../persistenc
 import { readHeader } from '../replicated-state.js';
 import { decodeState } from '../state-stream.js';
 import { type CapturedDatabase, LiveSnapshot, type LiveSource } from './live-snapshot.js';
+import type { DatabaseGate, DatabaseLocation } from './managed-database.js';
 import type { PersistentState } from './persistent-state.js';
 
 // A replica whose state is in a database (docs/internals/replication.md, rule 52, persistent machines). Read on in this order:
@@ -25,6 +26,7 @@ import type { PersistentState } from './persistent-state.js';
 
 export interface DatabasePersistenceDeps {
   readonly clock: Clock;
+  readonly environment?: DatabaseGate;
   readonly log: Pick<ReplicaLog, 'snapshot'>;
   readonly queue: ApplyQueue;
   readonly limits: Pick<ReplicaLimits, 'databases'>;
@@ -87,7 +89,7 @@ export class DatabasePersistence implements Persistence, LiveSource {
   logOpened(content: LogContent): void {
     const { snapshot } = content;
     // A reopened log may have a snapshot from the leader whose installation was interrupted.
-    const done = this.#resumed?.then(() => snapshot && this.restore(snapshot)) ?? this.#resume(content);
+    const done = this.#resumed?.then(() => snapshot && this.restore(snapshot)) ?? this.#open(content);
     this.#resumed ??= done;
     // The start fails with this error.
     void done.catch(() => undefined).then(() => snapshot?.close());
@@ -155,13 +157,26 @@ export class DatabasePersistence implements Persistence, LiveSource {
     return await this.#deps.queue.betweenEntries(action);
   }
 
-  async #resume({ log, snapshot: reader }: LogContent): Promise<void> {
+  #open(content: LogContent): Promise<void> {
+    const { environment, state } = this.#deps;
+    if (environment?.openDatabase === undefined) return this.#resume(content);
+    let location: DatabaseLocation | undefined;
+    try {
+      location = state.managed?.locate?.(state.logId);
+    } catch {
+      // The machine's open() fails with the same error.
+    }
+    return environment.openDatabase(location, (onForeign) => this.#resume(content, onForeign));
+  }
+
+  async #resume({ log, snapshot: reader }: LogContent, onForeign?: () => void): Promise<void> {
     const { clock, queue, state } = this.#deps;
     const { logId } = state;
     const snapshot = reader && (await describeSnapshot(clock, reader));
     const bookmark = await state.database.open(logId);
     const facts = { logId, log: new LogView(log), snapshot, database: bookmark };
     const plan = new ResumeRules().plan(facts);
+    if (plan.kind === 'refuse' && plan.reason === 'foreign') onForeign?.();
     if (plan.kind === 'refuse') throw refusal(plan.reason, facts);
     if (snapshot?.isCheckpoint) this.#checkpointIndex = snapshot.index;
     if (plan.kind === 'restore') {

@@ -43,6 +43,23 @@ export interface DatabaseOwner {
   readonly position: CommandPosition;
 }
 
+/** Where a machine keeps the database of one log. */
+export interface DatabaseLocation {
+  readonly path: string;
+  /** Whether the path contains the log's id. */
+  readonly hasId: boolean;
+  /** Reads the bookmark without disturbing a replica that has the database open. Undefined if that is missing or empty. */
+  readonly readBookmark: () => Promise<string | undefined>;
+}
+
+/** Opens a persistent machine's database, and resolves once that has this log's bookmark. Calls `onForeign` if it has another's. */
+export type ResumeDatabase = (onForeign?: () => void) => Promise<void>;
+
+export interface DatabaseGate {
+  /** Calls `resume` once nothing else opens or deletes a database at the same path. Only a host has it. */
+  openDatabase?(location: DatabaseLocation | undefined, resume: ResumeDatabase): Promise<void>;
+}
+
 export interface ManagedDatabase extends SizedDatabase {
   /** Its name and version. Different engines may compute different values from the same command. */
   readonly engine: string;
@@ -51,6 +68,8 @@ export interface ManagedDatabase extends SizedDatabase {
   hasOwnCommands(): boolean;
   /** Returns a list of statements as JSON values, and undefined for any other command. @throws GraftError `INVALID_VALUE`. */
   toStoredList(command: unknown): readonly unknown[] | undefined;
+  /** Opens nothing. @throws the error of the user's `folderOf`. */
+  locate?(id: string): DatabaseLocation;
   /** Called before `open`. The simulator's log has only the user's commands, so its databases are created migrated. */
   attach(owner: DatabaseOwner | 'simulator'): void;
   /** @throws GraftError `INVALID_OPTION` if the database has had other migrations, or the next one has just failed. */
