@@ -8,6 +8,7 @@ import type {
 import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
 import { CopyDiagnosis } from '../../../src/core/host/copy-diagnosis.js';
 import { CopyRules } from '../../../src/core/host/copy-rules.js';
+import { type DatabaseFacts, type DatabaseOwnership, DatabaseRules } from '../../../src/core/host/database-rules.js';
 import type { LocalCopy, NameState } from '../../../src/core/host/host-io.js';
 import { LeaderRules } from '../../../src/core/host/leader-rules.js';
 import { RemovalRules } from '../../../src/core/host/removal-rules.js';
@@ -541,6 +542,58 @@ export const HOST_BUGS: readonly HostBug[] = [
       CopyRules: class extends CopyRules {
         override mayDeleteDatabase(): boolean {
           return true;
+        }
+      },
+    },
+  },
+  {
+    name: 'deletes-foreign-database',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.otherDatabaseKept,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override mayDelete(ownership: DatabaseOwnership): boolean {
+          return ownership !== 'unknown';
+        }
+      },
+    },
+  },
+  {
+    name: 'deletes-unreadable-database',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.otherDatabaseKept,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override mayDelete(ownership: DatabaseOwnership): boolean {
+          return ownership !== 'foreign';
+        }
+      },
+    },
+  },
+  {
+    name: 'checks-only-after-refusal',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.otherDatabaseKept,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override mayBeShared({ hasSeenSharing }: DatabaseFacts): boolean {
+          return hasSeenSharing;
+        }
+      },
+    },
+  },
+  {
+    name: 'keeps-own-database',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.databaseDeleted,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override mayDelete(ownership: DatabaseOwnership): boolean {
+          return ownership === 'empty';
         }
       },
     },

@@ -4,6 +4,7 @@ import { explore, type Found } from '../model/explorer.js';
 import { GrowingNumbers } from '../model/growing-numbers.js';
 import type { Watcher } from '../model/watcher.js';
 import type { HostConfiguration } from './configurations.js';
+import { DatabasePaths } from './database-paths.js';
 import { END, HostCluster, PROGRESS } from './host-cluster.js';
 import type { Mutation } from './machines.js';
 import { INVARIANTS } from './properties.js';
@@ -21,7 +22,9 @@ export interface CheckHostsOptions {
 export function checkHosts(configuration: HostConfiguration, options: CheckHostsOptions = {}): CheckedHosts {
   const { mutation = {}, mostStates = Number.POSITIVE_INFINITY, onProgress = () => undefined } = options;
   const beganMs = performance.now();
-  const cluster = new HostCluster(configuration, mutation);
+  const cluster = configuration.hasDatabasePaths
+    ? new DatabasePaths(mutation)
+    : new HostCluster(configuration, mutation);
   const { violation, ...exploration } = explore(cluster, {
     states: mostStates,
     onProgress,
@@ -40,8 +43,8 @@ export function checkHosts(configuration: HostConfiguration, options: CheckHosts
       ...exploration,
       configuration,
       unreached,
-      machines: machines.cores.size,
-      handled: machines.handled,
+      machines: machines?.cores.size ?? 0,
+      handled: machines?.handled ?? 0,
       cutOff: 0,
     },
     story: violation && { harm: violation.harm, lines: [...lines, violation.text] },

@@ -10,6 +10,8 @@ export interface HostConfiguration {
   readonly hasStalls?: boolean;
   /** Whether hosts diagnose their failed copies and tell each other. Otherwise they behave like release 0.4. */
   readonly hasVitals?: boolean;
+  /** Explores the paths of one host's databases instead of a cluster (database-paths.ts). */
+  readonly hasDatabasePaths?: boolean;
   readonly hosts: number;
   /** These operations have finished in the first state. */
   readonly setup: readonly Operation[];
@@ -533,6 +535,15 @@ const ROWS: readonly (Omit<HostConfiguration, keyof typeof DEFAULTS> & Partial<H
     script: [{ kind: 'recover' }, { kind: 'create' }, { kind: 'remove' }],
     slow: ['disk'],
     faults: ['crash'],
+    sometimes: ['database kept', 'database deleted'],
+  },
+  {
+    name: 'hosts-shared-paths',
+    purpose: 'three copies open and delete databases, at one path or at their own',
+    hasDatabasePaths: true,
+    hosts: 1,
+    setup: [],
+    script: [],
     sometimes: ['database kept', 'database deleted'],
   },
   {

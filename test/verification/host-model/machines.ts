@@ -4,6 +4,7 @@ import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.
 import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
 import { CopyDiagnosis } from '../../../src/core/host/copy-diagnosis.js';
 import { CopyRules } from '../../../src/core/host/copy-rules.js';
+import type { DatabaseRules } from '../../../src/core/host/database-rules.js';
 import { HostCore } from '../../../src/core/host/host-core.js';
 import type {
   ClusterState,
@@ -24,7 +25,7 @@ import { type Configuration, NAME } from './state.js';
 
 const REAL_CLASSES = { CatalogueState, CopyDiagnosis, CopyRules, LeaderRules, RestoreRules, RemovalRules };
 /** The classes that a mutant replaces. */
-export type Mutation = Partial<typeof REAL_CLASSES>;
+export type Mutation = Partial<typeof REAL_CLASSES & { DatabaseRules: typeof DatabaseRules }>;
 
 const OPTIONS: HostCoreOptions = { balance: false, abandonAfterMs: 5_000 };
 /** One flag, `Core.hasWaited`, stands for both timeouts. */

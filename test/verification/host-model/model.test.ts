@@ -4,7 +4,13 @@ import { findHostBug, HOST_BUGS } from './bugs.js';
 import { checkHosts } from './check.js';
 import { hostConfigurationNamed } from './configurations.js';
 
-const QUICK = ['hosts-namesakes', 'hosts-restore-unreadable', 'hosts-removal-joining', 'hosts-repair-unwell'];
+const QUICK = [
+  'hosts-namesakes',
+  'hosts-restore-unreadable',
+  'hosts-removal-joining',
+  'hosts-repair-unwell',
+  'hosts-shared-paths',
+];
 
 test.each(QUICK)('%s keeps all invariants, and reaches its situations', (name) => {
   expect(checkHosts(hostConfigurationNamed(name))).toMatchObject({ story: undefined, complete: true, unreached: [] });

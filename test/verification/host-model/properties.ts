@@ -5,6 +5,8 @@ export const INVARIANTS = {
   voterKept: "a voter's copy is never deleted",
   writeKept: 'no acknowledged write is lost',
   databaseKept: 'a corrupt log does not cost the database',
+  otherDatabaseKept: "no deletion hits another copy's database",
+  databaseDeleted: 'a deleted copy leaves no readable database',
   awaited: 'a name that awaits its restore is not created',
   readable: 'a committed restore is readable',
   replicated: 'a committed restore is on a majority',

@@ -1,0 +1,99 @@
+// SQLite folders that are named only after the tenant, with real files and kills (rule G24). sqlite.long.test.ts runs these tests.
+import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { builtRelease } from '../../scripts/built-release.mjs';
+import { codeBlocks } from '../docs/code-blocks.js';
+import { readPage } from '../docs/pages.js';
+import { packages } from './example-copy.js';
+
+const RELEASE_0_6 = { library: builtRelease('23bc9617') };
+const root = join(tmpdir(), `graft-tenants-${randomUUID()}`);
+const original = join(root, 'original');
+const node = (cwd, ...args) => promisify(execFile)(process.execPath, args, { cwd, timeout: 50_000 });
+const foldersIn = (folder) => readdirSync(join(folder, 'tenants'));
+
+async function run(folder, steps, options = {}) {
+  const settings = JSON.stringify({ library: packages.library, driver: packages.sqlite, steps, ...options });
+  const { stdout, stderr } = await node(folder, join(import.meta.dirname, 'tenant-host.mjs'), settings);
+  return { results: stdout.split('\n').slice(0, -1), stderr };
+}
+
+const crash = (...args) => expect(run(...args)).rejects.toMatchObject({ signal: 'SIGKILL' });
+
+/** The directories of release 0.6, in which `acme` has three rows and its backup one. */
+function storedHost() {
+  const folder = mkdtempSync(join(root, 'host-'));
+  cpSync(original, folder, { recursive: true, filter: (path) => !statSync(path).isSocket() });
+  // The log might rebuild a deleted database, but not this file.
+  writeFileSync(join(folder, 'tenants/acme/marker'), '');
+  return folder;
+}
+
+const isOriginal = (folder) => readdirSync(join(folder, 'tenants/acme')).includes('marker');
+
+describe('folders of tenants', () => {
+  beforeAll(async () => {
+    mkdirSync(original, { recursive: true });
+    await run(original, ['insert acme', 'backup', 'insert acme', 'insert acme'], RELEASE_0_6);
+  });
+  afterAll(() => rmSync(root, { recursive: true }));
+
+  test('a failed restore keeps the database, and succeeds after the folders are renamed as the guide says', async () => {
+    const folder = storedHost();
+    const { results, stderr } = await run(folder, ['restore', 'untilKept', 'count acme']);
+    expect([results, isOriginal(folder)]).toEqual([['STATE_MACHINE_FAILED', '3'], true]);
+    expect(stderr.match(/folderOf\(\) returned .*acme.* without the id/g)).toHaveLength(1);
+
+    const { path, text } = await readPage('docs/guide/group-databases.md');
+    writeFileSync(
+      join(folder, 'rename.mjs'),
+      codeBlocks(path, text).find(({ code }) => code.includes('renameSync')).code,
+    );
+    symlinkSync(join(packages.sqlite, '..'), join(folder, 'node_modules'));
+    for (const _ of ['once', 'again']) await node(folder, 'rename.mjs', 'tenants');
+    const renamed = await run(folder, ['count acme', 'restore', 'untilDeleted', 'count acme'], { hasId: true });
+    expect([renamed.results, foldersIn(folder).length]).toEqual([['3', 'restored', '1'], 1]);
+    expect(renamed.stderr).not.toMatch(/folderOf|deleteDatabase/);
+  });
+
+  test.each([
+    ['a kill after the refusal', { killAt: 'refused' }],
+    ['a deletion that release 0.6 has left pending', { killAt: 'delete', ...RELEASE_0_6 }],
+  ])('a failed restore keeps the database despite %s, and release 0.6 opens it', async (_title, options) => {
+    const folder = storedHost();
+    await crash(folder, ['restore', 'untilKilled'], options);
+    await run(folder, ['untilKept', 'count acme']);
+    expect([(await run(folder, ['count acme'], RELEASE_0_6)).results, isOriginal(folder)]).toEqual([['3'], true]);
+  });
+
+  test('a restored database survives the pending deletion of the one that was moved away for it', async () => {
+    const folder = storedHost();
+    await crash(folder, ['count acme', 'moveAway acme', 'restore', 'untilKilled'], {
+      killAt: 'delete',
+      ...RELEASE_0_6,
+    });
+    expect((await run(folder, ['untilKept', 'count acme'], { killAt: 'delete' })).results).toEqual(['1']);
+  });
+
+  test.each(['delete', 'halfway', 'deleted'])('a removal that is killed at "%s" is completed', async (killAt) => {
+    const folder = storedHost();
+    await crash(folder, ['remove acme'], { killAt });
+    const { results } = await run(folder, ['untilDeleted', 'count acme', 'remove acme']);
+    expect([results, foldersIn(folder)]).toEqual([['0'], []]);
+  });
+
+  test.each([
+    ['a second name for a folder', ['count acme', 'count ACME', 'remove ACME']],
+    ['a name whose folder contains another', ['insert acme/eu', 'remove acme']],
+  ])('the removal of %s keeps that, and release 0.6 shows the harm', async (_title, steps) => {
+    const [folder, unchecked] = [storedHost(), storedHost()];
+    const [{ stderr }] = await Promise.all([run(folder, steps), run(unchecked, steps, RELEASE_0_6)]);
+    expect([isOriginal(folder), foldersIn(unchecked)]).toEqual([true, []]);
+    expect(stderr).toContain('deleteDatabase() was not called');
+  });
+});

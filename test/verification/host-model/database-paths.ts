@@ -1,0 +1,176 @@
+import { type DatabaseOwnership, DatabaseRules } from '../../../src/core/host/database-rules.js';
+import type { Step, Visit } from '../model/cluster.js';
+import type { Explorable } from '../model/explorer.js';
+import { DISTURBANCE, END, PROGRESS } from './host-cluster.js';
+import { Interned } from './interned.js';
+import type { Mutation } from './machines.js';
+import { INVARIANTS, type Situation } from './properties.js';
+import { required } from './state.js';
+
+const PROGRAMS = [true, false].flatMap((isSqlite) => [
+  { isSqlite, hasId: false, deletesById: false },
+  { isSqlite, hasId: true, deletesById: false },
+  { isSqlite, hasId: true, deletesById: true },
+]);
+
+interface Copy {
+  /** `filling`: it has opened an empty database. `approved`: `deleteDatabase` is running. `released`: only its log is left. */
+  phase: 'stopped' | 'filling' | 'running' | 'approved' | 'released' | 'gone';
+  holdsLock: boolean;
+}
+
+interface State {
+  program: (typeof PROGRAMS)[number] | undefined;
+  hasSeenSharing: boolean;
+  readonly copies: Copy[];
+  /** By path: the copy whose bookmark is stored there. */
+  readonly owners: (number | null)[];
+  violation?: string;
+}
+
+interface Choice {
+  readonly text: string;
+  readonly outcome: number;
+  run(next: State): unknown;
+}
+
+/**
+ * What `GroupDatabases` does around the real `DatabaseRules`. Any stopped copy may start or be deleted at any time, which covers
+ * every reason for a deletion, and a group that is moved back after a crash. Copies at one path share a lock.
+ */
+export class DatabasePaths implements Explorable {
+  readonly words = 1;
+  readonly mostSteps = undefined;
+  readonly cutOff = 0;
+  readonly cutShort = 0;
+  readonly context = { machines: undefined, reached: new Set<Situation>() };
+  readonly #states = new Interned<State>();
+  readonly #rules: DatabaseRules;
+
+  constructor(mutation: Mutation) {
+    this.#rules = new (mutation.DatabaseRules ?? DatabaseRules)();
+  }
+
+  first(): Uint32Array {
+    const copies = Array.from({ length: 3 }, (): Copy => ({ phase: 'stopped', holdsLock: false }));
+    return Uint32Array.of(
+      this.#states.idOf({ program: undefined, hasSeenSharing: false, copies, owners: copies.map(() => null) }),
+    );
+  }
+
+  settle(): void {}
+
+  violationIn(state: Uint32Array): string | undefined {
+    return this.#decode(state).violation;
+  }
+
+  visitSteps(state: Uint32Array, visit: Visit): void {
+    this.#choicesIn(state).forEach((choice, input) => {
+      visit(this.#after(state, choice), { voter: 0, input, outcome: choice.outcome }, undefined);
+    });
+  }
+
+  stateAfter(state: Uint32Array, { input }: Step): Uint32Array {
+    return this.#after(state, required(this.#choicesIn(state)[input]));
+  }
+
+  describe(state: Uint32Array, { input }: Step): string {
+    return required(this.#choicesIn(state)[input]).text;
+  }
+
+  #decode(state: Uint32Array): State {
+    return this.#states.at(required(state[0]));
+  }
+
+  #after(encoded: Uint32Array, choice: Choice): Uint32Array {
+    const state = this.#decode(encoded);
+    const next = { ...state, copies: state.copies.map((copy) => ({ ...copy })), owners: [...state.owners] };
+    choice.run(next);
+    return Uint32Array.of(this.#states.idOf(next));
+  }
+
+  #choicesIn(encoded: Uint32Array): readonly Choice[] {
+    const state = this.#decode(encoded);
+    if (state.program === undefined) {
+      return PROGRAMS.map((program) => ({
+        text: `the program is ${JSON.stringify(program)}`,
+        outcome: PROGRESS,
+        run: (next) => Object.assign(next, { program }),
+      }));
+    }
+    if (state.copies.every(({ phase }) => phase === 'gone'))
+      return [{ text: 'end', outcome: END, run: () => undefined }];
+    return [
+      ...state.copies.flatMap((_, number) => this.#choicesOf(state, number)),
+      { text: 'the host crashes', outcome: DISTURBANCE, run: crash },
+      { text: 'an operator moves the databases away', outcome: DISTURBANCE, run: (next) => next.owners.fill(null) },
+    ];
+  }
+
+  #choicesOf({ program, copies, owners, hasSeenSharing }: State, number: number): readonly Choice[] {
+    const { isSqlite, hasId, deletesById } = required(program);
+    const path = hasId ? number : 0;
+    const others = hasId ? [] : copies.filter((_, other) => other !== number);
+    const found = owners[path] === null ? 'empty' : owners[path] === number ? 'own' : 'foreign';
+    const mayBeShared = this.#rules.mayBeShared({
+      hasIdInPath: isSqlite ? hasId : undefined,
+      deletesById,
+      hasSeenSharing,
+    });
+    const step = (text: string, phase: Copy['phase'], effect?: Choice['run']): Choice => ({
+      text: `copy ${number} ${text}`,
+      outcome: PROGRESS,
+      run(next) {
+        next.copies[number] = { phase, holdsLock: mayBeShared && (phase === 'filling' || phase === 'approved') };
+        effect?.(next);
+      },
+    });
+    const check = (ownership: DatabaseOwnership): Choice => {
+      if (!mayBeShared || this.#rules.mayDelete(ownership))
+        return step(`calls deleteDatabase (${ownership})`, 'approved');
+      return step(`keeps the database (${ownership})`, 'released', (next) => {
+        this.context.reached.add('database kept');
+        if (ownership === 'own') next.violation = INVARIANTS.databaseDeleted;
+      });
+    };
+    const erase = (next: State): void => {
+      this.context.reached.add('database deleted');
+      if (found === 'foreign' || others.some(({ phase }) => phase === 'filling'))
+        next.violation = INVARIANTS.otherDatabaseKept;
+      next.owners[path] = null;
+    };
+    switch (required(copies[number]).phase) {
+      case 'stopped': {
+        if (mayBeShared && others.some(({ holdsLock }) => holdsLock)) return [];
+        const phase = ({ empty: 'filling', own: 'running', foreign: 'stopped' } as const)[found];
+        const open = step(`opens the database (${found})`, phase, (next) => {
+          next.hasSeenSharing ||= found === 'foreign' || (isSqlite && !hasId);
+        });
+        return [open, check(found), check('unknown')];
+      }
+      case 'filling':
+        return [
+          step('stores its bookmark', 'running', (next) => next.owners.splice(path, 1, number)),
+          step('fails', 'stopped'),
+        ];
+      case 'running':
+        return [step('stops', 'stopped')];
+      case 'approved':
+        return [
+          step('deletes', 'released', erase),
+          step('deletes, and fails', 'stopped', erase),
+          step('fails', 'stopped'),
+        ];
+      case 'released':
+        return [step('removes its log', 'gone')];
+      case 'gone':
+        return [];
+    }
+  }
+}
+
+function crash(state: State): void {
+  state.hasSeenSharing = false;
+  for (const copy of state.copies)
+    if (copy.phase !== 'gone') Object.assign(copy, { phase: 'stopped', holdsLock: false });
+}
