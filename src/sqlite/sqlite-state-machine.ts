@@ -11,7 +11,7 @@ import {
   PersistentStateMachine,
 } from '../replica/machine/persistent/persistent-state-machine.js';
 import { describeRefused, type Entry } from '../replica/state-machine.js';
-import { DatabaseFolder, databaseClosed } from './database-folder.js';
+import { DatabaseFolder, databaseClosed, locateDatabase } from './database-folder.js';
 import { loadSqliteDriver, type SqliteDriver } from './driver.js';
 import { createSchema, MigrationList, migrateWithoutLog } from './migrations.js';
 import { SchemaGuard } from './schema-guard.js';
@@ -74,6 +74,7 @@ export class SqliteStateMachine<
   readonly #driver: SqliteDriver;
   readonly #guard: SchemaGuard;
   #owner: DatabaseOwner | 'simulator' | undefined;
+  #located: { readonly id: string; readonly path: string } | undefined;
   #folder: DatabaseFolder | undefined;
   /** The error of the last command that was undone. */
   #rejection: { readonly error: unknown } | undefined;
@@ -93,6 +94,7 @@ export class SqliteStateMachine<
       hasMigrations: this.#migrations.all.length > 0,
       hasOwnCommands: () => this.#hasOwnCommands,
       toStoredList: (command) => (looksLikeList(command) && !this.#hasOwnCommands ? toStoredList(command) : undefined),
+      locate: (id) => locateDatabase(this.#driver, this.#pathOf(id), id),
       attach: (owner) => {
         this.#owner = owner;
       },
@@ -134,7 +136,7 @@ export class SqliteStateMachine<
       throw new GraftError('INVALID_OPTION', 'give each Replica.start() a new SqliteStateMachine, without a wrapper');
     }
     const { clock, position } = typeof this.#owner === 'object' ? this.#owner : {};
-    const path = checkValue('folderOf()', this.#options.folderOf(id), ofType('string', 'return a path'));
+    const path = this.#pathOf(id);
     const initialize = (writer: SqliteWriter): void => this.#initialize(writer);
     this.#folder = new DatabaseFolder(path, { driver: this.#driver, clock, position, initialize });
     try {
@@ -203,6 +205,14 @@ export class SqliteStateMachine<
     const { writer, readers } = this.#openFolder.connections;
     return writer.isInBatch ? writer : readers;
   };
+
+  /** Calls `folderOf` once, so that a host checks the same folder that is opened. */
+  #pathOf(id: string): string {
+    if (this.#located?.id === id) return this.#located.path;
+    const path = checkValue('folderOf()', this.#options.folderOf(id), ofType('string', 'return a path'));
+    this.#located = { id, path };
+    return path;
+  }
 
   #initialize(writer: SqliteWriter): void {
     createSchema(writer, this.#options.schema ?? '');

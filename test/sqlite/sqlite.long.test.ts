@@ -24,6 +24,7 @@ import { GENERATED_DEPLOYS } from './generated-deploys.js';
 import { GENERATED_SQL } from './generated-sql.js';
 import { LIST_RULES } from './list-rules.js';
 import { insert, loadMachine, NUMBERS } from './machines.js';
+import './tenant-folders.js';
 
 const guide = await readPage('docs/guide/sqlite.md');
 const shown = (mark: string) => codeBlocks(guide.path, guide.text).find((block) => block.mark === mark).code;
