@@ -25,6 +25,7 @@ import { GENERATED_SQL } from './generated-sql.js';
 import { followRunbook, HOOK_RULES } from './hook-rules.js';
 import { LIST_RULES } from './list-rules.js';
 import { insert, loadMachine, migration, NUMBERS } from './machines.js';
+import './tenant-folders.js';
 
 const pages = [
   await readPage('docs/guide/sqlite.md'),
