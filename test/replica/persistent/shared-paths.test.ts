@@ -64,7 +64,7 @@ async function checkCrashAt(crashAt, pathOf, { prepare, run, ends = [LIVE] }) {
   await prepare?.(tenants);
   let [steps, endsAtMs] = [0, Number.POSITIVE_INFINITY];
   tenants.onStep = (step) => (TRIES_EVERY_STEP || DELETION_STEPS.includes(step)) && ++steps >= crashAt && never();
-  hosts.beforeWrite.set('a', tenants.onStep);
+  if (TRIES_EVERY_STEP) hosts.beforeWrite.set('a', tenants.onStep);
   void run(tenants)
     .catch(ignore)
     .then(() => (endsAtMs = hosts.clock.nowMs() + 2_000));
