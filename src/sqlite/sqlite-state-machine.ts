@@ -1,4 +1,4 @@
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import { checkOptions, checkValue, type OptionTable, ofType, required } from '../base/options.js';
 import {
   type DatabaseOwner,
@@ -45,7 +45,8 @@ export interface SqliteOptions {
   readonly driver?: string | undefined;
   /**
    * Called synchronously before this replica applies a command, to find or skip one that never ends
-   * (docs/operations/sqlite.md#a-command-never-ends). Throwing rejects the command, so it must throw on all replicas or on none.
+   * (docs/operations/sqlite.md#a-command-never-ends). Throwing a plain `Error` rejects the command, so it must throw on all
+   * replicas or on none. The error of a bug, such as a `TypeError`, closes the replica instead.
    * A list arrives as `[{ sql, params }]` in JSON values, and a migration as `{ position, sql }`. Do not modify them.
    */
   readonly beforeCommand?: ((command: unknown, entry: Entry) => void) | undefined;
@@ -221,13 +222,19 @@ export class SqliteStateMachine<
     return writer.isInBatch ? writer : readers;
   };
 
-  /** It runs inside the command, so an I/O error of a hook that logs closes the replica instead of rejecting the command. */
+  /**
+   * A broken hook closes the replica, since rejections would drop commands that another replica has acknowledged. It runs
+   * inside the command, where the writer does the same for an I/O error.
+   */
   #beforeCommand(command: unknown, entry: Entry): void {
-    const returned: unknown = this.#options.beforeCommand?.(command, entry);
-    if (!isThenable(returned)) return;
-    // A rejection would drop every command, including those that other replicas have acknowledged.
-    const text = `beforeCommand() returned ${describeRefused(returned)}: make it synchronous, and return nothing`;
-    this.#writer.failLocally(new GraftError('INVALID_OPTION', text));
+    try {
+      const returned: unknown = this.#options.beforeCommand?.(command, entry);
+      if (isThenable(returned)) throw new TypeError(`it returned ${describeRefused(returned)}, and must not be async`);
+    } catch (cause) {
+      if (!/^(Reference|Type|Syntax|Range)Error$/.test(Object(cause).name)) throw cause;
+      const text = `beforeCommand() failed: ${causeText(cause)}. Correct it, and throw a plain Error to reject a command`;
+      this.#writer.failLocally(new GraftError('INVALID_OPTION', text, { cause }));
+    }
   }
 
   #initialize(writer: SqliteWriter): void {

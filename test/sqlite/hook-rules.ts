@@ -5,7 +5,7 @@ import { expect, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { RunningService } from '../docs/running-service.js';
 import { UserProject } from '../docs/user-project.js';
-import { insert, NUMBERS, type Rule } from './machines.js';
+import { insert, migration, NUMBERS, type Rule } from './machines.js';
 
 const IDS = ['a', 'b', 'c'];
 const WAIT = { timeout: 60_000 };
@@ -61,8 +61,8 @@ export const HOOK_RULES: readonly Rule[] = [
     },
   },
   {
-    title: 'a beforeCommand that is async or cannot write its log drops no command',
-    mutants: [['this.#writer.failLocally(', 'throw (']],
+    title: 'a beforeCommand that is async, has a bug or cannot write its log drops no command',
+    mutants: [['this.#writer.failLocally(new', 'throw (new']],
     async check({ create, folder }) {
       for (const beforeCommand of ['log', async () => undefined, function* () {}]) {
         expect(() => create('a', { beforeCommand })).toThrow(
@@ -76,6 +76,15 @@ export const HOOK_RULES: readonly Rule[] = [
         const machine = create(code, { schema: NUMBERS, beforeCommand });
         await machine.open();
         expect(machine.outcomes([insert(1)])).toEqual([`closed by ${code}`]);
+      }
+      for (const Bug of [ReferenceError, TypeError, SyntaxError, RangeError]) {
+        const beforeCommand = () => {
+          throw new Bug('a typo');
+        };
+        const machine = create(Bug.name, { schema: NUMBERS, beforeCommand });
+        await machine.open();
+        for (const command of [[insert(1)], migration(0, 'DROP TABLE numbers')])
+          expect(machine.outcomes(command)).toEqual(['closed by INVALID_OPTION']);
       }
     },
   },
