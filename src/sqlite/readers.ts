@@ -37,7 +37,14 @@ export class SqliteReaders implements SqlExecutor {
   }
 
   prepare(query: SqlQuery): PreparedSql {
-    return this.#connection.prepare(query);
+    const connection = this.#connection;
+    try {
+      return connection.prepare(query);
+    } catch {
+      // SQLite compiles with the schema that this connection saw last, which may lack the index for an upsert. A read reloads it.
+      connection.db.exec('SELECT 1 FROM sqlite_schema LIMIT 0');
+      return connection.prepare(query);
+    }
   }
 
   execute(query: SqlQuery, method: StatementMethod, params: unknown[]): unknown {

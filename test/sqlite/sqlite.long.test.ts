@@ -130,6 +130,12 @@ test("the guide's drizzle example compiles, and gives three replicas the same id
   expect(await db.all('WITH one AS (SELECT 1) DELETE FROM files RETURNING id')).toEqual([[file.id]]);
   await db.run('DROP TABLE IF EXISTS absent');
   expect(propose).toHaveBeenCalledTimes(4);
+
+  // The connection for reads compiles the second statement, and has run nothing since the first.
+  await db.run('CREATE UNIQUE INDEX by_hash ON files (hash)');
+  expect(await db.all("\nINSERT INTO files (id) VALUES ('x') ON CONFLICT (hash) DO NOTHING RETURNING id")).toEqual([
+    ['x'],
+  ]);
 });
 
 test("the guide's loader reads both layouts of drizzle-kit, and fails if it finds nothing", async () => {
