@@ -5,7 +5,7 @@ import { Replica } from 'graft-election/replica';
 import { SqliteStateMachine } from 'graft-election/sqlite';
 
 const [id, servers, hookFile] = process.argv.slice(2);
-const { beforeCommand } = hookFile ? await import(hookFile) : {};
+const beforeCommand = hookFile ? (await import(hookFile)).hookFor('sql') : undefined;
 const migrations = ['CREATE TABLE numbers (value INTEGER PRIMARY KEY)'];
 const replica = await Replica.start({
   id,

@@ -190,6 +190,17 @@ test('the runbook gets three processes past an endless list, and a refill works 
   await followRunbook(example, shown('runs: skip'));
 });
 
+test("the runbook's hook skips an index in one group only, and says so", async () => {
+  await using project = await UserProject.create();
+  const calls = `for (const name of ['ada', 'bob', 'eve']) {
+    try { hookFor(name)([], { index: 4 }); console.warn(name, 'applied'); } catch {}
+  }`;
+  const program = await project.program('skip', `${shown('runs: skip')}\n${calls}`);
+  await using run = new RunningService(program, [], project.folder, { SKIP_COMMANDS: 'ada:4, eve:4' });
+  await run.end();
+  expect(run.output).toMatch(/skipping command ada:4\s+bob applied\s+skipping command eve:4/);
+});
+
 /** The size of the imported database. */
 const IMPORT_MB = Number(process.env['GRAFT_SQLITE_IMPORT_MB'] ?? 1);
 
