@@ -179,6 +179,16 @@ export function fullCauseText(thrown: unknown): string {
   return at < 0 || text.includes(full) ? text : text.slice(0, at) + full + text.slice(at + quoted.length);
 }
 
+/** The messages of the causes that {@link causeText} leaves out, or an empty string. */
+export function omittedCauseText(thrown: unknown): string {
+  try {
+    const texts = (thrown instanceof GraftError ? [thrown] : causesOf(thrown)).map(fullCauseText);
+    return texts.filter((text) => !causeText(thrown).includes(text)).join('; ');
+  } catch {
+    return '';
+  }
+}
+
 function codeText(cause: unknown): string {
   const { code } = Object(cause);
   if (typeof code === 'number') return `code ${code}`;

@@ -119,10 +119,25 @@ describe.each([
       await expect(world.call(id)).rejects.toMatchObject({ code: 'CALL_FAILED', cause: { message: error.message } });
     }
     expect(logger.warn.mock.calls.map(([text]) => text)).toEqual([
-      expect.stringMatching(/\/a: serve threw for group "g": the query failed: .* has no such column$/),
+      expect.stringMatching(/\/a: serve threw for group "g", caused by: postgres.* has no such column$/),
     ]);
     expect(inspect(logger.warn.mock.calls, { depth: 8 })).not.toContain('hunter2');
     expect(logger.error).not.toHaveBeenCalled();
+  });
+
+  test("logs neither a query's parameters nor a flood, and finds the cause behind a long query", async () => {
+    const logger = { debug() {}, info() {}, warn: vi.fn(), error() {} };
+    const world = await start({ voters: ['a'], logger });
+    world.serve = (_map, reason) => Promise.reject(new Error('hunter2, '.repeat(500), { cause: new Error(reason) }));
+    const loggedFor = async (reasons) => {
+      logger.warn.mockClear();
+      for (const reason of reasons) await world.call(id, reason).catch(codeOf);
+      return logger.warn.mock.calls.map(([text]) => text.replace(/.*"g", caused by: /, ''));
+    };
+    expect(await loggedFor(['taken', 'taken', 'no table', 'taken'])).toEqual(['taken', 'no table']);
+    expect(await loggedFor(Array.from({ length: 20 }, (_, row) => `row ${row}`))).toHaveLength(14);
+    await world.hosts.clock.advance(60_000);
+    expect(await loggedFor(['taken'])).toEqual(['taken']);
   });
 
   test('that hangs has an unknown outcome after an abort, the timeout or close(), and is not repeated', async () => {

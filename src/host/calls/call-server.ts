@@ -1,6 +1,5 @@
-import { causeText, fullCauseText, GraftError, rawMessage } from '../../base/errors.js';
+import { causeText, GraftError, omittedCauseText } from '../../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import { redacted } from '../../base/printable.js';
 import type { MemberStep } from '../../core/membership/membership-view.js';
 import type { ReplicaControl } from '../../replica/replica-control.js';
 import { bindContext } from '../../runtime/async-context.js';
@@ -19,6 +18,9 @@ const DRAIN_KIND = 'drain';
 /** A follower's refusal of a call for the leader. Callers recognize it by this text, so it must not change. */
 export const IS_FOLLOWER = 'is a follower';
 
+/** Clients can make `serve` fail thousands of times a second, so each cause is logged once in an interval. */
+const LOGGED_CAUSES = { max: 16, intervalMs: 60_000 } as const;
+
 export interface CallParts<Group> extends HostParts<Group> {
   readonly requests: HostRequests;
 }
@@ -36,6 +38,7 @@ export class CallServer<Group> {
   readonly #settledAtMs: number;
   /** The copies that a leader is about to remove from the configuration of that version. The removal may never happen. */
   readonly #leaving = new WeakMap<GroupCopy<Group>, { readonly version: number; readonly untilMs: number }>();
+  #logged = { causes: new Set<string>(), untilMs: Number.NEGATIVE_INFINITY };
 
   constructor(host: CallParts<Group>, serve: ServeOptions<Group>['serve']) {
     this.#host = host;
@@ -126,12 +129,18 @@ export class CallServer<Group> {
     }
   }
 
-  /** The caller does not get the messages of an error's causes. This is no `asyncError`, which a program may treat as fatal. */
+  /**
+   * Logs only what the caller does not get, since an ORM's own message has the query's parameters. This is no `asyncError`,
+   * which a program may treat as fatal.
+   */
   #logCauses(name: string, error: unknown): void {
-    const text = fullCauseText(error);
-    if (text === causeText(error) || text === redacted(rawMessage(error))) return;
+    const [text, nowMs] = [omittedCauseText(error), this.#host.clock.nowMs()];
+    if (nowMs >= this.#logged.untilMs) this.#logged = { causes: new Set(), untilMs: nowMs + LOGGED_CAUSES.intervalMs };
+    const { causes } = this.#logged;
+    if (text === '' || causes.has(text) || causes.size >= LOGGED_CAUSES.max) return;
+    causes.add(text);
     const fields = { code: 'CALL_FAILED', group: name };
-    this.#host.catalogue.control.reporter.warn(`serve threw for group ${describe(name)}: ${text}`, fields);
+    this.#host.catalogue.control.reporter.warn(`serve threw for group ${describe(name)}, caused by: ${text}`, fields);
   }
 
   /**
