@@ -131,6 +131,12 @@ test("the guide's drizzle example compiles, and gives three replicas the same id
   expect(await db.all('WITH one AS (SELECT 1) DELETE FROM files RETURNING id')).toEqual([[file.id]]);
   await db.run('DROP TABLE IF EXISTS absent');
   expect(propose).toHaveBeenCalledTimes(4);
+
+  // The connection for reads compiles the second statement, and has run nothing since the first.
+  await db.run('CREATE UNIQUE INDEX by_hash ON files (hash)');
+  expect(await db.all("\nINSERT INTO files (id) VALUES ('x') ON CONFLICT (hash) DO NOTHING RETURNING id")).toEqual([
+    ['x'],
+  ]);
 });
 
 test("the guide's loader reads both layouts of drizzle-kit, and fails if it finds nothing", async () => {
@@ -183,6 +189,17 @@ test("the guide's simulation catches an id that execute() generates", async () =
 test('the runbook gets three processes past an endless list, and a refill works after the hook is removed', async () => {
   await using example = loadMachine();
   await followRunbook(example, shown('runs: skip'));
+});
+
+test("the runbook's hook skips an index in one group only, and says so", async () => {
+  await using project = await UserProject.create();
+  const calls = `for (const name of ['ada', 'bob', 'eve']) {
+    try { hookFor(name)([], { index: 4 }); console.warn(name, 'applied'); } catch {}
+  }`;
+  const program = await project.program('skip', `${shown('runs: skip')}\n${calls}`);
+  await using run = new RunningService(program, [], project.folder, { SKIP_COMMANDS: 'ada:4, eve:4' });
+  await run.end();
+  expect(run.output).toMatch(/skipping command ada:4\s+bob applied\s+skipping command eve:4/);
 });
 
 /** The size of the imported database. */
