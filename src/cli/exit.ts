@@ -1,6 +1,9 @@
 import { fullCauseText, GraftError, type GraftErrorCode } from '../base/errors.js';
 import { printable, printableStack } from '../base/printable.js';
+import { UsageError } from '../base/usage-error.js';
 import { pause } from '../runtime/timeouts.js';
+
+export { UsageError };
 
 /**
  * The exit codes of `graft`, for scripts (docs/reference/cli.md). With `graft run --on-exit exit`, the code is that of the
@@ -36,11 +39,6 @@ export const EXIT_HELP: Readonly<Record<keyof typeof EXIT, string>> = {
   unanswered: 'timed out: the request may still take effect; check graft status',
   missing: 'the key does not exist',
 };
-
-/** An invalid command line. `graft` prints the message with a pointer to `--help`. */
-export class UsageError extends Error {
-  override readonly name = 'UsageError';
-}
 
 const ERRORS_BY_EXIT: readonly (readonly [exit: number, codes: readonly GraftErrorCode[]])[] = [
   [EXIT.usage, ['INVALID_CLUSTER', 'INVALID_ID', 'INVALID_OPTION', 'CONTRADICTING_TIMINGS', 'MISSING_LOG']],

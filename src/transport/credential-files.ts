@@ -191,3 +191,12 @@ function pemProblem(text: string, label: 'CERTIFICATE' | 'PRIVATE KEY'): string 
 function unusable(text: string, cause?: unknown): GraftError {
   return new GraftError('DRIVER_FAILED', text, { cause });
 }
+
+/** As `checkTls`. Node.js would also accept a half-written list of CAs, and silently stop trusting the rest of them. */
+export function checkTlsStrictly(parts: Readonly<Partial<Record<TlsPart, NamedText>>>): SecureContext {
+  const context = checkTls(parts, {});
+  const { ca } = parts;
+  if (ca === undefined || ca.text.match(/^-----BEGIN /gm)?.length === ca.text.match(/^-----END .*-----$/gm)?.length)
+    return context;
+  throw new GraftError('DRIVER_FAILED', `${ca.name} has a certificate that is cut short: write the file again`);
+}

@@ -1,5 +1,6 @@
 import { access, constants } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
+import { parseDuration } from '../../base/durations.js';
 import { causeText, GraftError } from '../../base/errors.js';
 import { parseClusterName, parseNodeId, parseVoters } from '../../base/names.js';
 import { invalidOption } from '../../base/options.js';
@@ -8,6 +9,7 @@ import { parseGivenElection } from '../../core/pool/shard-names.js';
 import { warn, warnIgnored } from '../../runtime/warnings.js';
 import { isDataUri, localPath, unreadableText } from '../../transport/credential-files.js';
 import { UsageError } from '../exit.js';
+import type { ListenAddress } from '../http/listener.js';
 import { durationText } from '../text/time-text.js';
 
 /** An option of a command. */
@@ -117,18 +119,6 @@ export class FlagValues {
     throw new UsageError(`--${name} is ${JSON.stringify(text)}: give a size such as 512KiB, 64MiB or 1.5GiB`);
   }
 }
-
-/** Returns the milliseconds of a duration such as 250ms, 1.5s, 1h30m or 7d, or undefined for any other text. */
-export function parseDuration(text: string): number | undefined {
-  const amounts = text === '' ? null : DURATION.exec(text);
-  if (amounts === null) return undefined;
-  const ms = UNIT_MS.reduce((sum: number, unitMs, at) => sum + Number(amounts[at + 1] ?? 0) * unitMs, 0);
-  // An amount such as 1.2.3 gives NaN, which fails the comparison too.
-  return ms <= Number.MAX_SAFE_INTEGER ? ms : undefined;
-}
-
-const DURATION = /^(?:([\d.]+)d)?(?:([\d.]+)h)?(?:([\d.]+)m)?(?:([\d.]+)s)?(?:([\d.]+)ms)?$/;
-const UNIT_MS = [86_400_000, 3_600_000, 60_000, 1_000, 1] as const;
 
 /** Just under the longest delay of a Node.js timer. */
 const MAX_TIMEOUT = { ms: 576 * 3_600_000, text: '576h' } as const;
@@ -259,11 +249,6 @@ export function flagsHelp(flags: Flags): string {
       left.length > width ? `${left}\n${''.padEnd(width)}  ${right}` : `${left.padEnd(width)}  ${right}`,
     )
     .join('\n');
-}
-
-export interface ListenAddress {
-  readonly host: string;
-  readonly port: number;
 }
 
 /**

@@ -10,11 +10,10 @@ import { Server as NetServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Server as TlsServer } from 'node:tls';
 import { causeText } from '../../base/errors.js';
+import { UsageError } from '../../base/usage-error.js';
 import { systemClock } from '../../runtime/clock.js';
 import { nextTurn, pause, TimeLimit } from '../../runtime/timeouts.js';
 import { answerJson } from '../../transport/http/server.js';
-import { UsageError } from '../exit.js';
-import type { ListenAddress } from '../flags/flags.js';
 
 const SERVER_OPTIONS = { maxHeaderSize: 8_192, headersTimeout: 5_000, connectionsCheckingInterval: 1_000 };
 
@@ -56,6 +55,11 @@ const SHUTTING_DOWN = [
   'this node shut down before it received the request: use another one',
 ] as const;
 const EVICTED = [408, 'SLOW_BODY', 'this connection was closed before the request arrived: reconnect'] as const;
+
+export interface ListenAddress {
+  readonly host: string;
+  readonly port: number;
+}
 
 interface ListenerLimits {
   readonly maxConnections: number;

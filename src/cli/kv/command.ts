@@ -16,8 +16,8 @@ import { limitHeapGrowth, limitYoungGeneration } from './heap-growth.js';
 import { KvAccess } from './kv-access.js';
 import { KvServer } from './kv-server.js';
 import { openPeersWarning } from './open-peers.js';
-import { SERVED_TLS_FLAGS, ServedCertificate } from './served-certificate.js';
 import { suggestClientCommand } from './stray-arguments.js';
+import { readServedCertificate, SERVED_TLS_FLAGS } from './tls-flags.js';
 
 const REPLICA_FLAGS = {
   cluster: NODE_FLAGS.cluster,
@@ -131,7 +131,7 @@ async function serveKv(call: CommandCall): Promise<number> {
   limitYoungGeneration();
   const logger = terminalLogger(call.terminal);
   const address = parseListenAddress(flags.required('serve'), 'serve');
-  const certificate = await ServedCertificate.fromFlags(flags);
+  const certificate = await readServedCertificate(flags);
   const rpc = await createDriver(call, 'kv');
   using access = await KvAccess.open({
     ...address,

@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http';
+import { UsageError } from '../../base/usage-error.js';
 import { callerOf } from '../../transport/http/server.js';
 import { isLoopback } from '../../transport/peers/addresses.js';
 import { PeerAuthentication } from '../../transport/peers/authentication.js';
 import { Credentials, CredentialWatch } from '../../transport/peers/credentials.js';
-import { UsageError } from '../exit.js';
 import type { ServerFactory } from '../http/listener.js';
 import { httpsServers } from './https-server.js';
 import { KvError } from './kv-error.js';

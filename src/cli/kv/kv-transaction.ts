@@ -1,10 +1,11 @@
 // The body of `POST /txn`, and the limits on keys, values and lifetimes that it shares with the other routes.
+
+import { parseDuration } from '../../base/durations.js';
 import { causeText } from '../../base/errors.js';
 import { isCount, isRecord, type JsonObject } from '../../base/json.js';
 import { describe } from '../../base/names.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES, typeOfValue } from '../../client/kv/kv-protocol.js';
 import { type KeyVersion, MAP_LIMITS, type MapWrite, type TransactionCommand } from '../../replica/map/commands.js';
-import { parseDuration } from '../flags/flags.js';
 import { badRequest, KvError } from './kv-error.js';
 
 export function checkKeyLength(key: string, name = 'the key'): string {

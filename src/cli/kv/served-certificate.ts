@@ -1,24 +1,8 @@
 import { causeText } from '../../base/errors.js';
-import { checkKvTls } from '../../client/kv/kv-tls.js';
-import { readCredentialFile } from '../../transport/credential-files.js';
+import { UsageError } from '../../base/usage-error.js';
+import { checkTlsStrictly, readCredentialFile } from '../../transport/credential-files.js';
 import { OwnCertificate } from '../../transport/peers/tls-warnings.js';
-import { UsageError } from '../exit.js';
-import type { Flags, FlagValues } from '../flags/flags.js';
 import { ClientTrust } from './client-trust.js';
-
-/**
- * Separate from `--tlscert`, `--tlskey` and `--tlsca`: those name a node to its peers or to NATS, and whoever has a
- * certificate from their CA can use the peer port.
- */
-export const SERVED_TLS_FLAGS = {
-  'serve-cert': {
-    value: 'FILE',
-    rejectsEmpty: true,
-    help: 'serve clients over HTTPS with this certificate, PEM; reloaded when it changes',
-  },
-  'serve-key': { value: 'FILE', rejectsEmpty: true, help: 'private key of --serve-cert, PEM' },
-  'client-ca': { value: 'FILE', rejectsEmpty: true, help: 'admit only clients with a certificate from this CA, PEM' },
-} as const satisfies Flags;
 
 /** Either the paths of the files, or their content. */
 interface TlsParts {
@@ -36,17 +20,9 @@ export class ServedCertificate {
   readonly #files: TlsParts;
   #pem: TlsParts = { cert: '', key: '', ca: undefined };
 
-  /**
-   * @returns `undefined` if clients are served without TLS.
-   * @throws UsageError if a flag is missing, or a file is unusable.
-   */
-  static async fromFlags(flags: FlagValues): Promise<ServedCertificate | undefined> {
-    if (!Object.keys(SERVED_TLS_FLAGS).some((name) => flags.isGiven(name))) return undefined;
-    const certificate = new ServedCertificate({
-      cert: flags.required('serve-cert'),
-      key: flags.required('serve-key'),
-      ca: flags.text('client-ca'),
-    });
+  /** @throws UsageError if a file is unusable. */
+  static async open(files: TlsParts): Promise<ServedCertificate> {
+    const certificate = new ServedCertificate(files);
     await certificate.read().catch((error: unknown) => {
       throw new UsageError(causeText(error));
     });
@@ -77,7 +53,7 @@ export class ServedCertificate {
     const ca = files.ca === undefined ? undefined : await readCredentialFile('--client-ca', files.ca);
     const pem = { cert: cert.text, key: key.text, ca: ca?.text };
     if (JSON.stringify(pem) === JSON.stringify(this.#pem)) return false;
-    checkKvTls({ cert, key, ...(ca && { ca }) });
+    checkTlsStrictly({ cert, key, ...(ca && { ca }) });
     this.#pem = pem;
     this.ownCertificate = new OwnCertificate(cert, 'serverAuth');
     return true;

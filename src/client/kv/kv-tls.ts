@@ -2,7 +2,7 @@ import type { SecureContext } from 'node:tls';
 import { GraftError } from '../../base/errors.js';
 import { isRecord } from '../../base/json.js';
 import { checkOptions, type OptionGroup } from '../../base/options.js';
-import { checkTls, type NamedText, readPem, TLS_PARTS, type TlsPart } from '../../transport/credential-files.js';
+import { checkTlsStrictly, readPem, TLS_PARTS } from '../../transport/credential-files.js';
 import { type HttpTlsOptions, TLS_GROUP } from '../../transport/peers/credentials.js';
 import { OwnCertificate } from '../../transport/peers/tls-warnings.js';
 
@@ -12,15 +12,6 @@ const { names: _names, members: _members, ...PEM_OPTIONS } = TLS_GROUP.names;
 export const KV_TLS_GROUP: OptionGroup = { ...TLS_GROUP, names: PEM_OPTIONS };
 
 const RELOAD_MS = 1_000;
-
-/** As `checkTls`. Node.js would also accept a half-written list of CAs, and silently stop trusting the rest of them. */
-export function checkKvTls(parts: Readonly<Partial<Record<TlsPart, NamedText>>>): SecureContext {
-  const context = checkTls(parts, {});
-  const { ca } = parts;
-  if (ca === undefined || ca.text.match(/^-----BEGIN /gm)?.length === ca.text.match(/^-----END .*-----$/gm)?.length)
-    return context;
-  throw new GraftError('DRIVER_FAILED', `${ca.name} has a certificate that is cut short: write the file again`);
-}
 
 /** The CA and the certificate of a client. Requests reload them, since a timer would run for as long as an unclosed client. */
 export class KvTls {
@@ -68,7 +59,7 @@ export class KvTls {
       const parts = { ...(cert && key && { cert, key }), ...(ca && { ca }) };
       const fingerprint = JSON.stringify(parts);
       if (fingerprint !== this.#current?.fingerprint) {
-        this.#current = { fingerprint, context: checkKvTls(parts) };
+        this.#current = { fingerprint, context: checkTlsStrictly(parts) };
         this.#ownCertificate = parts.cert && new OwnCertificate(parts.cert, 'clientAuth');
       }
     } catch (error) {

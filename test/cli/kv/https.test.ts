@@ -1,4 +1,5 @@
 // graft kv over HTTPS: --serve-cert, --serve-key and --client-ca.
+
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { Agent, type RequestOptions, request } from 'node:https';
@@ -13,7 +14,8 @@ import { httpsServers } from '../../../src/cli/kv/https-server.js';
 import { KvAccess } from '../../../src/cli/kv/kv-access.js';
 import { kvLimits } from '../../../src/cli/kv/kv-limits.js';
 import { KvServer } from '../../../src/cli/kv/kv-server.js';
-import { SERVED_TLS_FLAGS, ServedCertificate } from '../../../src/cli/kv/served-certificate.js';
+import { ServedCertificate } from '../../../src/cli/kv/served-certificate.js';
+import { readServedCertificate, SERVED_TLS_FLAGS } from '../../../src/cli/kv/tls-flags.js';
 import { loneStore } from '../../support/lone-store.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { recordWarnings } from '../../support/warnings.js';
@@ -49,8 +51,7 @@ async function credentialFiles() {
     paths[name] = await write(`${name}.pem`, content);
   paths.dir = join(dirname(paths.ca), 'a');
   const args = (line: string) => line.split(' ').map((word) => word.replace(/\$(\w+)/, (_, name) => paths[name]));
-  const certificateFor = async (line: string) =>
-    ServedCertificate.fromFlags(parseFlags(SERVED_TLS_FLAGS, args(line), {}));
+  const certificateFor = async (line: string) => readServedCertificate(parseFlags(SERVED_TLS_FLAGS, args(line), {}));
   return { paths, args, certificateFor };
 }
 

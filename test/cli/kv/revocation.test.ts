@@ -12,7 +12,7 @@ import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { parseFlags } from '../../../src/cli/flags/flags.js';
 import { ClientTrust } from '../../../src/cli/kv/client-trust.js';
 import { KvAccess } from '../../../src/cli/kv/kv-access.js';
-import { SERVED_TLS_FLAGS, ServedCertificate } from '../../../src/cli/kv/served-certificate.js';
+import { readServedCertificate, SERVED_TLS_FLAGS } from '../../../src/cli/kv/tls-flags.js';
 import { KvClient } from '../../../src/client/index.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { Authority, type Identity } from '../../transport/http/certificates.js';
@@ -95,7 +95,7 @@ async function serveWithCas() {
   const write = await temporaryFiles();
   const caFile = await write('cas', Buffer.concat([kept.ca, removed.ca]));
   const flags = [`--serve-cert=${await write('cert', kept.cert)}`, `--serve-key=${await write('key', kept.key)}`];
-  const certificate = await ServedCertificate.fromFlags(
+  const certificate = await readServedCertificate(
     parseFlags(SERVED_TLS_FLAGS, [...flags, `--client-ca=${caFile}`], {}),
   );
   const served = await serve({}, undefined, certificate);

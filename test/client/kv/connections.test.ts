@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parseFlags } from '../../../src/cli/flags/flags.js';
-import { SERVED_TLS_FLAGS, ServedCertificate } from '../../../src/cli/kv/served-certificate.js';
+import { readServedCertificate, SERVED_TLS_FLAGS } from '../../../src/cli/kv/tls-flags.js';
 import { serve } from '../../cli/kv/served-map.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { Authority, type Identity } from '../../transport/http/certificates.js';
@@ -136,7 +136,7 @@ describe('over TLS', () => {
     const bundle = `${foreign.ca}${own.ca}`;
     const [cert, key, caFile] = [await write('cert', own.cert), await write('key', own.key), await write('ca', bundle)];
     const args = ['--serve-cert', cert, '--serve-key', key, '--client-ca', caFile];
-    const served = await ServedCertificate.fromFlags(parseFlags(SERVED_TLS_FLAGS, args, {}));
+    const served = await readServedCertificate(parseFlags(SERVED_TLS_FLAGS, args, {}));
     const kv = clientOf([node], { tls: { caFile } });
     await kv.set('k', 'v');
     await write('ca', bundle.slice(0, -200));

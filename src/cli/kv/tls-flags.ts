@@ -1,0 +1,29 @@
+import type { Flags, FlagValues } from '../flags/flags.js';
+import { ServedCertificate } from './served-certificate.js';
+
+/**
+ * Separate from `--tlscert`, `--tlskey` and `--tlsca`: those name a node to its peers or to NATS, and whoever has a
+ * certificate from their CA can use the peer port.
+ */
+export const SERVED_TLS_FLAGS = {
+  'serve-cert': {
+    value: 'FILE',
+    rejectsEmpty: true,
+    help: 'serve clients over HTTPS with this certificate, PEM; reloaded when it changes',
+  },
+  'serve-key': { value: 'FILE', rejectsEmpty: true, help: 'private key of --serve-cert, PEM' },
+  'client-ca': { value: 'FILE', rejectsEmpty: true, help: 'admit only clients with a certificate from this CA, PEM' },
+} as const satisfies Flags;
+
+/**
+ * @returns `undefined` if clients are served without TLS.
+ * @throws UsageError if a flag is missing, or a file is unusable.
+ */
+export async function readServedCertificate(flags: FlagValues): Promise<ServedCertificate | undefined> {
+  if (!Object.keys(SERVED_TLS_FLAGS).some((name) => flags.isGiven(name))) return undefined;
+  return await ServedCertificate.open({
+    cert: flags.required('serve-cert'),
+    key: flags.required('serve-key'),
+    ca: flags.text('client-ca'),
+  });
+}
