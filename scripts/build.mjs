@@ -31,16 +31,17 @@ const CHUNKS = {
     /^(?!\w+\/(?:pool|journal|raft|replication|replica|covers|membership|memory-limits|wal|segments|shared|nats|http|grpc|peers?)\b|(?:core|wire)\/host\b)(?:base|core|wire|runtime|storage|transport|node|version)\b/,
   'chunks/nats': /^transport\/nats\//,
   'chunks/peers': /^transport\/peers\//,
-  'chunks/http': /^transport\/http\//,
+  // Only the command uses the listener.
+  'chunks/http': /^transport\/http\/(?!listener)/,
   'chunks/grpc': /^(?:transport\/grpc|wire\/peer)\//,
-  'chunks/monitoring': /^(?:client|metrics)\//,
+  'chunks/monitoring': /^(?:client|kv\/(?:protocol|client)|metrics)\//,
   'chunks/wal': /^storage\/wal\//,
   'chunks/pool': /^(?:pool|core\/pool|wire\/pool|storage\/journal)\b/,
   'chunks/replica':
     /^(?:replica|host|core\/(?:raft|replication|covers|membership|host)|runtime\/memory-limits|wire\/(?:replica|host)|storage\/(?:segments|shared))\b/,
   // From here the worker is `../worker/main.js`, which users of bundlers rely on.
   'thread/user/threaded-node': /^thread\/(?!worker\/)/,
-  'chunks/cli': /^cli\/(?!main)/,
+  'chunks/cli': /^(?:cli\/(?!main)|kv\/server\/|transport\/http\/listener)/,
 };
 
 // `npm pack` and installing from a git URL both build in a clone where nothing may be installed yet.

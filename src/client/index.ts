@@ -24,6 +24,7 @@ export type {
   TimingsVerdict,
 } from '../core/tuning/advise-timings.js';
 export type { Measured, Spread } from '../core/tuning/measured.js';
+export { KvClient, type KvClientOptions } from '../kv/client/kv-client.js';
 export type { NodeReport } from '../transport/control/node-report.js';
 export type { RemoteSnapshot, SnapshotRequest } from './backups.js';
 export {
@@ -39,4 +40,3 @@ export type { AddMemberRequest, ChangeLimit, ClusterMembers } from './cluster-me
 export type { ClusterStatus } from './cluster-status.js';
 export { type ClusterChange, changesBetween } from './cluster-status.js';
 export { adviseCluster, type ClusterTimings } from './cluster-timings.js';
-export { KvClient, type KvClientOptions } from './kv/kv-client.js';

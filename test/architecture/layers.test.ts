@@ -36,10 +36,13 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   host: [...SHARED, 'core/host', 'node', 'replica'],
   sqlite: ['runtime', 'storage', 'replica'],
   thread: [...CORES, 'runtime', 'transport', 'node'],
-  client: [...CORES, 'runtime', 'transport'],
+  'kv/protocol': ['runtime'],
+  'kv/client': ['kv/protocol', 'runtime', 'transport'],
+  'kv/server': [...SHARED, 'kv/protocol', 'node', 'replica'],
+  client: [...CORES, 'runtime', 'transport', 'kv/client'],
   metrics: ['core/pool', 'node', 'pool'],
   testing: [...SHARED, ...PRODUCTS],
-  cli: [...SHARED, ...PRODUCTS, 'testing'],
+  cli: [...SHARED, ...PRODUCTS, 'kv/protocol', 'kv/client', 'kv/server', 'testing'],
   'index.ts': [...SHARED, 'node'],
 };
 
@@ -123,6 +126,15 @@ test('the host reaches the inside of a replica only through its control', () => 
   expect(reaching.map(({ path }) => path)).toEqual([]);
 });
 
+test('graft-election/client loads neither the key-value server nor a replica, even indirectly', () => {
+  const imports = new Map(files.map((file) => [file.path, importsOf(file)]));
+  const reached = new Set(['src/client/index.ts']);
+  for (const path of reached) for (const target of imports.get(path) ?? []) reached.add(target);
+  expect(reached).toContain('src/kv/protocol/kv-protocol.ts');
+  const serverSide = /^src\/(?:kv\/server|cli|replica|host|storage|core\/raft|transport\/http)\//;
+  expect([...reached].filter((path) => serverSide.test(path))).toEqual([]);
+});
+
 test('every layer exists', () => {
   expect(new Set(files.map(({ path }) => layerOf(path)))).toEqual(new Set(Object.keys(LAYERS)));
   for (const [folder, layers] of Object.entries(INNER_LAYERS)) {
@@ -152,6 +164,12 @@ describe('the check finds', () => {
     ['src/replica/a.ts', '../base/errors.js'],
     ['src/host/links/a.ts', '../local/group-run.js'],
     ['src/client/a.ts', '../cli/main.js'],
+    ['src/client/a.ts', '../kv/server/kv-server.js'],
+    ['src/kv/protocol/a.ts', '../client/kv-client.js'],
+    ['src/kv/client/a.ts', '../server/kv-error.js'],
+    ['src/kv/client/a.ts', '../../replica/map/commands.js'],
+    ['src/kv/server/a.ts', '../client/kv-tls.js'],
+    ['src/kv/server/a.ts', '../../cli/exit.js'],
     ['src/node/a.ts', '../testing/index.js'],
     ['src/index.ts', './thread/index.js'],
     ['src/helpers/a.ts', '../base/errors.js'],

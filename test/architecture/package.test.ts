@@ -52,7 +52,7 @@ test('the version that nodes tell is the one in package.json', () => {
 });
 
 test('what help texts and deploy/ point at is in the package: docs and examples', () => {
-  const sources = ['src/cli', 'deploy'].flatMap((folder) =>
+  const sources = ['src/cli', 'src/kv/server', 'deploy'].flatMap((folder) =>
     readdirSync(new URL(`../../${folder}`, import.meta.url), { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map((entry) => readFileSync(join(entry.parentPath, entry.name), 'utf8')),

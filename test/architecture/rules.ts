@@ -85,7 +85,7 @@ export const RULES: readonly Rule[] = [
   {
     claim: 'below the products, the code that an election needs imports nothing of pools or replicas',
     binds: (path) =>
-      /^src\/(?:index|wire|storage|transport|node|thread|client)\b/.test(path) &&
+      /^src\/(?:index|wire|storage|transport|node|thread|client|kv\/(?:protocol|client))\b/.test(path) &&
       !POOLS.test(path) &&
       !REPLICAS.test(path),
     breaches: (file) => importing(file, ({ target }) => POOLS.test(target) || REPLICAS.test(target)),
@@ -108,7 +108,7 @@ export const RULES: readonly Rule[] = [
   },
   {
     claim: 'codecs, storage, transports and the client use the types of the cores, and never run a core',
-    binds: (path) => /^src\/(?:wire|storage|transport|client|metrics)\//.test(path),
+    binds: (path) => /^src\/(?:wire|storage|transport|client|kv\/(?:protocol|client)|metrics)\//.test(path),
     breaches: (file) => importing(file, ({ names }) => names.some((name) => CORE_CLASSES.includes(name))),
     mutants: CORE_CLASSES.map((name) => ({
       path: 'src/storage/a.ts',
@@ -127,8 +127,8 @@ export const RULES: readonly Rule[] = [
     innocent: { path: 'src/pool/member/a.ts', text: "import { hostname } from 'node:os';" },
   },
   {
-    claim: 'src/client works through any driver: it imports no particular transport',
-    binds: inFolder('src/client'),
+    claim: 'src/client and src/kv/client import no particular transport',
+    binds: (path) => inFolder('src/client')(path) || inFolder('src/kv/client')(path),
     breaches: (file) => importing(file, ({ target }) => /^src\/transport\/(?:nats|http|grpc)\//.test(target)),
     mutants: [{ path: 'src/client/a.ts', text: "import { NatsInquirer } from '../transport/nats/nats-inquirer.js';" }],
     innocent: { path: 'src/client/a.ts', text: "import type { Inquirer } from '../transport/control.js';" },

@@ -8,8 +8,8 @@ import { parsePoolName } from '../../core/pool/ids.js';
 import { parseGivenElection } from '../../core/pool/shard-names.js';
 import { warn, warnIgnored } from '../../runtime/warnings.js';
 import { isDataUri, localPath, unreadableText } from '../../transport/credential-files.js';
+import type { ListenAddress } from '../../transport/http/listener.js';
 import { UsageError } from '../exit.js';
-import type { ListenAddress } from '../http/listener.js';
 import { durationText } from '../text/time-text.js';
 
 /** An option of a command. */

@@ -1,7 +1,7 @@
 import { describe } from '../../base/names.js';
+import type { ListenAddress } from '../../transport/http/listener.js';
 import { GRPC, HTTP, type PeerProtocol, withoutLogin } from '../../transport/peers/addresses.js';
 import { UsageError } from '../exit.js';
-import type { ListenAddress } from '../http/listener.js';
 import { type FlagValues, parseListenAddress } from './flags.js';
 
 /** A URL on the command line. */

@@ -1,8 +1,8 @@
 import { causeText } from '../../base/errors.js';
 import type { PromClientLike, RegistryLike } from '../../metrics/index.js';
+import { HttpListener, type ListenAddress } from '../../transport/http/listener.js';
 import { UsageError } from '../exit.js';
 import { type FlagValues, parseListenAddress } from '../flags/flags.js';
-import { HttpListener, type ListenAddress } from './listener.js';
 
 /** In order of preference. Only the first supports Node 20. */
 const PROMETHEUS_CLIENTS = ['prom-client', '@prometheus-io/client'] as const;

@@ -1,12 +1,12 @@
 // `graft kv get`, `put`, `del`, `list` and `watch`.
 import { causeText, GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { KV_TIMEOUT_MS, KvClient, type KvClientOptions } from '../../client/kv/kv-client.js';
+import { KV_TIMEOUT_MS, KvClient, type KvClientOptions } from '../../kv/client/kv-client.js';
+import { parseTtl } from '../../kv/server/kv-transaction.js';
 import { Credentials } from '../../transport/peers/credentials.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { type Flags, type FlagValues, readableFile } from '../flags/flags.js';
-import { parseTtl } from './kv-transaction.js';
 import { readPutValue } from './put-value.js';
 import { suggestDoubleDash } from './stray-arguments.js';
 

@@ -1,4 +1,6 @@
 import type { GraftError } from '../../base/errors.js';
+import { KvAccess } from '../../kv/server/kv-access.js';
+import { KvServer } from '../../kv/server/kv-server.js';
 import { NodeMetrics } from '../../metrics/index.js';
 import { safeMaxBytes } from '../../replica/map/map-size.js';
 import { type MapReplica, MapStore } from '../../replica/map/map-store.js';
@@ -13,8 +15,6 @@ import { createDriver, NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../flag
 import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
 import { limitHeapGrowth, limitYoungGeneration } from './heap-growth.js';
-import { KvAccess } from './kv-access.js';
-import { KvServer } from './kv-server.js';
 import { openPeersWarning } from './open-peers.js';
 import { suggestClientCommand } from './stray-arguments.js';
 import { readServedCertificate, SERVED_TLS_FLAGS } from './tls-flags.js';

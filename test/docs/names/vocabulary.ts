@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { runInNewContext } from 'node:vm';
 import manifest from '../../../package.json' with { type: 'json' };
-import { KV_STATUS } from '../../../src/cli/kv/kv-error.js';
+import { KV_STATUS } from '../../../src/kv/server/kv-error.js';
 import { parseSurface } from '../../compatibility/api/surface.js';
 import { codeOf, type Page } from '../pages.js';
 import { type Mention, mentionsIn } from './mentions.js';

@@ -2,8 +2,8 @@
 import { mkdirSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { mayHaveLoneToken, writeMarker } from '../../../src/cli/kv/token-comments.js';
 import { forceNewCluster } from '../../../src/host/index.js';
+import { mayHaveLoneToken, writeMarker } from '../../../src/kv/server/token-comments.js';
 import { nodeFileSystem } from '../../../src/storage/files/node-file-system.js';
 import { inspectLog } from '../../../src/storage/segments/directory-log-storage.js';
 import { scratchDirectory } from '../../storage/scratch.js';

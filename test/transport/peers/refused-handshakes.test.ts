@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import { KvTls } from '../../../src/client/kv/kv-tls.js';
+import { KvTls } from '../../../src/kv/client/kv-tls.js';
 import { Credentials } from '../../../src/transport/peers/credentials.js';
 import { Authority, type Identity } from '../http/certificates.js';
 import { PeerCluster, TRANSPORTS, until } from './peer-cluster.js';

@@ -1,0 +1,340 @@
+import { BackOff } from '../../base/backoff.js';
+import { GraftError } from '../../base/errors.js';
+import { deferred } from '../../runtime/deferred.js';
+import {
+  Cancellation,
+  forManyCalls,
+  onAbort,
+  pause,
+  TimeLimit,
+  untilAborted,
+  type Waiting,
+} from '../../runtime/timeouts.js';
+import { warn } from '../../runtime/warnings.js';
+import { KvFailure, silenceFailure } from '../protocol/kv-protocol.js';
+import type { BatchCall } from './kv-batches.js';
+import { KvEndpoint, type KvOperation } from './kv-endpoint.js';
+import type { KvAttempt } from './kv-exchange.js';
+import { KvQueue, type QueuedKvCall } from './kv-queue.js';
+import { isStream, type KvTransport } from './kv-transport.js';
+
+const MAX_PENDING = 10_000;
+/** The reads, and the writes, that are in flight in batches. A node that fails leaves all those writes in doubt. */
+const MAX_BATCHED = 256;
+/** A larger call takes the slot of a request even in a batch. On a slow link, 256 of them would all time out together. */
+const SMALL_CALL_BYTES = 1_024;
+/** How long a call waits for a silent node. It doubles with each round, so that a slow cluster is still served. */
+const FIRST_SILENCE_MS = 2_000;
+/** How long a response vouches for its node. Far less than the keep-alive timeout of a node or a gateway. */
+const HEALTHY_MS = 1_000;
+const BACKOFF = { firstMs: 50, maxMs: 1_000, resetAfterMs: Infinity };
+const WARN_EVERY_MS = 60_000;
+
+export interface KvCall<Result> extends KvOperation<Result>, Waiting {
+  /** Sent instead, as part of a batch, while other calls are pending. */
+  readonly batched?: BatchCall<Result> | undefined;
+  /** Sent instead to an endpoint that does not forward `/txn`. */
+  readonly withoutTxn?: KvOperation<Result>;
+  /** Sent instead to a node that is reached without a gateway. */
+  readonly direct?: KvOperation<Result> | undefined;
+  /** Marks a renewal, which is of no use once its key has expired. */
+  readonly renewal?: { readonly silenceMs: number; readonly isRepeatable: boolean };
+}
+
+/** The state of one call across its attempts. */
+interface PendingCall<Result> extends QueuedKvCall {
+  readonly call: KvCall<Result>;
+  /** Where it waits, or has a slot. */
+  queue: KvQueue | undefined;
+  /** The last one of each endpoint. */
+  readonly failures: Map<string, KvFailure>;
+  /** Completes the call with the response of a node that it has already left. */
+  resolve: ((result: Result) => void) | undefined;
+  silenceMs: number;
+  /** The copies of a write that were sent, and are not known to be rejected. */
+  copiesInDoubt: number;
+}
+
+/** Sends each call to the node that has last worked, and fails over to the others. */
+export class KvEndpoints {
+  readonly #closing = new AbortController();
+  readonly closed: AbortSignal = forManyCalls(this.#closing.signal);
+  /** By URL, in the order in which they are tried. */
+  readonly #endpoints: Map<string, KvEndpoint>;
+  readonly #transport: KvTransport;
+  readonly #timeoutMs: number;
+  /** Separate, so that reads pass writes that hang, and a client does not lose its lock behind the writes under it. */
+  readonly #queues: Readonly<Record<'reads' | 'writes' | 'renewals', KvQueue>>;
+  readonly #batchQueues: Readonly<Record<'reads' | 'writes', KvQueue>>;
+  readonly #pending = new Set<Cancellation>();
+  #warnedAtMs = -Infinity;
+
+  constructor(urls: readonly string[], transport: KvTransport, timeoutMs: number) {
+    this.#endpoints = new Map(urls.map((url) => [url, new KvEndpoint(url, transport)]));
+    this.#transport = transport;
+    this.#timeoutMs = timeoutMs;
+    const single = { timeoutMs, endpoints: this.#endpoints.size };
+    const batched = { ...single, maxInFlight: MAX_BATCHED };
+    this.#queues = { reads: new KvQueue(single), writes: new KvQueue(single), renewals: new KvQueue(single) };
+    this.#batchQueues = { reads: new KvQueue(batched), writes: new KvQueue(batched) };
+  }
+
+  get hasGateway(): boolean {
+    return [...this.#endpoints.values()].some(({ isGateway }) => isGateway);
+  }
+
+  /**
+   * @param notBefore the request is not sent before this resolves.
+   * @throws GraftError, whose `cause` is the deciding {@link KvFailure} if there is one; the reason of the signal.
+   */
+  async call<Result>(call: KvCall<Result>, notBefore?: Promise<unknown>): Promise<Result> {
+    const { signal, renewal } = call;
+    signal?.throwIfAborted();
+    this.closed.throwIfAborted();
+    if (this.#pending.size >= MAX_PENDING)
+      throw new GraftError('BUSY', `${MAX_PENDING} calls are pending, which is the maximum: await some of them first`);
+    const stop = new Cancellation();
+    this.#pending.add(stop);
+    const limit = new TimeLimit(this.#timeoutMs, stop.abort);
+    const stopListening = onAbort(signal, stop.abort);
+    const pending: PendingCall<Result> = {
+      call,
+      signal,
+      startMs: performance.now(),
+      stop,
+      queue: undefined,
+      failures: new Map(),
+      resolve: undefined,
+      silenceMs: Math.min(
+        FIRST_SILENCE_MS,
+        this.#timeoutMs / (this.#endpoints.size + 1),
+        renewal?.silenceMs ?? Infinity,
+      ),
+      copiesInDoubt: 0,
+    };
+    try {
+      // This yields even without `notBefore`, so that the first of several calls that are made together does not seem alone.
+      await (notBefore && untilAborted(notBefore, stop));
+      const endpoint = await this.#admit(pending);
+      if (endpoint !== undefined && call.batched !== undefined) {
+        try {
+          return await this.#attemptInBatch(pending, call.batched, endpoint);
+        } catch (cause) {
+          this.#onFailure(pending, endpoint, cause);
+        }
+        // Retries are sent by themselves, so whatever keeps batches from working cannot make a call fail again.
+        await moveTo(this.#queueOf(call), pending);
+      }
+      const late = deferred<Result>();
+      pending.resolve = late.resolve;
+      return await Promise.race([this.#failOver(pending), late.promise]);
+    } catch (error) {
+      signal?.throwIfAborted();
+      throw this.#errorOf(pending, error);
+    } finally {
+      this.#pending.delete(stop);
+      limit.end();
+      stopListening();
+      pending.queue?.leave(pending);
+      if (renewal?.isRepeatable) stop.abort();
+    }
+  }
+
+  /** Makes this endpoint the last one to be tried. */
+  demote(url: string): void {
+    const endpoint = this.#endpoints.get(url);
+    if (endpoint === undefined) return;
+    endpoint.respondedAtMs = -Infinity;
+    this.#endpoints.delete(url);
+    this.#endpoints.set(url, endpoint);
+  }
+
+  /** Warns at most once a minute, however many watchers wait. */
+  warnOfOutage({ code, message }: GraftError): void {
+    if (performance.now() - this.#warnedAtMs < WARN_EVERY_MS) return;
+    this.#warnedAtMs = performance.now();
+    warn({ code, message: `a watcher receives no changes, and keeps reconnecting: ${message}` });
+  }
+
+  close(): void {
+    this.#closing.abort(new GraftError('DRIVER_CLOSED', 'the client is closed: create a new one'));
+    for (const stop of this.#pending) stop.abort();
+    this.#transport.close();
+  }
+
+  #errorOf<Result>({ copiesInDoubt, failures, stop }: PendingCall<Result>, error: unknown): unknown {
+    if (copiesInDoubt > 0)
+      return writeInDoubt(this.closed.aborted ? 'the client was closed' : reasonsOf(failures), error);
+    if (error instanceof KvFailure) return new GraftError(error.code, error.message, { cause: error });
+    if (error !== stop.reason) return error;
+    return this.closed.reason ?? notServed(failures, `no endpoint served the request within ${this.#timeoutMs} ms`);
+  }
+
+  /**
+   * Waits for a slot, and returns the endpoint if that slot is in a batch. The choice is made again after waiting, since a
+   * new client learns of batches only with its first responses.
+   */
+  async #admit<Result>(pending: PendingCall<Result>): Promise<KvEndpoint | undefined> {
+    const { call, silenceMs, stop } = pending;
+    for (;;) {
+      stop.throwIfAborted();
+      const [endpoint] = this.#endpoints.values();
+      const batched = this.#pending.size > 1 ? call.batched : undefined;
+      if (batched !== undefined) endpoint?.batches.open({ silenceMs, stop: this.closed });
+      const isBatched = batched !== undefined && endpoint?.batches.accepts(batched);
+      const isSmall = isBatched && Buffer.byteLength(batched.json) <= SMALL_CALL_BYTES;
+      const queue = isSmall ? this.#batchQueues[batched.lane] : this.#queueOf(call);
+      if (queue === pending.queue) return isBatched ? endpoint : undefined;
+      await moveTo(queue, pending);
+    }
+  }
+
+  #queueOf({ renewal, method }: KvCall<unknown>): KvQueue {
+    if (renewal !== undefined) return this.#queues.renewals;
+    return method === undefined ? this.#queues.reads : this.#queues.writes;
+  }
+
+  async #failOver<Result>(pending: PendingCall<Result>): Promise<Result> {
+    const { call, stop, failures } = pending;
+    const backoff = new BackOff(BACKOFF);
+    for (;;) {
+      for (const endpoint of [...this.#endpoints.values()]) {
+        stop.throwIfAborted();
+        try {
+          return await (call.renewal?.isRepeatable ? this.#hedge(pending, endpoint) : this.#attempt(pending, endpoint));
+        } catch (cause) {
+          this.#onFailure(pending, endpoint, cause);
+        }
+      }
+      const all = [...failures.values()];
+      if (all.some(({ kind }) => kind === 'refused') && all.every(({ kind }) => kind !== 'transient'))
+        throw notServed(failures, 'the request was refused');
+      if (all.some(({ code }) => code === 'NO_ANSWER'))
+        pending.silenceMs = Math.min(2 * pending.silenceMs, this.#timeoutMs);
+      await pause(backoff.next(0) * (0.5 + Math.random() / 2), stop);
+    }
+  }
+
+  /** Throws `cause` unless the call may go on to the next node. */
+  #onFailure<Result>(
+    { call, stop, failures, copiesInDoubt }: PendingCall<Result>,
+    { url }: KvEndpoint,
+    cause: unknown,
+  ): void {
+    if (!(cause instanceof KvFailure) || cause.kind === 'final') throw cause;
+    if (cause.kind === 'unbatched') return;
+    // Also after the caller's abort. A caller with a short deadline would otherwise never leave a frozen node.
+    this.demote(url);
+    // An attempt that the deadline has cut short says less than the one before it.
+    if (!stop.aborted || !failures.has(url) || copiesInDoubt > 0) failures.set(url, cause);
+    if (copiesInDoubt > 0 && !call.renewal?.isRepeatable) throw cause;
+  }
+
+  /** Leaves a silent node without cancelling the attempt. If the whole cluster is slow, the first copy returns first. */
+  #hedge<Result>(pending: PendingCall<Result>, endpoint: KvEndpoint): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const limit = new TimeLimit(pending.silenceMs, () => reject(silenceFailure()));
+      const succeed = (result: Result): void => {
+        resolve(result);
+        pending.resolve?.(result);
+      };
+      this.#attempt(pending, endpoint, this.#timeoutMs)
+        .then(succeed, reject)
+        .finally(() => limit.end());
+    });
+  }
+
+  /**
+   * A write without a response cannot be repeated, not even a plain set: the first copy may be applied before or after
+   * another client's write. So a read goes first unless the node has just responded. It finds a frozen or partitioned
+   * node, a gateway without an upstream and a dead keep-alive connection while failing over is still safe. A renewal that
+   * cannot be repeated always reads first, since waiting for such a node would cost its key.
+   */
+  async #attempt<Result>(
+    pending: PendingCall<Result>,
+    endpoint: KvEndpoint,
+    silenceMs = pending.silenceMs,
+  ): Promise<Result> {
+    const { call, stop } = pending;
+    const attempt = { silenceMs, stop };
+    await endpoint.checkPath(attempt);
+    const isCold = performance.now() - endpoint.respondedAtMs > HEALTHY_MS;
+    if (call.method === undefined) {
+      // A stream that times out loses its connection and the handshake with it, whereas a probe keeps it for the retry.
+      if (isCold && this.#transport.hasTls && isStream(call)) await endpoint.probe(attempt);
+      return await endpoint.send(call, attempt);
+    }
+    if (isCold || call.renewal?.isRepeatable === false) await endpoint.probe(attempt);
+    const operation = await operationFor(call, endpoint, attempt);
+    return await this.#write(pending, endpoint, silenceMs, (write) => endpoint.send(operation, write));
+  }
+
+  /** As {@link #attempt}. Gateways do not repeat a batch, so its calls need no other form for them. */
+  async #attemptInBatch<Result>(
+    pending: PendingCall<Result>,
+    call: BatchCall<Result>,
+    endpoint: KvEndpoint,
+  ): Promise<Result> {
+    if (call.lane === 'reads') return await endpoint.sendInBatch(call, pending);
+    if (performance.now() - endpoint.respondedAtMs > HEALTHY_MS) await endpoint.probeInBatch(pending);
+    return await this.#write(pending, endpoint, pending.silenceMs, (write) => endpoint.sendInBatch(call, write));
+  }
+
+  /** Sends one copy of a write, which is in doubt unless its failure proves otherwise. */
+  async #write<Result>(
+    pending: PendingCall<Result>,
+    endpoint: KvEndpoint,
+    silenceMs: number,
+    send: (attempt: KvAttempt) => Promise<Result>,
+  ): Promise<Result> {
+    const { stop } = pending;
+    stop.throwIfAborted();
+    const overdue = new TimeLimit(silenceMs, () => {
+      if (performance.now() - endpoint.respondedAtMs < silenceMs / 2) return;
+      this.demote(endpoint.url);
+      pending.queue?.markStalled(pending);
+    });
+    pending.copiesInDoubt += 1;
+    try {
+      return await send({ silenceMs: this.#timeoutMs, stop });
+    } catch (cause) {
+      if (cause instanceof KvFailure && cause.isDefinite) pending.copiesInDoubt -= 1;
+      throw cause;
+    } finally {
+      overdue.end();
+    }
+  }
+}
+
+function moveTo<Result>(queue: KvQueue, pending: PendingCall<Result>): Promise<void> {
+  pending.queue?.leave(pending);
+  pending.queue = queue;
+  return queue.enter(pending);
+}
+
+async function operationFor<Result>(
+  call: KvCall<Result>,
+  endpoint: KvEndpoint,
+  attempt: KvAttempt,
+): Promise<KvOperation<Result>> {
+  if (call.direct && endpoint.isDirect) return call.direct;
+  return call.withoutTxn && !(await endpoint.takesTransactions(attempt)) ? call.withoutTxn : call;
+}
+
+export function writeInDoubt(reason: string, cause?: unknown): GraftError {
+  const text = `the write may have been applied, or may be later (${reason}). Read the key before you repeat it`;
+  return new GraftError('OUTCOME_UNKNOWN', text, { cause });
+}
+
+function reasonsOf(failures: ReadonlyMap<string, KvFailure>): string {
+  return [...failures].map(([url, { message }]) => `${url}: ${message}`).join('; ');
+}
+
+/** Takes its code from the failure that says most: a refusal, then `BUSY`, then that of a node which was reached. */
+function notServed(failures: ReadonlyMap<string, KvFailure>, text: string): GraftError {
+  const rank = ({ kind, code }: KvFailure): number =>
+    (kind === 'refused' ? 0 : 3) + (code === 'BUSY' ? 0 : 1) + (code === 'DRIVER_FAILED' ? 1 : 0);
+  const [cause] = [...failures.values()].sort((one, other) => rank(one) - rank(other));
+  if (cause === undefined) return new GraftError('BUSY', `${text}: it was still waiting behind other calls`);
+  return new GraftError(cause.code, `${text}. ${reasonsOf(failures)}`, { cause });
+}

@@ -1,0 +1,116 @@
+import { fieldsOf, type JsonObject, parseJsonObject, tryParseJson } from '../../base/json.js';
+import { type StopSignal, TimeLimit, untilAborted } from '../../runtime/timeouts.js';
+import { KvFailure, responseFailure, silenceFailure } from '../protocol/kv-protocol.js';
+import { connectionFailure, type KvHttpRequest, type KvHttpResponse, type KvTransport } from './kv-transport.js';
+
+/** The limit of a body that is read as a whole, and of one line of a stream. */
+const MAX_TEXT_BYTES = 64 * 1_048_576;
+const LINE_FEED = 10;
+
+/** Whether a read ends at the first line feed of a chunk, or at its last. */
+type LineSearch = 'indexOf' | 'lastIndexOf';
+
+export interface KvAttempt {
+  readonly silenceMs: number;
+  readonly stop: StopSignal;
+}
+
+/** One request to one node, and its response. Its methods reject with a {@link KvFailure}. */
+export class KvExchange {
+  readonly endpoint: string;
+  /** How long the node may be silent. Only waiting counts, so a slow consumer does not make a node look frozen. */
+  silenceMs: number;
+  readonly #stop = new AbortController();
+  #response: KvHttpResponse | undefined;
+  #unread: Uint8Array | undefined;
+
+  constructor(endpoint: string, silenceMs: number) {
+    this.endpoint = endpoint;
+    this.silenceMs = silenceMs;
+  }
+
+  get status(): number {
+    return this.#response?.status ?? 0;
+  }
+
+  /** Also reads an ETag, which a compressing gateway changes from `"7"` to `W/"7"` or `"7-gzip"`. */
+  numberHeader(name: string): number | undefined {
+    const digits = /^(?:W\/)?"?(\d+)(?:[-;]+(?:gzip|br|zstd|deflate))*"?$/.exec(this.header(name))?.[1];
+    return digits === undefined ? undefined : Number(digits);
+  }
+
+  header(name: string): string {
+    return this.#response?.header(name) ?? '';
+  }
+
+  async send(request: KvHttpRequest, transport: KvTransport): Promise<void> {
+    this.#response = await this.#wait(transport.send(this.endpoint, request, this.#stop.signal));
+  }
+
+  /** Keeps a byte order mark, which `Response.text()` would drop from a value. */
+  async text(): Promise<string> {
+    return (await this.#readThrough(undefined)).toString();
+  }
+
+  /** Returns the body of a success, or of one of the `expected` errors. */
+  async json(...expected: readonly string[]): Promise<JsonObject> {
+    const body = parseJsonObject(await this.#readThrough(undefined));
+    if (body !== undefined && (this.status === 200 || expected.some((code) => code === body['error']))) return body;
+    throw responseFailure(this.status, body);
+  }
+
+  /** Returns the next complete line of a stream, or undefined at its end. */
+  async line(): Promise<JsonObject | undefined> {
+    const bytes = await this.#readLines('indexOf');
+    if (bytes.length === 0) return undefined;
+    const line = parseJsonObject(bytes);
+    if (line === undefined || line['kind'] === 'error') throw responseFailure(this.status, line);
+    return line;
+  }
+
+  /** Returns the complete lines that have arrived, and none only at the end. A line that is no JSON object has no fields. */
+  async lines(): Promise<JsonObject[]> {
+    const lines = (await this.#readLines('lastIndexOf')).toString().split('\n');
+    return lines.slice(0, -1).map((line) => fieldsOf(tryParseJson(line)));
+  }
+
+  /** Closes the connection, unless the response is complete. */
+  abort(): void {
+    this.#stop.abort();
+  }
+
+  async #readLines(findEnd: LineSearch): Promise<Buffer> {
+    if (this.status !== 200 || !this.header('content-type').startsWith('application/x-ndjson'))
+      throw responseFailure(this.status, await this.json());
+    const bytes = await this.#readThrough(findEnd);
+    if (bytes.length === 0 || bytes.at(-1) === LINE_FEED) return bytes;
+    throw new KvFailure('transient', 'DRIVER_FAILED', 'the response was cut short');
+  }
+
+  async #readThrough(findEnd: LineSearch | undefined): Promise<Buffer> {
+    const parts: Uint8Array[] = [];
+    for (let length = 0; length <= MAX_TEXT_BYTES; ) {
+      const chunk = this.#unread ?? (this.#response && (await this.#wait(this.#response.read())));
+      if (chunk === undefined) return Buffer.concat(parts);
+      const end = findEnd === undefined ? 0 : chunk[findEnd](LINE_FEED) + 1;
+      this.#unread = end > 0 ? chunk.subarray(end) : undefined;
+      if (end > 0) return Buffer.concat([...parts, chunk.subarray(0, end)]);
+      parts.push(chunk);
+      length += chunk.length;
+    }
+    throw responseFailure(this.status);
+  }
+
+  async #wait<Result>(pending: Promise<Result>): Promise<Result> {
+    const { signal } = this.#stop;
+    const limit = new TimeLimit(this.silenceMs, () => this.abort());
+    try {
+      return await untilAborted(pending, signal);
+    } catch (error) {
+      if (!signal.aborted) throw connectionFailure(error);
+      throw silenceFailure();
+    } finally {
+      limit.end();
+    }
+  }
+}

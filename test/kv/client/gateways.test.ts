@@ -1,0 +1,155 @@
+// What gateways do to KvClient, and addresses that lead elsewhere. Real gateways are in gateways.long.test.ts.
+import { once } from 'node:events';
+import { createServer as createHttp2Server } from 'node:http2';
+import { buffer } from 'node:stream/consumers';
+import { inspect } from 'node:util';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { recordWarnings } from '../../support/warnings.js';
+import { serve } from '../server/served-map.js';
+import { clientOf, type Fault, failureOf, gateway, movableClock, rejects, relay } from './gateway.js';
+
+const LONG = { timeoutMs: 600_000 };
+const ESCAPED = '\u0001'.repeat(50_000);
+const notFound: Fault = (response) => response.writeHead(404).end('not found');
+
+describe('a gateway that loses a response, and repeats the request', () => {
+  /** Another client writes between the two copies. Returns the outcome, and the value at the end. */
+  async function outcomeOf(write, { repeats = /PUT|DELETE/, hasTransactions = true } = {}) {
+    const { port, open, apply, machine } = await serve();
+    apply({ key: 'k', value: 'first' });
+    const node = await gateway(port, async (response) => {
+      const { method, url, headers } = response.setHeader('server', 'gateway').req;
+      if (method === 'POST' && !hasTransactions) return rejects(501, 'UPGRADE_NEEDED')(response);
+      const body = await buffer(response.req);
+      const forward = () => open(`${method} ${url}`, body, headers);
+      const first = await forward();
+      if (method === 'GET' || first.statusCode !== 200) return relay(response, async () => first);
+      first.resume();
+      apply({ key: 'k', value: 'newer' });
+      node.fault = relay;
+      return repeats.test(method) ? relay(response, forward) : response.writeHead(502).end();
+    });
+    return [(await failureOf(write(clientOf([node])))).slice(0, 15), machine.get('k')?.value.slice(0, 9)];
+  }
+
+  const WRITES = {
+    set: (kv) => kv.set('k', 'v'),
+    'set of a value that fits no transaction': (kv) => kv.set('k', ESCAPED),
+    delete: (kv) => kv.delete('k'),
+    update: (kv) => kv.update('k', (now) => `${now}+`),
+    'update that deletes': (kv) => kv.update('k', () => undefined),
+  };
+  test.each(Object.entries(WRITES))('does not make a second %s', async (_, write) => {
+    for (const hasTransactions of [true, false])
+      expect(await outcomeOf(write, { hasTransactions })).toEqual(['OUTCOME_UNKNOWN', 'newer']);
+  });
+
+  test('mutant: with a method that it repeats, an update is applied twice', async () => {
+    expect(await outcomeOf(WRITES.update, { repeats: /POST/ })).toEqual(['no error', 'newer+']);
+  });
+});
+
+test('a map without transactions takes writes, and is asked again after a minute', async () => {
+  const node = await gateway((await serve()).port, rejects(501, 'UPGRADE_NEEDED'), /^POST/);
+  const kv = clientOf([node]);
+  expect([await kv.set('k', 'v'), await kv.update('k', () => ESCAPED)]).toEqual([1, ESCAPED]);
+  expect([await kv.delete('k'), await kv.delete('k')]).toEqual([true, false]);
+  movableClock()(61_000);
+  await kv.set('k', 'v');
+  expect(node.requests.filter((line) => line === 'POST /txn')).toHaveLength(2);
+});
+
+test.each([true, false])(
+  'a delete of a key that keeps changing ends, and knows that it existed: %s',
+  async (exists) => {
+    const { port, apply, machine } = await serve();
+    let attempts = 0;
+    const interfere: Fault = (response, forward) => {
+      apply({ key: 'k', value: ++attempts < 5 || exists ? 'v' : undefined });
+      return relay(response, forward);
+    };
+    expect([await clientOf([await gateway(port, interfere, /^POST/)]).delete('k'), machine.size]).toEqual([exists, 0]);
+  },
+);
+
+test('a gateway that forwards only /kv still takes writes, with one warning', async () => {
+  const warnings = recordWarnings();
+  const kv = clientOf([await gateway((await serve()).port, notFound, /^\w+ (?!\/kv)/)]);
+  expect([await kv.set('k', 'v'), await kv.delete('k'), await kv.delete('k')]).toEqual([1, true, false]);
+  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('forward all paths') }]);
+});
+
+test.each(['"1-gzip"', 'W/"1-zstd"', '"1-br"'])('the ETag %s is version 1', async (etag) => {
+  const node = await gateway(0, (response) => response.writeHead(200, { etag }).end('v'));
+  expect(await clientOf([node]).getEntry('k')).toEqual({ key: 'k', value: 'v', version: 1 });
+});
+
+test('keys pass a gateway that rejects encoded slashes and merges others', async () => {
+  const kv = clientOf([await gateway((await serve()).port, notFound, /^[^?]*(?:%2F|\/\/)/)]);
+  for (const key of ['jobs/7', 'jobs/', '/jobs', 'a//b', 'a/../b']) {
+    await kv.set(key, key);
+    expect(await kv.get(key)).toBe(key);
+  }
+  expect(await kv.renew('jobs/7', { ttlMs: 60_000 })).toBe(true);
+});
+
+test.each(['k', 'txn'])('an endpoint that ends in /kv keeps its meaning and warns, beside the key %s', async (key) => {
+  const [{ server, apply, machine }, warnings] = [await serve(), recordWarnings()];
+  apply({ key, value: 'v' });
+  const kv = clientOf([{ url: `${server.url}/kv` }]);
+  expect(await kv.get('k')).toBeUndefined();
+  await kv.update('k', () => 'w');
+  expect(machine.get('kv/k').value).toBe('w');
+  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('ends in /kv') }]);
+});
+
+test('without a gateway, each write is one command, and leaves a map without transactions as it is', async () => {
+  const { server, state, machine } = await serve();
+  state.machineVersion = 1;
+  const kv = clientOf([server]);
+  expect([await kv.set('k', 'v'), await kv.update('k', () => 'w'), await kv.delete('k')]).toEqual([1, 'w', true]);
+  expect([state.index, machine.defersVersion]).toEqual([3, true]);
+});
+
+test('without a gateway, a delete does not remove the write that follows its request', async () => {
+  const { server, replica, apply, machine } = await serve();
+  apply({ key: 'k', value: 'old' });
+  vi.spyOn(replica, 'propose').mockImplementationOnce(async (command) => {
+    const result = apply(command);
+    apply({ key: 'k', value: 'new' });
+    return result;
+  });
+  expect([await clientOf([server]).delete('k'), machine.get('k')?.value]).toEqual([true, 'new']);
+});
+
+test('a peer port is recognized without waiting for the timeout', async () => {
+  const grpc = createHttp2Server().listen(0, '127.0.0.1');
+  onTestFinished(() => void grpc.close());
+  await once(grpc, 'listening');
+  const peers = [
+    await gateway(0, rejects(404, 'unknownRoute')),
+    await gateway(0, rejects(401, 'wrongSecret')),
+    { url: `127.0.0.1:${grpc.address().port}` },
+  ];
+  for (const peer of peers)
+    expect(await failureOf(clientOf([peer], LONG).set('k', 'v'))).toMatch(/^DRIVER_FAILED .*peer port.*--serve/);
+});
+
+test('no error quotes a value', async () => {
+  const kv = clientOf([(await serve({ maxBytes: 10 })).server]);
+  const pin = '73519046';
+  const calls = [
+    ...[pin, Number(pin), BigInt(pin), Symbol(pin), [pin], `${pin}\ud800`, pin.repeat(20_000)].map((value) =>
+      kv.set('k', value),
+    ),
+    kv.set('k', 'field', pin),
+    kv.delete('k', pin),
+    kv.update('k', pin),
+    kv.update('k', () => Number(pin)),
+    ...[pin, { writes: pin }, { writes: [pin] }, { writes: [{ key: 'k', val: pin }] }].map((each) =>
+      kv.transaction(each),
+    ),
+  ];
+  for (const { status, reason } of await Promise.allSettled(calls))
+    expect([status, inspect(reason)]).toEqual(['rejected', expect.not.stringContaining(pin)]);
+});
