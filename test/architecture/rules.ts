@@ -21,6 +21,7 @@ const TIMER_OWNERS = [
   ...['src/runtime/clock.ts', 'src/runtime/clock.ts', 'src/runtime/timeouts.ts', 'src/runtime/timeouts.ts'],
   'src/thread/user/main-thread-side.ts',
   'src/cli/run/guard/watchdog.ts',
+  'src/kv/client/kv-clock.ts',
 ];
 
 /** What src may import that is not its own and not Node's: the two dependencies of package.json. */
@@ -35,6 +36,8 @@ const IMPORTS_OF_CLIENTS: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 const SERVED_WITH_THE_PAGE = ['src/cli/text/time-text.js', 'src/cli/dashboard/page-protocol.js'];
+
+const GLOBAL_TIMER_USERS = ['systemClock', 'TimeLimit', 'Attempt', 'pause', 'setImmediate', 'queueMicrotask'];
 
 const IMPURE = [
   ...['Date', 'performance', 'Math.random', 'crypto', 'setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask'],
@@ -132,6 +135,13 @@ export const RULES: readonly Rule[] = [
     breaches: (file) => importing(file, ({ target }) => /^src\/transport\/(?:nats|http|grpc)\//.test(target)),
     mutants: [{ path: 'src/client/a.ts', text: "import { NatsInquirer } from '../transport/nats/nats-inquirer.js';" }],
     innocent: { path: 'src/client/a.ts', text: "import type { Inquirer } from '../transport/control.js';" },
+  },
+  {
+    claim: 'KvClient takes its timers from kv-clock.ts, so that no call hangs under fake timers',
+    binds: (path) => inFolder('src/kv/client')(path) && path !== 'src/kv/client/kv-clock.ts',
+    breaches: (file) => mentioning(file, GLOBAL_TIMER_USERS),
+    mutants: GLOBAL_TIMER_USERS.map((word) => ({ path: 'src/kv/client/a.ts', text: `const x = ${word};` })),
+    innocent: { path: 'src/kv/client/a.ts', text: 'await nextTurn(kvClock);' },
   },
   {
     claim: 'src/metrics reads statuses and diagnostics channels: it imports no product class and measures nothing',

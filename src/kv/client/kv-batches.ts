@@ -4,10 +4,11 @@
 import { BackOff } from '../../base/backoff.js';
 import type { JsonObject } from '../../base/json.js';
 import { AsyncContext } from '../../runtime/async-context.js';
-import { systemClock, type Timer } from '../../runtime/clock.js';
+import type { Timer } from '../../runtime/clock.js';
 import type { MapEntry } from '../../runtime/map-calls.js';
 import { nextTurn, onAbort } from '../../runtime/timeouts.js';
 import { KvFailure, MAX_BATCH_CALLS, readEntryLine, responseFailure, silenceFailure } from '../protocol/kv-protocol.js';
+import { kvClock } from './kv-clock.js';
 import { type KvAttempt, KvExchange } from './kv-exchange.js';
 import { connectionFailure, type KvHttpRequest, type KvTransport } from './kv-transport.js';
 
@@ -139,8 +140,8 @@ class Lane {
     this.#timer?.cancel();
     this.#timer =
       this.#inFlight < EAGER_BATCHES
-        ? systemClock.afterPendingInput(this.#flush)
-        : systemClock.setTimer(this.#inFlight, this.#flush);
+        ? kvClock.afterPendingInput(this.#flush)
+        : kvClock.setTimer(this.#inFlight, this.#flush);
   }
 
   readonly #flush = (): void => {
@@ -199,7 +200,7 @@ class Batch {
     for (let results = await exchange.lines(); results.length > 0; results = await exchange.lines()) {
       received += results.length;
       // As in `KvEndpoint.send`, the next call should find this connection free.
-      if (received === sent.length) await nextTurn(systemClock);
+      if (received === sent.length) await nextTurn(kvClock);
       for (const result of results) {
         const member = typeof result['index'] === 'number' ? sent[result['index']] : undefined;
         if (member === undefined) throw responseFailure(exchange.status);

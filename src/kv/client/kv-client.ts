@@ -13,7 +13,6 @@ import { GraftError } from '../../base/errors.js';
 import { isRecord } from '../../base/json.js';
 import { describe } from '../../base/names.js';
 import { checkOptions, invalidOption, milliseconds, type OptionTable } from '../../base/options.js';
-import { systemClock } from '../../runtime/clock.js';
 import { KeyUpdates } from '../../runtime/key-updates.js';
 import {
   LIST_OPTIONS,
@@ -45,6 +44,7 @@ import {
   typeOfValue,
 } from '../protocol/kv-protocol.js';
 import { batchedGet } from './kv-batches.js';
+import { kvClock } from './kv-clock.js';
 import { KvEndpoints } from './kv-endpoints.js';
 import type { KvExchange } from './kv-exchange.js';
 import { KV_TLS_GROUP, KvTls } from './kv-tls.js';
@@ -110,7 +110,7 @@ export class KvClient implements AsyncDisposable {
     const urls = endpoints.map((address, at) => parseEndpoint(`endpoints[${at}]`, address, tls));
     this.#endpoints = new KvEndpoints(urls, new KvTransport(token?.trim(), tls), timeoutMs);
     this.#writes = new KvWrites(this.#endpoints, this);
-    this.#updates = new KeyUpdates({ clock: systemClock, rng: { next: Math.random }, timeoutMs });
+    this.#updates = new KeyUpdates({ clock: kvClock, rng: { next: Math.random }, timeoutMs });
   }
 
   /** Returns the newest value of a key. */

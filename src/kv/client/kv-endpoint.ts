@@ -1,8 +1,8 @@
-import { systemClock } from '../../runtime/clock.js';
 import { nextTurn, onAbort } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import { BATCH_HEADER, readKvVersion } from '../protocol/kv-protocol.js';
 import { type BatchCall, batchedGet, KvBatches } from './kv-batches.js';
+import { kvClock } from './kv-clock.js';
 import { type KvAttempt, KvExchange } from './kv-exchange.js';
 import type { KvHttpRequest, KvTransport } from './kv-transport.js';
 
@@ -75,7 +75,7 @@ export class KvEndpoint {
       this.respondedAtMs = performance.now();
       // `fetch` frees a connection one turn after its response. Before that, the next request would take another one from
       // the pool, which may be dead.
-      await nextTurn(systemClock);
+      await nextTurn(kvClock);
       return result;
     } catch (error) {
       exchange.abort();

@@ -1,18 +1,11 @@
 import { BackOff } from '../../base/backoff.js';
 import { GraftError } from '../../base/errors.js';
 import { deferred } from '../../runtime/deferred.js';
-import {
-  Cancellation,
-  forManyCalls,
-  onAbort,
-  pause,
-  TimeLimit,
-  untilAborted,
-  type Waiting,
-} from '../../runtime/timeouts.js';
+import { Cancellation, forManyCalls, onAbort, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import { KvFailure, silenceFailure } from '../protocol/kv-protocol.js';
 import type { BatchCall } from './kv-batches.js';
+import { kvClock, retryDelay } from './kv-clock.js';
 import { KvEndpoint, type KvOperation } from './kv-endpoint.js';
 import type { KvAttempt } from './kv-exchange.js';
 import { KvQueue, type QueuedKvCall } from './kv-queue.js';
@@ -95,7 +88,7 @@ export class KvEndpoints {
       throw new GraftError('BUSY', `${MAX_PENDING} calls are pending, which is the maximum: await some of them first`);
     const stop = new Cancellation();
     this.#pending.add(stop);
-    const limit = new TimeLimit(this.#timeoutMs, stop.abort);
+    const limit = kvClock.setTimer(this.#timeoutMs, stop.abort);
     const stopListening = onAbort(signal, stop.abort);
     const pending: PendingCall<Result> = {
       call,
@@ -133,7 +126,7 @@ export class KvEndpoints {
       throw this.#errorOf(pending, error);
     } finally {
       this.#pending.delete(stop);
-      limit.end();
+      limit.cancel();
       stopListening();
       pending.queue?.leave(pending);
       if (renewal?.isRepeatable) stop.abort();
@@ -211,7 +204,7 @@ export class KvEndpoints {
         throw notServed(failures, 'the request was refused');
       if (all.some(({ code }) => code === 'NO_ANSWER'))
         pending.silenceMs = Math.min(2 * pending.silenceMs, this.#timeoutMs);
-      await pause(backoff.next(0) * (0.5 + Math.random() / 2), stop);
+      await retryDelay(backoff.next(0) * (0.5 + Math.random() / 2), stop);
     }
   }
 
@@ -233,14 +226,14 @@ export class KvEndpoints {
   /** Leaves a silent node without cancelling the attempt. If the whole cluster is slow, the first copy returns first. */
   #hedge<Result>(pending: PendingCall<Result>, endpoint: KvEndpoint): Promise<Result> {
     return new Promise((resolve, reject) => {
-      const limit = new TimeLimit(pending.silenceMs, () => reject(silenceFailure()));
+      const limit = kvClock.setTimer(pending.silenceMs, () => reject(silenceFailure()));
       const succeed = (result: Result): void => {
         resolve(result);
         pending.resolve?.(result);
       };
       this.#attempt(pending, endpoint, this.#timeoutMs)
         .then(succeed, reject)
-        .finally(() => limit.end());
+        .finally(() => limit.cancel());
     });
   }
 
@@ -289,7 +282,7 @@ export class KvEndpoints {
   ): Promise<Result> {
     const { stop } = pending;
     stop.throwIfAborted();
-    const overdue = new TimeLimit(silenceMs, () => {
+    const overdue = kvClock.setTimer(silenceMs, () => {
       if (performance.now() - endpoint.respondedAtMs < silenceMs / 2) return;
       this.demote(endpoint.url);
       pending.queue?.markStalled(pending);
@@ -301,7 +294,7 @@ export class KvEndpoints {
       if (cause instanceof KvFailure && cause.isDefinite) pending.copiesInDoubt -= 1;
       throw cause;
     } finally {
-      overdue.end();
+      overdue.cancel();
     }
   }
 }

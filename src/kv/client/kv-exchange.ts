@@ -1,6 +1,7 @@
 import { fieldsOf, type JsonObject, parseJsonObject, tryParseJson } from '../../base/json.js';
-import { type StopSignal, TimeLimit, untilAborted } from '../../runtime/timeouts.js';
+import { type StopSignal, untilAborted } from '../../runtime/timeouts.js';
 import { KvFailure, responseFailure, silenceFailure } from '../protocol/kv-protocol.js';
+import { kvClock } from './kv-clock.js';
 import { connectionFailure, type KvHttpRequest, type KvHttpResponse, type KvTransport } from './kv-transport.js';
 
 /** The limit of a body that is read as a whole, and of one line of a stream. */
@@ -103,14 +104,14 @@ export class KvExchange {
 
   async #wait<Result>(pending: Promise<Result>): Promise<Result> {
     const { signal } = this.#stop;
-    const limit = new TimeLimit(this.silenceMs, () => this.abort());
+    const limit = kvClock.setTimer(this.silenceMs, () => this.abort());
     try {
       return await untilAborted(pending, signal);
     } catch (error) {
       if (!signal.aborted) throw connectionFailure(error);
       throw silenceFailure();
     } finally {
-      limit.end();
+      limit.cancel();
     }
   }
 }

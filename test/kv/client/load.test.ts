@@ -1,6 +1,8 @@
 // KvClient with silent nodes and too many calls, in simulated time. A replacement of `fetch` stands for the nodes.
 import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { kvClock } from '../../../src/kv/client/kv-clock.js';
 import { KvQueue } from '../../../src/kv/client/kv-queue.js';
+import { systemClock } from '../../../src/runtime/clock.js';
 import { clientOf } from './gateway.js';
 
 const NEVER = 1e9;
@@ -18,6 +20,8 @@ function responseOf(method: string, path: string, error: string | undefined) {
 beforeEach(() => {
   nodes = [7_500, 7_501, 7_502].map(newNode);
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setImmediate', 'performance'] });
+  // The client's timers would also fire in real time, so the results would depend on the machine's speed.
+  for (const name of Object.keys(kvClock)) vi.spyOn(kvClock, name).mockImplementation(systemClock[name]);
   vi.spyOn(globalThis, 'fetch').mockImplementation(async (url, { method }) => {
     const node = nodes.find((each) => url.startsWith(each.url));
     if (method !== 'GET') node.writes += 1;
