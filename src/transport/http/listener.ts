@@ -51,10 +51,14 @@ const MALFORMED = [
  */
 const SHUTTING_DOWN = [
   408,
-  'SLOW_BODY',
+  'NODE_CLOSED',
   'this node shut down before it received the request: use another one',
 ] as const;
-const EVICTED = [408, 'SLOW_BODY', 'this connection was closed before the request arrived: reconnect'] as const;
+const CA_REMOVED = [
+  408,
+  'NODE_CLOSED',
+  'a client CA has been removed: reconnect with a certificate from a current one',
+] as const;
 
 export interface ListenAddress {
   readonly host: string;
@@ -77,7 +81,7 @@ type RequestListener = (request: IncomingMessage, response: ServerResponse) => v
 
 type ConnectionFilter = (socket: Duplex) => boolean;
 
-/** `evict` ends the selected connections, each once it is idle. */
+/** `evict` ends the selected connections after the removal of a client CA, each once it is idle. */
 export type ServerFactory = (
   options: ServerOptions,
   listener: RequestListener,
@@ -131,7 +135,7 @@ export class HttpListener {
       }
     };
     const evict = (select: ConnectionFilter): void =>
-      void pollUntil(() => this.#endIdleConnections(select, EVICTED), EVICTION_MS);
+      void pollUntil(() => this.#endIdleConnections(select, CA_REMOVED), EVICTION_MS);
     this.#server = create({ ...SERVER_OPTIONS, requestTimeout: requestTimeoutMs }, onRequest, evict);
     this.#server.on('connection', (socket) => this.#onAccepted(socket));
     this.#server.on(this.#server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Duplex) => {

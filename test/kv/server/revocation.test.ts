@@ -174,5 +174,7 @@ test('a client that has moved to the new CA loses no change or call, though all 
   apply({ key: 'during', value: 'v' });
   await kv.set('after', 'v');
   expect([await nextKey(), await nextKey()]).toEqual(['during', 'after']);
-  expect(await received).toMatch(/^HTTP\/1.1 200 .*HTTP\/1.1 408 .*reconnect/s);
+  expect(await received).toMatch(
+    /^HTTP\/1.1 200 .*HTTP\/1.1 408 .*"NODE_CLOSED".*client CA has been removed: reconnect/s,
+  );
 });
