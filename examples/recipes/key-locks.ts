@@ -18,6 +18,11 @@ interface Waiting {
   readonly signal?: AbortSignal | undefined;
 }
 
+interface Waiter {
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
 interface Instant {
   readonly nowMs: number;
   readonly wallMs: number;
@@ -39,6 +44,8 @@ const realClock: LockClock = {
 
 export class KeyLocks {
   readonly #settings: Settings;
+  /** For each key that a caller is polling, the callers that wait behind it. */
+  readonly #queues = new Map<string, Set<Waiter>>();
 
   constructor(store: LockStore, { ttlMs = 10_000, clock = realClock }: Partial<Omit<Settings, 'store'>> = {}) {
     if (!Number.isInteger(ttlMs) || ttlMs < 1_000 || ttlMs > 3_600_000) {
@@ -62,7 +69,27 @@ export class KeyLocks {
 
   /** Waits for the lock. Rejects with the reason of `signal`, or with the store's error during an outage. */
   async acquire(key: string, { signal }: Waiting = {}): Promise<Lock> {
-    const { store, clock } = this.#settings;
+    signal?.throwIfAborted();
+    // Only the first caller asks the store. If all did, each release would make all of them write.
+    const isQueued = this.#queues.has(key);
+    const queue = this.#queues.get(key) ?? new Set();
+    this.#queues.set(key, queue);
+    if (isQueued) await waitInQueue(queue, signal);
+    try {
+      if (isQueued) await this.#untilFree(key, signal);
+      return await this.#compete(key, signal);
+    } catch (error) {
+      // In an outage, the callers would otherwise wait for the store's timeout one after the other.
+      if (!signal?.aborted) for (const waiter of queue) waiter.reject(error);
+      throw error;
+    } finally {
+      const [next] = queue;
+      if (next === undefined) this.#queues.delete(key);
+      else next.resolve();
+    }
+  }
+
+  async #compete(key: string, signal: AbortSignal | undefined): Promise<Lock> {
     while (true) {
       try {
         const lock = await this.tryAcquire(key, { signal });
@@ -71,11 +98,20 @@ export class KeyLocks {
         // If such a write was applied, nobody renews its entry, so it expires like that of a crashed holder.
         if (!(error instanceof Error && 'code' in error && error.code === 'OUTCOME_UNKNOWN')) throw error;
       }
-      // Poll with reads, because even a failed transaction is written to disk.
-      do {
-        await untilAborted(new Promise<void>((resolve) => clock.setTimer(RETRY_MS, resolve)), signal);
-      } while ((await store.get(PREFIX + key, { signal })) !== undefined);
+      await this.#pause(signal);
+      await this.#untilFree(key, signal);
     }
+  }
+
+  /** Polls with reads, because even a failed transaction is written to disk. */
+  async #untilFree(key: string, signal: AbortSignal | undefined): Promise<void> {
+    while ((await this.#settings.store.get(PREFIX + key, { signal })) !== undefined) await this.#pause(signal);
+  }
+
+  /** Without jitter, processes would poll in step, and the same one would win every time. */
+  #pause(signal: AbortSignal | undefined): Promise<void> {
+    const delayMs = RETRY_MS * (0.5 + Math.random());
+    return untilAborted(new Promise<void>((resolve) => this.#settings.clock.setTimer(delayMs, resolve)), signal);
   }
 
   async #create(key: string): Promise<Lock | undefined> {
@@ -172,6 +208,21 @@ export class Lock {
     this.#renewal?.cancel();
     this.#ended.abort(new Error(`the lock ${this.#key} ${reason}`));
   }
+}
+
+/** A waiter leaves the queue as it settles, so that the turn never passes to one that has given up. */
+function waitInQueue(queue: Set<Waiter>, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const abort = () => waiter.reject(signal?.reason);
+    const leave = (settle: () => void): void => {
+      queue.delete(waiter);
+      signal?.removeEventListener('abort', abort);
+      settle();
+    };
+    const waiter: Waiter = { resolve: () => leave(resolve), reject: (error) => leave(() => reject(error)) };
+    queue.add(waiter);
+    signal?.addEventListener('abort', abort);
+  });
 }
 
 function instantOf(clock: LockClock): Instant {

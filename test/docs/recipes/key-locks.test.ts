@@ -1,12 +1,18 @@
 // examples/recipes/key-locks.ts on real replicas, in simulated time. `npm run check:package` runs it on `graft kv`.
 import { getEventListeners } from 'node:events';
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { KeyLocks, type Lock } from '../../../examples/recipes/key-locks.js';
 import { GraftError } from '../../../src/index.js';
 import { NodeClock, seededRng } from '../../../src/testing/index.js';
 import { Cluster, type Member } from '../../replica/members/cluster.js';
 
 const TTL_MS = 3_000;
+
+beforeEach(() => {
+  const rng = seededRng(1);
+  const jitter = vi.spyOn(Math, 'random').mockImplementation(() => rng.next());
+  return () => jitter.mockRestore();
+});
 
 /** The locks of a replica's process. `changes` replaces methods of its map. */
 function locksOf({ map, clock }: Pick<Member, 'map' | 'clock'>, changes = {}): KeyLocks {
@@ -37,6 +43,72 @@ test('two callers in one process take turns on one key, and do not block another
   await cluster.settled(first.release());
   const second = await cluster.clock.settled(waiting, 200);
   expect([first.isHeld(), first.lost.aborted, second.token > first.token]).toEqual([false, true, true]);
+});
+
+describe('many waiters of one process', () => {
+  test('get a key in order, for two writes each', async () => {
+    const { cluster, b } = await founded();
+    const transaction = vi.fn((request) => b.map.transaction(request));
+    const locks = locksOf(b, { transaction });
+    const [callers, served] = [[...Array(20).keys()], [] as number[]];
+    const work = async (caller: number) => {
+      const lock = await locks.acquire('k');
+      served.push(caller);
+      await sleep(b.clock, 14);
+      await lock.release();
+    };
+    await cluster.settled(Promise.all(callers.map(work)));
+    expect([served, transaction.mock.calls.length]).toEqual([callers, 40]);
+  });
+
+  test('leave the key to another process in between', async () => {
+    const { cluster, b, c, acquire } = await founded();
+    const locks = locksOf(b);
+    const work = async () => {
+      const lock = await locks.acquire('k');
+      await sleep(b.clock, 14);
+      await lock.release();
+      return lock.token;
+    };
+    const tokens = Promise.all(Array.from({ length: 20 }, work));
+    await cluster.run(10);
+    const other = await acquire(c);
+    await cluster.settled(other.release());
+    expect(other.token).toBeLessThan((await cluster.settled(tokens)).at(-1));
+  });
+
+  test.each([0, 1])('keep their order when waiter %d gives up', async (leaving) => {
+    const { cluster, b, c, acquire } = await founded();
+    const holder = await acquire(c);
+    const locks = locksOf(b);
+    const controllers = Array.from({ length: 4 }, () => new AbortController());
+    const served: number[] = [];
+    const waits = controllers.map(async ({ signal }, caller) => {
+      const lock = await locks.acquire('k', { signal });
+      served.push(caller);
+      await lock.release();
+    });
+    await cluster.run(250);
+    controllers[leaving].abort(new Error('gave up'));
+    await expect(waits[leaving]).rejects.toThrow('gave up');
+    await cluster.settled(Promise.allSettled([holder.release(), ...waits]));
+    expect(served).toEqual([1 - leaving, 2, 3]);
+  });
+
+  test('all fail with the first request in an outage, and can try again after it', async () => {
+    const { cluster, b } = await founded();
+    const transaction = vi.fn((request) => b.map.transaction(request));
+    transaction.mockRejectedValueOnce(new GraftError('NO_LEADER', 'no leader'));
+    const locks = locksOf(b, { transaction });
+    const codes = Array.from({ length: 3 }, () =>
+      locks.acquire('k').then(
+        (lock) => lock.release(),
+        ({ code }) => code,
+      ),
+    );
+    expect(await cluster.settled(Promise.all(codes))).toEqual(Array(3).fill('NO_LEADER'));
+    expect((await cluster.settled(locks.acquire('k'))).isHeld()).toBe(true);
+  });
 });
 
 test('renewals keep a lock through a failed request and the loss of the leader', async () => {
