@@ -21,6 +21,7 @@ const TIMER_OWNERS = [
   ...['src/runtime/clock.ts', 'src/runtime/clock.ts', 'src/runtime/timeouts.ts', 'src/runtime/timeouts.ts'],
   'src/thread/user/main-thread-side.ts',
   'src/cli/run/guard/watchdog.ts',
+  'src/kv/client/kv-clock.ts',
 ];
 
 /** What src may import that is not its own and not Node's: the two dependencies of package.json. */
@@ -35,6 +36,8 @@ const IMPORTS_OF_CLIENTS: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 const SERVED_WITH_THE_PAGE = ['src/cli/text/time-text.js', 'src/cli/dashboard/page-protocol.js'];
+
+const GLOBAL_TIMER_USERS = ['systemClock', 'TimeLimit', 'Attempt', 'pause', 'setImmediate', 'queueMicrotask'];
 
 const IMPURE = [
   ...['Date', 'performance', 'Math.random', 'crypto', 'setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask'],
@@ -85,7 +88,7 @@ export const RULES: readonly Rule[] = [
   {
     claim: 'below the products, the code that an election needs imports nothing of pools or replicas',
     binds: (path) =>
-      /^src\/(?:index|wire|storage|transport|node|thread|client)\b/.test(path) &&
+      /^src\/(?:index|wire|storage|transport|node|thread|client|kv\/(?:protocol|client))\b/.test(path) &&
       !POOLS.test(path) &&
       !REPLICAS.test(path),
     breaches: (file) => importing(file, ({ target }) => POOLS.test(target) || REPLICAS.test(target)),
@@ -108,7 +111,7 @@ export const RULES: readonly Rule[] = [
   },
   {
     claim: 'codecs, storage, transports and the client use the types of the cores, and never run a core',
-    binds: (path) => /^src\/(?:wire|storage|transport|client|metrics)\//.test(path),
+    binds: (path) => /^src\/(?:wire|storage|transport|client|kv\/(?:protocol|client)|metrics)\//.test(path),
     breaches: (file) => importing(file, ({ names }) => names.some((name) => CORE_CLASSES.includes(name))),
     mutants: CORE_CLASSES.map((name) => ({
       path: 'src/storage/a.ts',
@@ -127,11 +130,18 @@ export const RULES: readonly Rule[] = [
     innocent: { path: 'src/pool/member/a.ts', text: "import { hostname } from 'node:os';" },
   },
   {
-    claim: 'src/client works through any driver: it imports no particular transport',
-    binds: inFolder('src/client'),
+    claim: 'src/client and src/kv/client import no particular transport',
+    binds: (path) => inFolder('src/client')(path) || inFolder('src/kv/client')(path),
     breaches: (file) => importing(file, ({ target }) => /^src\/transport\/(?:nats|http|grpc)\//.test(target)),
     mutants: [{ path: 'src/client/a.ts', text: "import { NatsInquirer } from '../transport/nats/nats-inquirer.js';" }],
     innocent: { path: 'src/client/a.ts', text: "import type { Inquirer } from '../transport/control.js';" },
+  },
+  {
+    claim: 'KvClient takes its timers from kv-clock.ts, so that no call hangs under fake timers',
+    binds: (path) => inFolder('src/kv/client')(path) && path !== 'src/kv/client/kv-clock.ts',
+    breaches: (file) => mentioning(file, GLOBAL_TIMER_USERS),
+    mutants: GLOBAL_TIMER_USERS.map((word) => ({ path: 'src/kv/client/a.ts', text: `const x = ${word};` })),
+    innocent: { path: 'src/kv/client/a.ts', text: 'await nextTurn(kvClock);' },
   },
   {
     claim: 'src/metrics reads statuses and diagnostics channels: it imports no product class and measures nothing',

@@ -1,4 +1,6 @@
 import type { GraftError } from '../../base/errors.js';
+import { KvAccess } from '../../kv/server/kv-access.js';
+import { KvServer } from '../../kv/server/kv-server.js';
 import { NodeMetrics } from '../../metrics/index.js';
 import { safeMaxBytes } from '../../replica/map/map-size.js';
 import { type MapReplica, MapStore } from '../../replica/map/map-store.js';
@@ -13,11 +15,9 @@ import { createDriver, NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../flag
 import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
 import { limitHeapGrowth, limitYoungGeneration } from './heap-growth.js';
-import { KvAccess } from './kv-access.js';
-import { KvServer } from './kv-server.js';
 import { openPeersWarning } from './open-peers.js';
-import { SERVED_TLS_FLAGS, ServedCertificate } from './served-certificate.js';
 import { suggestClientCommand } from './stray-arguments.js';
+import { readServedCertificate, SERVED_TLS_FLAGS } from './tls-flags.js';
 
 const REPLICA_FLAGS = {
   cluster: NODE_FLAGS.cluster,
@@ -131,7 +131,7 @@ async function serveKv(call: CommandCall): Promise<number> {
   limitYoungGeneration();
   const logger = terminalLogger(call.terminal);
   const address = parseListenAddress(flags.required('serve'), 'serve');
-  const certificate = await ServedCertificate.fromFlags(flags);
+  const certificate = await readServedCertificate(flags);
   const rpc = await createDriver(call, 'kv');
   using access = await KvAccess.open({
     ...address,
