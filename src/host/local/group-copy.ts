@@ -72,11 +72,11 @@ export class GroupCopy<Group> implements DatabaseCopy, HostTask, RunListener {
   failure: unknown;
   /** Why the copy could not be created or deleted, while that is being retried. */
   storeFailure: unknown;
+  lastMachine: StartCheck['accepted'];
   readonly #context: CopyContext<Group>;
   /** The result of `start`. */
   #handle: Group | undefined;
   #starting: { readonly aborts: AbortController; readonly ended: Promise<unknown> } | undefined;
-  #lastMachine: StartCheck['accepted'];
   #catchUpEndsAtMs: number | undefined;
   /** Set from the end of the replica's election until it has closed. */
   #final: FinalState | undefined;
@@ -223,7 +223,7 @@ export class GroupCopy<Group> implements DatabaseCopy, HostTask, RunListener {
       await run.driver.close();
       return failure;
     } finally {
-      this.#lastMachine = run.startCheck?.accepted ?? this.#lastMachine;
+      this.lastMachine = run.startCheck?.accepted ?? this.lastMachine;
       run.startCheck = undefined;
       this.#starting = undefined;
     }
@@ -231,7 +231,8 @@ export class GroupCopy<Group> implements DatabaseCopy, HostTask, RunListener {
 
   /** Calls the user's `start` function only to get a new machine for this copy. Undefined if that has no database. */
   async findMachine(): Promise<PersistentStateMachine<unknown, unknown> | undefined> {
-    const { clock, timeoutMs, usedMachines } = this.#context;
+    const { clock, reconciler, timeoutMs, usedMachines } = this.#context;
+    if (reconciler.isStopped) throw stopped(this.name);
     const aborts = new AbortController();
     const probe = new MachineProbe((started) => {
       check.checkOptions(started);
@@ -248,10 +249,8 @@ export class GroupCopy<Group> implements DatabaseCopy, HostTask, RunListener {
     const failure = await ended;
     this.#starting = undefined;
     timer.cancel();
-    // An application may refuse to start a tenant that it has removed.
-    const found = check.accepted ?? this.#lastMachine;
-    if (found === undefined) throw failure;
-    return found.persistent;
+    if (check.accepted === undefined) throw failure;
+    return check.accepted.persistent;
   }
 
   #optionsFor(rpc: GroupOptions['rpc'], signal: AbortSignal): GroupOptions {

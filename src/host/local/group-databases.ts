@@ -15,6 +15,7 @@ import { snapshotStreamsOf } from '../../storage/segments/snapshot-streams.js';
 import type { SharedLog } from '../../storage/shared/host-storage.js';
 import { decodeBookmark, logIdOf } from '../../wire/replica/persistent-formats.js';
 import type { Reconciler } from '../catalogue/reconciler.js';
+import type { StartCheck } from './start-check.js';
 
 export interface GroupDatabaseDeps {
   readonly log: SharedLog;
@@ -28,6 +29,7 @@ export interface GroupDatabaseDeps {
 export interface DatabaseCopy {
   readonly number: GroupNumber;
   readonly name: string;
+  readonly lastMachine: StartCheck['accepted'];
   findMachine(): Promise<PersistentStateMachine<unknown, unknown> | undefined>;
 }
 
@@ -118,16 +120,14 @@ export class GroupDatabases {
   /** Returns what reads the bookmark at the copy's path, or undefined if its machine shows that there is no need to. */
   async #findReader(copy: DatabaseCopy, id: string): Promise<(() => Promise<string | undefined>) | undefined> {
     try {
-      const machine = this.#locations.has(copy) ? undefined : await copy.findMachine();
+      // `start` is the last resort, since the application may take its call for the start of the live group of this name.
+      const machine = copy.lastMachine ? copy.lastMachine.persistent : await copy.findMachine();
       this.#locate(copy, managedDatabaseOf(machine)?.locate?.(id));
       const location = this.#locations.get(copy);
       if (location !== undefined) return this.#mayBeShared(copy) ? location.readBookmark : undefined;
       if (machine === undefined) return undefined;
-      return async () => {
-        const bookmark = await machine.open(id);
-        await machine.close();
-        return bookmark;
-      };
+      // A closed machine may be unable to open again.
+      return () => bookmarkOf(machine, id).catch(async () => bookmarkOf((await copy.findMachine()) ?? machine, id));
     } catch (error) {
       return () => Promise.reject(error);
     }
@@ -164,6 +164,12 @@ export class GroupDatabases {
       await stored?.close();
     }
   }
+}
+
+async function bookmarkOf(machine: PersistentStateMachine<unknown, unknown>, id: string): Promise<string | undefined> {
+  const bookmark = await machine.open(id);
+  await machine.close();
+  return bookmark;
 }
 
 async function identify(

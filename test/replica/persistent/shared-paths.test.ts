@@ -195,11 +195,31 @@ test.each([
   expect([tenants.victims, await tenants.read('a')]).toEqual([[], LIVE]);
 });
 
-test('a tenant is deleted although start refuses it by then', async () => {
+test('the removal of a group without a database does not call start', async () => {
   const tenants = await TenantHosts.start();
-  tenants.onStep = vi.fn((step) => step === 'start' && diskFull());
-  await tenants.hosts.settle(tenants.hosts.host('a').remove('acme'));
-  expect(tenants.onStep.mock.calls.flat()).toEqual(['close', 'start', 'open', 'close', 'delete', 'deleted']);
+  const { hosts } = tenants;
+  await hosts.settle(hosts.host('a').open('memory'));
+  tenants.onStep = vi.fn();
+  await hosts.settle(hosts.host('a').remove('memory'));
+  expect(tenants.onStep.mock.calls.flat()).toEqual(['delete', 'deleted']);
+});
+
+test.each([
+  ['can be reopened', ignore, 1],
+  ['cannot be reopened', diskFull, 2],
+])('a replaced database is deleted with the fewest calls of start if its machine %s', async (_how, open, starts) => {
+  const tenants = await TenantHosts.start(PATHS['name and id']);
+  const { hosts, files } = tenants;
+  await hosts.settle(
+    hosts
+      .host('a')
+      .peek('acme')
+      .read((ledger) => (ledger.before = { open })),
+  );
+  tenants.onStep = vi.fn();
+  await hosts.settle(tenants.restore());
+  await hosts.until(() => files.size === 3);
+  expect(tenants.onStep.mock.calls.filter(([step]) => step === 'start')).toHaveLength(starts);
 });
 
 /** Removes `acme` while host `a` is down, and restarts that. */

@@ -1,7 +1,7 @@
 import { Replica } from '../../../src/host/index.js';
 import { Hosts } from '../../host/hosts.js';
 import { backupOf } from '../../host/operations/scenarios.js';
-import { fileIn, Ledger } from './ledger.js';
+import { fileIn, inMemory, Ledger } from './ledger.js';
 
 export const PATHS = {
   name: (_id, name) => name.toLowerCase(),
@@ -39,7 +39,7 @@ export class TenantHosts {
       const machine = new Ledger((id) => fileIn(this.files)(pathOf(id, name)));
       machine.before = { open: () => step('open'), chunk: () => step('chunk') };
       machine.close = () => step('close');
-      return await Replica.start({ ...options, machine });
+      return await Replica.start({ ...options, machine: name === 'memory' ? inMemory() : machine });
     };
     const deleteDatabase = async (id, name) => {
       await step('delete');

@@ -43,7 +43,7 @@ export abstract class PersistentStateMachine<Command, Result> {
    * Opens the database, or creates an empty one. It is the first call, and comes once the log is locked.
    * @param id identifies this replica's log, and is safe in a file name. On a `ReplicaHost`, name the database after it:
    *   a group that is restored, refilled or re-created keeps its name, but gets another id. Before it deletes a database,
-   *   a host may call only `open` and `close`, to check whose it is. It reopens the closed machine if `start` gives no new one.
+   *   a host may call only `open` and `close`, to check whose it is. It tries the closed machine first, and then a new one.
    * @returns the stored bookmark. Undefined declares the database empty, so that {@link restore} may overwrite it.
    */
   abstract open(id: string): string | undefined | Promise<string | undefined>;
