@@ -247,9 +247,9 @@ async function readBookmark(driver: SqliteDriver, folder: string): Promise<strin
     if (error.code === 'ENOENT' && error.path === folder) return [];
     throw error;
   });
-  // The folder of the group `acme` contains that of `acme/eu`.
+  // The folder of the group `acme` contains that of `acme/eu`. A file name is nobody's bookmark, so it counts as foreign.
   const nested = files.find((file) => file !== FILE_NAME && basename(file) === FILE_NAME);
-  if (nested !== undefined) throw new GraftError('STATE_MACHINE_FAILED', `${folder} also contains ${nested}`);
+  if (nested !== undefined) return nested;
   if (!files.includes(FILE_NAME)) return undefined;
   const db = new driver.Database(join(folder, FILE_NAME), { readonly: true });
   try {

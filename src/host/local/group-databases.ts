@@ -1,7 +1,14 @@
+import { sep } from 'node:path';
 import { causeText, GraftError } from '../../base/errors.js';
 import { describe, type GroupNumber } from '../../base/names.js';
-import { type DatabaseOwnership, DatabaseRules } from '../../core/host/database-rules.js';
+import {
+  type DatabaseClaim,
+  type DatabaseFacts,
+  type DatabaseOwnership,
+  DatabaseRules,
+} from '../../core/host/database-rules.js';
 import type { LogCondition } from '../../core/host/host-io.js';
+import { LogView } from '../../core/replication/log-view.js';
 import { readContent } from '../../replica/log/replica-log.js';
 import {
   type DatabaseLocation,
@@ -38,25 +45,42 @@ export const DATABASES_GUIDE = 'docs/guide/replicas.md#databases-of-groups';
 /** Tells the application to delete the databases of persistent machines (docs/internals/replication.md, rule 52). */
 export class GroupDatabases {
   readonly #deps: GroupDatabaseDeps;
+  readonly #copies: ReadonlyMap<GroupNumber, DatabaseCopy>;
   readonly #rules = new DatabaseRules();
   readonly #locations = new WeakMap<DatabaseCopy, DatabaseLocation>();
-  /** The end of the last opening or deletion at each path that has one in progress. */
+  /** The copies that may have a database, with their folded names. */
+  readonly #holders = new WeakMap<DatabaseCopy, string>();
+  /** The copies whose last opening has succeeded, until the first attempt to delete their database. */
+  readonly #opened = new WeakSet<DatabaseCopy>();
+  /** The end of the last opening or deletion for each folded name and each path that has one in progress. */
   readonly #queues = new Map<string, Promise<unknown>>();
+  #hasSeenIdInPath = false;
   #hasSeenSharing = false;
   #hasWarned = false;
 
-  constructor(deps: GroupDatabaseDeps) {
+  constructor(deps: GroupDatabaseDeps, copies: ReadonlyMap<GroupNumber, DatabaseCopy>) {
     this.#deps = deps;
+    this.#copies = copies;
+  }
+
+  /** Call it for each copy that an earlier process has left. */
+  addHolder(copy: DatabaseCopy): void {
+    this.#holders.set(copy, foldName(copy.name));
   }
 
   /** See `DatabaseGate.openDatabase`. */
   open(copy: DatabaseCopy, location: DatabaseLocation | undefined, resume: ResumeDatabase): Promise<void> {
     this.#locate(copy, location);
-    const onForeign = (): void => {
-      this.#hasSeenSharing = true;
+    const open = async (): Promise<void> => {
+      this.#opened.delete(copy);
+      await resume(() => {
+        this.#hasSeenSharing = true;
+      });
+      this.#opened.add(copy);
+      this.addHolder(copy);
     };
-    if (!this.#mayBeShared(copy)) return resume(onForeign);
-    return this.exclusively(copy, () => resume(onForeign));
+    if (!this.#mayBeShared(copy)) return open();
+    return this.exclusively(foldName(copy.name), () => this.exclusively(this.#pathOf(copy), open));
   }
 
   /**
@@ -67,48 +91,69 @@ export class GroupDatabases {
     const { number: group, name } = copy;
     const { log, reconciler, report } = this.#deps;
     if (!log.has(group)) return;
-    const { id, condition } = await this.inspect(group);
+    const { id, condition, hasRun = false } = await this.inspect(group);
     if (!reconciler.core.mayDeleteDatabase(name, group, condition) || id === undefined) {
       const text = `its log was corrupt, so its database, whose id begins with "${group}-", is kept: it may be the last copy`;
       report(name, new GraftError('LOG_CORRUPT', text));
       return;
     }
     if (!this.#mayBeShared(copy)) return await this.#callDelete(copy, id);
-    const readBookmark = await this.#findReader(copy, id);
-    await this.exclusively(copy, async () => {
+    await this.exclusively(foldName(name), () => this.#checkAndDelete(copy, id, hasRun));
+  }
+
+  async #checkAndDelete(copy: DatabaseCopy, id: string, hasRun: boolean): Promise<void> {
+    const wasOpen = this.#opened.delete(copy);
+    const isObserved = wasOpen || this.#hasSeenIdInPath;
+    const claim = (): DatabaseClaim => ({ hasRun: hasRun || wasOpen, hasRival: this.#hasRival(copy), isObserved });
+    const isSkipped = this.#rules.maySkipCheck(this.#factsOf(copy), claim());
+    const readBookmark = isSkipped ? undefined : await this.#findReader(copy, id);
+    await this.exclusively(this.#pathOf(copy), async () => {
       const found = readBookmark && (await identify(id, readBookmark));
       // Another process may have the directory by now. The log stays, so the next start repeats the deletion.
-      if (reconciler.isStopped) throw new GraftError('NODE_CLOSED', 'the host has closed');
-      if (found === undefined || this.#rules.mayDelete(found.ownership)) return await this.#callDelete(copy, id);
-      const text = `deleteDatabase() was not called for ${id} of group ${describe(name)}: ${found.text}`;
+      if (this.#deps.reconciler.isStopped) throw new GraftError('NODE_CLOSED', 'the host has closed');
+      if (found === undefined || this.#rules.mayDelete(found.ownership, claim()))
+        return await this.#callDelete(copy, id);
+      const text = `deleteDatabase() was not called for ${id} of group ${describe(copy.name)}: ${found.text}`;
       const advice = `Delete it yourself only if no group uses it (${DATABASES_GUIDE})`;
       warn(new GraftError('STATE_MACHINE_FAILED', `${text}. ${advice}`));
     });
   }
 
-  /**
-   * Runs one opening or deletion at a time for each path, so that no copy claims a database between the check and the deletion.
-   * The path of a user's own machine is unknown, and the group's name stands in for it. File systems may ignore case.
-   */
-  protected async exclusively(copy: DatabaseCopy, action: () => Promise<void>): Promise<void> {
-    const key = (this.#locations.get(copy)?.path ?? copy.name).toLowerCase();
+  /** Runs one action at a time for each key, so that no copy claims a database between the check and the deletion. */
+  protected async exclusively(key: string | undefined, action: () => Promise<void>): Promise<void> {
+    if (key === undefined) return await action();
     const done = this.#queues.get(key)?.then(action, action) ?? action();
     this.#queues.set(key, done);
     await done.finally(() => this.#queues.get(key) === done && this.#queues.delete(key));
   }
 
-  #mayBeShared(copy: DatabaseCopy): boolean {
-    const hasIdInPath = this.#locations.get(copy)?.hasId;
-    return this.#rules.mayBeShared({
-      hasIdInPath,
-      deletesById: this.#deps.deletesById,
-      hasSeenSharing: this.#hasSeenSharing,
+  /** Undefined for a user's own machine. File systems may ignore case. */
+  #pathOf(copy: DatabaseCopy): string | undefined {
+    return this.#locations.get(copy)?.path.toLowerCase().concat(sep);
+  }
+
+  #hasRival(copy: DatabaseCopy): boolean {
+    const [name, prefix, path] = [foldName(copy.name), `${copy.name}/`, this.#pathOf(copy)];
+    return [...this.#copies.values()].some((other) => {
+      const otherName = this.#holders.get(other);
+      if (other === copy || otherName === undefined) return false;
+      return otherName === name || other.name.startsWith(prefix) || (path && this.#pathOf(other)?.startsWith(path));
     });
+  }
+
+  #mayBeShared(copy: DatabaseCopy): boolean {
+    return this.#rules.mayBeShared(this.#factsOf(copy));
+  }
+
+  #factsOf(copy: DatabaseCopy): DatabaseFacts {
+    const hasIdInPath = this.#locations.get(copy)?.hasId;
+    return { hasIdInPath, deletesById: this.#deps.deletesById, hasSeenSharing: this.#hasSeenSharing };
   }
 
   #locate(copy: DatabaseCopy, location: DatabaseLocation | undefined): void {
     if (location === undefined) return;
     this.#locations.set(copy, location);
+    this.#hasSeenIdInPath ||= location.hasId;
     if (location.hasId || this.#hasWarned) return;
     this.#hasSeenSharing = true;
     this.#hasWarned = true;
@@ -148,15 +193,17 @@ export class GroupDatabases {
   /** Fails with `LOG_LOCKED` until the replica has closed its log, which it does after its database. */
   protected async inspect(
     group: GroupNumber,
-  ): Promise<{ readonly id: string | undefined; readonly condition: LogCondition }> {
+  ): Promise<{ readonly id: string | undefined; readonly condition: LogCondition; readonly hasRun?: boolean }> {
     const { log } = this.#deps;
     const ports = { createStorageId: () => log.storageId, written: () => undefined, failed: () => undefined };
     let stored: StoredLog | undefined;
     try {
       stored = await log.storageOf(group).open(ports);
       const snapshot = await snapshotStreamsOf(stored).open();
-      await readContent(stored, snapshot).finally(() => snapshot?.close());
-      return { id: logIdOf(stored.storageId, group), condition: 'intact' };
+      const content = await readContent(stored, snapshot).finally(() => snapshot?.close());
+      // A replica gets entries only once its database is open. A restore writes one before that, in the term of its recovery.
+      const hasRun = new LogView(content.log).last.term > (content.voters?.roster?.recoveredAtMs ?? 0);
+      return { id: logIdOf(stored.storageId, group), condition: 'intact', hasRun };
     } catch (error) {
       if (!(error instanceof GraftError && error.code === 'LOG_CORRUPT')) throw error;
       return { id: stored && logIdOf(stored.storageId, group), condition: 'corrupt' };
@@ -164,6 +211,14 @@ export class GroupDatabases {
       await stored?.close();
     }
   }
+}
+
+/** Drops what applications and file systems commonly lose when a name becomes a path: case, accents and punctuation. */
+function foldName(name: string): string {
+  return name
+    .normalize('NFKD')
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}]/gu, '');
 }
 
 async function bookmarkOf(machine: PersistentStateMachine<unknown, unknown>, id: string): Promise<string | undefined> {
@@ -181,7 +236,8 @@ async function identify(
     if (bookmark === undefined) return { ownership: 'empty' };
     const owner = decodeBookmark(bookmark)?.logId;
     if (owner === id) return { ownership: 'own' };
-    return { ownership: 'foreign', text: `the database at its path belongs to ${owner ?? 'an unknown log'}` };
+    const text = owner ? `the database at its path belongs to ${owner}` : `its path contains ${describe(bookmark)}`;
+    return { ownership: 'foreign', text };
   } catch (cause) {
     return { ownership: 'unknown', text: `the database at its path may be that of another copy (${causeText(cause)})` };
   }

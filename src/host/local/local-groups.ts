@@ -42,7 +42,7 @@ export class LocalGroups<Group> implements CopyStoreListener {
   constructor(options: LocalGroupsOptions<Group>) {
     this.#context = { ...options, groups: this };
     this.#store = new CopyStore(options, this);
-    this.databases = new GroupDatabases(options);
+    this.databases = new GroupDatabases(options, this.copies);
     this.#openedAtMs = options.clock.nowMs();
   }
 
@@ -55,6 +55,7 @@ export class LocalGroups<Group> implements CopyStoreListener {
       this.#add(number, label);
       found.set(label.name, [...(found.get(label.name) ?? []), { number, isRestored: label.isRestored === true }]);
     }
+    for (const copy of this.copies.values()) this.databases.addHolder(copy);
     for (const [name, copies] of found) reconciler.post({ kind: 'found', name, copies });
   }
 

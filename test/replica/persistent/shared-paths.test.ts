@@ -115,6 +115,44 @@ const HAZARDS = [
       await tenants.hosts.settle(tenants.restore('ACME').catch(ignore));
     },
   },
+  ...Object.entries({
+    restored: (tenants) => tenants.restore('alias'),
+    new: ({ hosts }) =>
+      hosts
+        .host('a')
+        .open('alias')
+        .catch(() => hosts.host('a').remove('alias')),
+  }).map(([kind, operation]) => ({
+    title: `a ${kind} copy of an unrelated name that could not open a locked database`,
+    pathOf: () => 'acme',
+    mutant: () => mutate(DatabaseRules, 'isSoleClaimant', ({ hasRival }) => !hasRival),
+    async run(tenants) {
+      tenants.onStep = (step) => step === 'open' && Promise.reject(new Error('locked'));
+      await tenants.hosts.settle(operation(tenants).catch(ignore));
+    },
+  })),
+  {
+    title: 'a copy whose path a second name has taken and locked',
+    mutant: () => mutate(DatabaseRules, 'isSoleClaimant', ({ hasRun }) => hasRun),
+    async run(tenants) {
+      moveDatabasesAway(tenants);
+      await openSecondName(tenants);
+      await tenants.hosts.settle(tenants.hosts.host('a').peek('ACME').propose('second'));
+      await tenants.hosts.settle(tenants.hosts.host('a').peek('ACME').takeSnapshot());
+      await removeWhileDown(tenants, (step) => step === 'open' && Promise.reject(new Error('locked')));
+    },
+  },
+  {
+    title: 'a copy whose path an unrelated name has taken after a failed deletion',
+    pathOf: () => 'acme',
+    mutant: () => mutate(DatabaseRules, 'maySkipCheck', () => true),
+    async run(tenants) {
+      const { hosts } = tenants;
+      tenants.onStep = (step) => step === 'deleted' && diskFull();
+      await hosts.settle(hosts.host('a').remove('acme').catch(ignore));
+      await hosts.settle(hosts.host('a').open('alias'));
+    },
+  },
   {
     title: 'a copy that has failed before it opened its database',
     mutant: withoutCheck,
@@ -163,9 +201,9 @@ const HAZARDS = [
   },
 ];
 
-describe.each(HAZARDS)('the deletion of $title', ({ run, mutant, wrapDelete }) => {
+describe.each(HAZARDS)('the deletion of $title', ({ run, mutant, pathOf, wrapDelete }) => {
   async function victims() {
-    const tenants = await TenantHosts.start(PATHS.name, wrapDelete);
+    const tenants = await TenantHosts.start(pathOf, wrapDelete);
     await run(tenants);
     await tenants.hosts.clock.advance(5_000);
     return tenants.victims;
@@ -235,11 +273,33 @@ async function removeWhileDown(tenants, onStep) {
 test.each([
   ['throws', diskFull],
   ['hangs', never],
-])('if start %s for a removed group, its log is deleted and its database kept with a warning', async (_how, start) => {
-  const tenants = await TenantHosts.start();
+])('if start %s for a removed group, its database is deleted', async (_how, start) => {
+  const tenants = await TenantHosts.start(PATHS['name and id']);
   await removeWhileDown(tenants, (step) => step === 'start' && start());
   await tenants.hosts.until(() => tenants.hosts.host('a').status().local === 0);
-  expect([[...tenants.files.keys()], warnings]).toEqual([['a/acme'], [expect.stringContaining('was not called')]]);
+  expect([tenants.files.size, warnings]).toEqual([0, []]);
+});
+
+test('the removal of a running group calls neither start nor open', async () => {
+  const tenants = await TenantHosts.start(PATHS['name and id']);
+  tenants.onStep = vi.fn();
+  await tenants.hosts.settle(tenants.hosts.host('a').remove('acme'));
+  expect(tenants.onStep.mock.calls.flat()).toEqual(['close', 'delete', 'deleted']);
+});
+
+test.each(['a refill', 'a removal and a new group of that name'])('%s replaces a corrupt database', async (reason) => {
+  const tenants = await TenantHosts.start();
+  const { hosts, files } = tenants;
+  const { run, ends = [LIVE] } = REASONS[reason];
+  const corrupt = files.get('a/acme');
+  await hosts.handTo('b');
+  tenants.kill();
+  tenants.onStep = (step) => step === 'open' && files.get('a/acme') === corrupt && diskFull();
+  if (reason !== 'a refill') await hosts.settle(run(tenants));
+  await hosts.settle(tenants.startHost('a'));
+  if (reason === 'a refill') await hosts.settle(run(tenants));
+  await hosts.clock.advance(5_000);
+  expect([await tenants.read('a')]).toEqual(ends);
 });
 
 test('a deleteDatabase that takes only the id is called although start fails', async () => {

@@ -8,7 +8,12 @@ import type {
 import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
 import { CopyDiagnosis } from '../../../src/core/host/copy-diagnosis.js';
 import { CopyRules } from '../../../src/core/host/copy-rules.js';
-import { type DatabaseFacts, type DatabaseOwnership, DatabaseRules } from '../../../src/core/host/database-rules.js';
+import {
+  type DatabaseClaim,
+  type DatabaseFacts,
+  type DatabaseOwnership,
+  DatabaseRules,
+} from '../../../src/core/host/database-rules.js';
 import type { LocalCopy, NameState } from '../../../src/core/host/host-io.js';
 import { LeaderRules } from '../../../src/core/host/leader-rules.js';
 import { RemovalRules } from '../../../src/core/host/removal-rules.js';
@@ -553,8 +558,8 @@ export const HOST_BUGS: readonly HostBug[] = [
     breaks: INVARIANTS.otherDatabaseKept,
     mutation: {
       DatabaseRules: class extends DatabaseRules {
-        override mayDelete(ownership: DatabaseOwnership): boolean {
-          return ownership !== 'unknown';
+        override mayDelete(ownership: DatabaseOwnership, claim: DatabaseClaim): boolean {
+          return ownership === 'foreign' || super.mayDelete(ownership, claim);
         }
       },
     },
@@ -581,6 +586,45 @@ export const HOST_BUGS: readonly HostBug[] = [
       DatabaseRules: class extends DatabaseRules {
         override mayBeShared({ hasSeenSharing }: DatabaseFacts): boolean {
           return hasSeenSharing;
+        }
+      },
+    },
+  },
+  {
+    name: 'ignores-rival-copy',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.otherDatabaseKept,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override isSoleClaimant({ hasRun }: DatabaseClaim): boolean {
+          return hasRun;
+        }
+      },
+    },
+  },
+  {
+    name: 'trusts-copy-that-never-ran',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.otherDatabaseKept,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override isSoleClaimant({ hasRival }: DatabaseClaim): boolean {
+          return !hasRival;
+        }
+      },
+    },
+  },
+  {
+    name: 'keeps-corrupt-database',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.databaseDeleted,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override isSoleClaimant(): boolean {
+          return false;
         }
       },
     },

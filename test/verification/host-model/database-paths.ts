@@ -9,6 +9,7 @@ import { required } from './state.js';
 
 const PROGRAMS = [true, false].flatMap((isSqlite) => [
   { isSqlite, hasId: false, deletesById: false },
+  { isSqlite, hasId: false, deletesById: false, hasHiddenRivals: true },
   { isSqlite, hasId: true, deletesById: false },
   { isSqlite, hasId: true, deletesById: true },
 ]);
@@ -25,6 +26,8 @@ interface State {
   readonly copies: Copy[];
   /** By path: the copy whose bookmark is stored there. */
   readonly owners: (number | null)[];
+  /** A bit for each copy that has stored its bookmark, and still has its log. */
+  haveRun: number;
   violation?: string;
 }
 
@@ -37,6 +40,8 @@ interface Choice {
 /**
  * What `GroupDatabases` does around the real `DatabaseRules`. Any stopped copy may start or be deleted at any time, which covers
  * every reason for a deletion, and a group that is moved back after a crash. Copies at one path share a lock.
+ * With `hasHiddenRivals`, the host cannot tell which copies share a path. The model then assumes that none takes over the path of
+ * another that has run, which is the limit stated in rule G24.
  */
 export class DatabasePaths implements Explorable {
   readonly words = 1;
@@ -54,7 +59,13 @@ export class DatabasePaths implements Explorable {
   first(): Uint32Array {
     const copies = Array.from({ length: 3 }, (): Copy => ({ phase: 'stopped', holdsLock: false }));
     return Uint32Array.of(
-      this.#states.idOf({ program: undefined, hasSeenSharing: false, copies, owners: copies.map(() => null) }),
+      this.#states.idOf({
+        program: undefined,
+        hasSeenSharing: false,
+        haveRun: 0,
+        copies,
+        owners: copies.map(() => null),
+      }),
     );
   }
 
@@ -107,16 +118,16 @@ export class DatabasePaths implements Explorable {
     ];
   }
 
-  #choicesOf({ program, copies, owners, hasSeenSharing }: State, number: number): readonly Choice[] {
-    const { isSqlite, hasId, deletesById } = required(program);
+  #choicesOf({ program, copies, owners, hasSeenSharing, haveRun }: State, number: number): readonly Choice[] {
+    const { isSqlite, hasId, deletesById, hasHiddenRivals } = required(program);
     const path = hasId ? number : 0;
     const others = hasId ? [] : copies.filter((_, other) => other !== number);
     const found = owners[path] === null ? 'empty' : owners[path] === number ? 'own' : 'foreign';
-    const mayBeShared = this.#rules.mayBeShared({
-      hasIdInPath: isSqlite ? hasId : undefined,
-      deletesById,
-      hasSeenSharing,
-    });
+    const facts = { hasIdInPath: isSqlite ? hasId : undefined, deletesById, hasSeenSharing };
+    const mayBeShared = this.#rules.mayBeShared(facts);
+    const bit = 1 << number;
+    const hasOtherRun = (haveRun & ~bit) !== 0;
+    const claim = { hasRun: (haveRun & bit) !== 0, hasRival: hasOtherRun && !hasHiddenRivals, isObserved: true };
     const step = (text: string, phase: Copy['phase'], effect?: Choice['run']): Choice => ({
       text: `copy ${number} ${text}`,
       outcome: PROGRESS,
@@ -126,16 +137,18 @@ export class DatabasePaths implements Explorable {
       },
     });
     const check = (ownership: DatabaseOwnership): Choice => {
-      if (!mayBeShared || this.#rules.mayDelete(ownership))
+      if (!mayBeShared || this.#rules.mayDelete(ownership, claim))
         return step(`calls deleteDatabase (${ownership})`, 'approved');
       return step(`keeps the database (${ownership})`, 'released', (next) => {
         this.context.reached.add('database kept');
-        if (ownership === 'own') next.violation = INVARIANTS.databaseDeleted;
+        if (ownership === 'own' || (found === 'own' && !hasOtherRun)) next.violation = INVARIANTS.databaseDeleted;
       });
     };
     const erase = (next: State): void => {
       this.context.reached.add('database deleted');
-      if (found === 'foreign' || others.some(({ phase }) => phase === 'filling'))
+      // A database that an already deleted copy has left behind was due for deletion itself.
+      const isLeftOver = copies[owners[path] ?? number]?.phase === 'gone';
+      if ((found === 'foreign' && !isLeftOver) || others.some(({ phase }) => phase === 'filling'))
         next.violation = INVARIANTS.otherDatabaseKept;
       next.owners[path] = null;
     };
@@ -146,11 +159,16 @@ export class DatabasePaths implements Explorable {
         const open = step(`opens the database (${found})`, phase, (next) => {
           next.hasSeenSharing ||= found === 'foreign' || (isSqlite && !hasId);
         });
-        return [open, check(found), check('unknown')];
+        const skips = this.#rules.maySkipCheck(facts, claim) ? [step('skips the check', 'approved')] : [];
+        const isTakeover = hasHiddenRivals && hasOtherRun && found === 'empty';
+        return [...(isTakeover ? [] : [open]), ...skips, check(found), check('unknown')];
       }
       case 'filling':
         return [
-          step('stores its bookmark', 'running', (next) => next.owners.splice(path, 1, number)),
+          step('stores its bookmark', 'running', (next) => {
+            next.owners[path] = number;
+            next.haveRun |= bit;
+          }),
           step('fails', 'stopped'),
         ];
       case 'running':
@@ -162,7 +180,7 @@ export class DatabasePaths implements Explorable {
           step('fails', 'stopped'),
         ];
       case 'released':
-        return [step('removes its log', 'gone')];
+        return [step('removes its log', 'gone', (next) => Object.assign(next, { haveRun: haveRun & ~bit }))];
       case 'gone':
         return [];
     }

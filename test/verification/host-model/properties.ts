@@ -6,7 +6,7 @@ export const INVARIANTS = {
   writeKept: 'no acknowledged write is lost',
   databaseKept: 'a corrupt log does not cost the database',
   otherDatabaseKept: "no deletion hits another copy's database",
-  databaseDeleted: 'a deleted copy leaves no readable database',
+  databaseDeleted: 'a deleted copy leaves no database that is known to be its own',
   awaited: 'a name that awaits its restore is not created',
   readable: 'a committed restore is readable',
   replicated: 'a committed restore is on a majority',
