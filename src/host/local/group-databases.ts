@@ -21,11 +21,13 @@ import type { StoredLog } from '../../storage/segments/log-storage.js';
 import { snapshotStreamsOf } from '../../storage/segments/snapshot-streams.js';
 import type { SharedLog } from '../../storage/shared/host-storage.js';
 import { decodeBookmark, logIdOf } from '../../wire/replica/persistent-formats.js';
+import type { Catalogue } from '../catalogue/catalogue.js';
 import type { Reconciler } from '../catalogue/reconciler.js';
 import type { StartCheck } from './start-check.js';
 
 export interface GroupDatabaseDeps {
   readonly log: SharedLog;
+  readonly catalogue: Catalogue;
   readonly reconciler: Reconciler;
   readonly deleteDatabase?: ((id: string, name: string) => unknown) | undefined;
   readonly deletesById: boolean;
@@ -115,7 +117,7 @@ export class GroupDatabases {
         return await this.#callDelete(copy, id);
       const text = `deleteDatabase() was not called for ${id} of group ${describe(copy.name)}: ${found.text}`;
       const advice = `Delete it yourself only if no group uses it (${DATABASES_GUIDE})`;
-      warn(new GraftError('STATE_MACHINE_FAILED', `${text}. ${advice}`));
+      this.#warn(new GraftError('STATE_MACHINE_FAILED', `${text}. ${advice}`));
     });
   }
 
@@ -159,7 +161,13 @@ export class GroupDatabases {
     this.#hasWarned = true;
     const text = `folderOf() returned ${location.path} for group ${describe(copy.name)}, without the id that it was given`;
     const advice = `Such a group cannot be restored with replace: rename the folders of all groups (${DATABASES_GUIDE})`;
-    warn(new GraftError('INVALID_OPTION', `${text}. ${advice}`));
+    this.#warn(new GraftError('INVALID_OPTION', `${text}. ${advice}`));
+  }
+
+  /** It does not go to `asyncError`, where a program may treat it as fatal. */
+  #warn(error: GraftError): void {
+    warn(error);
+    this.#deps.catalogue.control.reporter.log('warn', error.message, { code: error.code });
   }
 
   /** Returns what reads the bookmark at the copy's path, or undefined if its machine shows that there is no need to. */

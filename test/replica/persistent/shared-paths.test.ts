@@ -231,6 +231,7 @@ test.each([
   void operation(hosts.host('a')).catch(ignore);
   await hosts.until(() => warnings.some((text) => /not called for .* "ACME": .* belongs to/.test(text)));
   expect([tenants.victims, await tenants.read('a')]).toEqual([[], LIVE]);
+  expect(JSON.stringify(tenants.logger.warn.mock.calls)).toContain('was not called');
 });
 
 test('the removal of a group without a database does not call start', async () => {

@@ -1,3 +1,4 @@
+import { vi } from 'vitest';
 import { Replica } from '../../../src/host/index.js';
 import { Hosts } from '../../host/hosts.js';
 import { backupOf } from '../../host/operations/scenarios.js';
@@ -13,6 +14,7 @@ export class TenantHosts {
   files = new Map();
   /** The paths at which `deleteDatabase` has deleted the database of another log. */
   victims = [];
+  logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   /** Awaited on host `a` at each call of the application's code. */
   onStep = (_step: string): unknown => undefined;
 
@@ -48,7 +50,7 @@ export class TenantHosts {
       this.files.delete(path);
       await step('deleted');
     };
-    return this.hosts.start(host, { start, deleteDatabase: this.wrapDelete(deleteDatabase) });
+    return this.hosts.start(host, { start, logger: this.logger, deleteDatabase: this.wrapDelete(deleteDatabase) });
   }
 
   /** Cuts the power of host `a`. */
