@@ -36,6 +36,16 @@ function storedHost() {
 
 const isOriginal = (folder) => readdirSync(join(folder, 'tenants/acme')).includes('marker');
 
+async function renameFolders(folder) {
+  const { path, text } = await readPage('docs/guide/group-databases.md');
+  writeFileSync(
+    join(folder, 'rename.mjs'),
+    codeBlocks(path, text).find(({ code }) => code.includes('renameSync')).code,
+  );
+  symlinkSync(join(packages.sqlite, '..'), join(folder, 'node_modules'));
+  for (const _ of ['once', 'again']) await node(folder, 'rename.mjs', 'tenants');
+}
+
 describe('folders of tenants', () => {
   beforeAll(async () => {
     mkdirSync(original, { recursive: true });
@@ -49,16 +59,24 @@ describe('folders of tenants', () => {
     expect([results, isOriginal(folder)]).toEqual([['STATE_MACHINE_FAILED', '3'], true]);
     expect(stderr.match(/folderOf\(\) returned .*acme.* without the id/g)).toHaveLength(1);
 
-    const { path, text } = await readPage('docs/guide/group-databases.md');
-    writeFileSync(
-      join(folder, 'rename.mjs'),
-      codeBlocks(path, text).find(({ code }) => code.includes('renameSync')).code,
-    );
-    symlinkSync(join(packages.sqlite, '..'), join(folder, 'node_modules'));
-    for (const _ of ['once', 'again']) await node(folder, 'rename.mjs', 'tenants');
+    await renameFolders(folder);
     const renamed = await run(folder, ['count acme', 'restore', 'untilDeleted', 'count acme'], { hasId: true });
     expect([renamed.results, foldersIn(folder).length]).toEqual([['3', 'restored', '1'], 1]);
     expect(renamed.stderr).not.toMatch(/folderOf|deleteDatabase/);
+  });
+
+  test('the script of the guide renames the folder of a name with a slash', async () => {
+    const folder = storedHost();
+    await run(folder, ['insert org/eu']);
+    await renameFolders(folder);
+    expect(readdirSync(join(folder, 'tenants/org'))).toEqual([expect.stringMatching(/^eu\.\d+-\d+$/)]);
+  });
+
+  test('the script of the guide changes nothing if one database is inside the folder of another', async () => {
+    const folder = storedHost();
+    await run(folder, ['insert acme/eu']);
+    await expect(renameFolders(folder)).rejects.toThrow('is inside');
+    expect(foldersIn(folder)).toEqual(['acme']);
   });
 
   test.each([
