@@ -6,6 +6,8 @@ export interface DatabaseFacts {
   readonly deletesById: boolean;
   /** Whether any copy of this host has found another log's database, or has a folder without its id. */
   readonly hasSeenSharing: boolean;
+  /** Whether the copy has never run and has a rival. That is all that a crash leaves of its refusal of the rival's database. */
+  readonly mayHaveRefused?: boolean;
 }
 
 /** What suggests, without reading it, that the database at a copy's path is its own. */
@@ -27,8 +29,8 @@ export type DatabaseOwnership = 'own' | 'empty' | 'foreign' | 'unknown';
  */
 export class DatabaseRules {
   /** If so, no copy opens that path during a deletion, and each attempt reads the bookmark unless {@link maySkipCheck}. */
-  mayBeShared({ hasIdInPath, deletesById, hasSeenSharing }: DatabaseFacts): boolean {
-    return hasIdInPath !== true && (hasSeenSharing || !deletesById);
+  mayBeShared({ hasIdInPath, deletesById, hasSeenSharing, mayHaveRefused }: DatabaseFacts): boolean {
+    return hasIdInPath !== true && (hasSeenSharing || mayHaveRefused || !deletesById);
   }
 
   /** The check calls the application's `open` or `start`, which an ordinary removal should not. */

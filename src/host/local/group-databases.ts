@@ -99,7 +99,8 @@ export class GroupDatabases {
       report(name, new GraftError('LOG_CORRUPT', text));
       return;
     }
-    if (!this.#mayBeShared(copy)) return await this.#callDelete(copy, id);
+    const facts = { ...this.#factsOf(copy), mayHaveRefused: !hasRun && this.#hasRival(copy) };
+    if (!this.#rules.mayBeShared(facts)) return await this.#callDelete(copy, id);
     await this.exclusively(foldName(name), () => this.#checkAndDelete(copy, id, hasRun));
   }
 

@@ -103,6 +103,22 @@ const HAZARDS = [
     run: (tenants) => tenants.hosts.settle(tenants.restore().catch(ignore)),
   },
   {
+    title: 'a restore that a crash has interrupted, whose name the application looks up by its id',
+    wrapDelete: (deleteDatabase) => (id) => deleteDatabase(id, 'acme'),
+    mutant: () => mutate(DatabaseRules, 'mayBeShared', ({ hasSeenSharing }) => hasSeenSharing),
+    async run(tenants) {
+      const { hosts } = tenants;
+      await hosts.handTo('b');
+      tenants.onStep = vi.fn((step) => step === 'open' && never());
+      void tenants.restore().catch(ignore);
+      await hosts.until(() => tenants.onStep.mock.calls.flat().includes('open'));
+      tenants.kill();
+      tenants.onStep = ignore;
+      await hosts.clock.advance(30_000);
+      await hosts.settle(tenants.startHost('a'));
+    },
+  },
+  {
     title: 'an abandoned restore',
     mutant: () => mutate(DatabaseRules, 'mayDelete', () => true),
     run: (tenants) => expect(tenants.hosts.settle(tenants.restore())).rejects.toThrow(/only if no group uses it/),

@@ -630,6 +630,19 @@ export const HOST_BUGS: readonly HostBug[] = [
     },
   },
   {
+    name: 'forgets-refused-database',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.otherDatabaseKept,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override mayBeShared(facts: DatabaseFacts): boolean {
+          return super.mayBeShared({ ...facts, mayHaveRefused: false });
+        }
+      },
+    },
+  },
+  {
     name: 'keeps-own-database',
     rule: 'G24',
     configuration: 'hosts-shared-paths',

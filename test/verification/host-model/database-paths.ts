@@ -10,6 +10,7 @@ import { required } from './state.js';
 const PROGRAMS = [true, false].flatMap((isSqlite) => [
   { isSqlite, hasId: false, deletesById: false },
   { isSqlite, hasId: false, deletesById: false, hasHiddenRivals: true },
+  { isSqlite, hasId: false, deletesById: true },
   { isSqlite, hasId: true, deletesById: false },
   { isSqlite, hasId: true, deletesById: true },
 ]);
@@ -41,7 +42,8 @@ interface Choice {
  * What `GroupDatabases` does around the real `DatabaseRules`. Any stopped copy may start or be deleted at any time, which covers
  * every reason for a deletion, and a group that is moved back after a crash. Copies at one path share a lock.
  * With `hasHiddenRivals`, the host cannot tell which copies share a path. The model then assumes that none takes over the path of
- * another that has run, which is the limit stated in rule G24.
+ * another that has run, which is the limit stated in rule G24. It assumes the same if `deleteDatabase` looks up the name by the
+ * id, and also that openings and deletions do not overlap then.
  */
 export class DatabasePaths implements Explorable {
   readonly words = 1;
@@ -123,16 +125,19 @@ export class DatabasePaths implements Explorable {
     const path = hasId ? number : 0;
     const others = hasId ? [] : copies.filter((_, other) => other !== number);
     const found = owners[path] === null ? 'empty' : owners[path] === number ? 'own' : 'foreign';
-    const facts = { hasIdInPath: isSqlite ? hasId : undefined, deletesById, hasSeenSharing };
-    const mayBeShared = this.#rules.mayBeShared(facts);
     const bit = 1 << number;
     const hasOtherRun = (haveRun & ~bit) !== 0;
     const claim = { hasRun: (haveRun & bit) !== 0, hasRival: hasOtherRun && !hasHiddenRivals, isObserved: true };
+    const mayHaveRefused = !claim.hasRun && claim.hasRival;
+    const facts = { hasIdInPath: isSqlite ? hasId : undefined, deletesById, hasSeenSharing, mayHaveRefused };
+    const mayBeShared = this.#rules.mayBeShared(facts);
+    const looksUpName = deletesById && !hasId;
+    const isSerial = mayBeShared || looksUpName;
     const step = (text: string, phase: Copy['phase'], effect?: Choice['run']): Choice => ({
       text: `copy ${number} ${text}`,
       outcome: PROGRESS,
       run(next) {
-        next.copies[number] = { phase, holdsLock: mayBeShared && (phase === 'filling' || phase === 'approved') };
+        next.copies[number] = { phase, holdsLock: isSerial && (phase === 'filling' || phase === 'approved') };
         effect?.(next);
       },
     });
@@ -154,13 +159,13 @@ export class DatabasePaths implements Explorable {
     };
     switch (required(copies[number]).phase) {
       case 'stopped': {
-        if (mayBeShared && others.some(({ holdsLock }) => holdsLock)) return [];
+        if (isSerial && others.some(({ holdsLock }) => holdsLock)) return [];
         const phase = ({ empty: 'filling', own: 'running', foreign: 'stopped' } as const)[found];
         const open = step(`opens the database (${found})`, phase, (next) => {
           next.hasSeenSharing ||= found === 'foreign' || (isSqlite && !hasId);
         });
         const skips = this.#rules.maySkipCheck(facts, claim) ? [step('skips the check', 'approved')] : [];
-        const isTakeover = hasHiddenRivals && hasOtherRun && found === 'empty';
+        const isTakeover = (hasHiddenRivals || looksUpName) && hasOtherRun && found === 'empty';
         return [...(isTakeover ? [] : [open]), ...skips, check(found), check('unknown')];
       }
       case 'filling':
