@@ -1,7 +1,8 @@
+import { vi } from 'vitest';
 import { Replica } from '../../../src/host/index.js';
 import { Hosts } from '../../host/hosts.js';
 import { backupOf } from '../../host/operations/scenarios.js';
-import { fileIn, Ledger } from './ledger.js';
+import { fileIn, inMemory, Ledger } from './ledger.js';
 
 export const PATHS = {
   name: (_id, name) => name.toLowerCase(),
@@ -13,6 +14,7 @@ export class TenantHosts {
   files = new Map();
   /** The paths at which `deleteDatabase` has deleted the database of another log. */
   victims = [];
+  logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   /** Awaited on host `a` at each call of the application's code. */
   onStep = (_step: string): unknown => undefined;
 
@@ -39,7 +41,7 @@ export class TenantHosts {
       const machine = new Ledger((id) => fileIn(this.files)(pathOf(id, name)));
       machine.before = { open: () => step('open'), chunk: () => step('chunk') };
       machine.close = () => step('close');
-      return await Replica.start({ ...options, machine });
+      return await Replica.start({ ...options, machine: name === 'memory' ? inMemory() : machine });
     };
     const deleteDatabase = async (id, name) => {
       await step('delete');
@@ -48,7 +50,7 @@ export class TenantHosts {
       this.files.delete(path);
       await step('deleted');
     };
-    return this.hosts.start(host, { start, deleteDatabase: this.wrapDelete(deleteDatabase) });
+    return this.hosts.start(host, { start, logger: this.logger, deleteDatabase: this.wrapDelete(deleteDatabase) });
   }
 
   /** Cuts the power of host `a`. */
