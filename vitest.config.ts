@@ -135,8 +135,9 @@ const releaseOnly = [
   'test/bench/{command-line,every-benchmark.long}.test.ts',
   'test/demo/*.long.test.ts',
   'test/package/prepare.long.test.ts',
+  'test/verification/chaos/faults.long.test.ts',
   'test/verification/fuzz/canaries.long.test.ts',
-  'test/verification/model/{replay,symmetry}.long.test.ts',
+  'test/verification/model/{replay,state-key,symmetry}.long.test.ts',
   'test/verification/replica-model/members.long.test.ts',
   'test/verification/simulation/{bugs/caught,command/cli.long}.test.ts',
 ];
