@@ -75,6 +75,7 @@ class BucketPoolWorld extends Simulation {
   readonly members = new Map<string, BucketMember>();
   readonly voters = new Map();
   readonly #bucket = new MemoryBucket(this.clock, derivedRng(this.plan.seed, 'bucket'));
+  readonly #wins = new Map();
   readonly #endpoints = new Map();
   /** What happens when a frame arrives. The frames themselves are empty. */
   readonly #arrivals = new WeakMap<Uint8Array, () => void>();
@@ -102,7 +103,9 @@ class BucketPoolWorld extends Simulation {
   }
 
   async play(playback: Playback): Promise<void> {
-    await playback.injectFaults(() => playPoolPhase(this, playback, [...this.#endpoints.keys()], 2 * PROMISE_MS));
+    await playback.injectFaults(() =>
+      playPoolPhase(this, playback, [...this.#endpoints.keys()], 2 * PROMISE_MS, this.#wins),
+    );
     // The liveness invariants end this loop if it takes too long.
     do await playback.wait(2 * PROMISE_MS);
     while ((findProblem(this) ?? findImbalance(this)) !== undefined);
@@ -114,7 +117,10 @@ class BucketPoolWorld extends Simulation {
   }
 
   protected override emit(event): void {
-    if (event.kind === 'elected') this.elections.add(event.election);
+    if (event.kind === 'elected') {
+      this.elections.add(event.election);
+      this.#wins.set(event.election, event);
+    }
     super.emit(event);
   }
 

@@ -29,8 +29,15 @@ export function drawUnwellPoolPlan(seed: number): PoolPlan {
 /**
  * The phase for both kinds of pool. Every shard needs a stable leader, and so does every election that a healthy member wants.
  * @param settleMs the time after which shards move to a new member.
+ * @param wins the latest win in each election. A process in a crash loop may lead only between two polls.
  */
-export async function playPoolPhase(world: PoolWorld, playback: Playback, ids: readonly string[], settleMs: number) {
+export async function playPoolPhase(
+  world: PoolWorld,
+  playback: Playback,
+  ids: readonly string[],
+  settleMs: number,
+  wins = new Map<string, { term: number; by: string }>(),
+) {
   const { members, voters, shards = 0, promiseMs } = world.plan;
   const elections = new Set(Array.from({ length: shards }, (_, shard) => `shard.${shard}`));
   const leaderOf = (election: string) => [...world.members.values()].find((member) => member.isLeader(election));
@@ -55,6 +62,11 @@ export async function playPoolPhase(world: PoolWorld, playback: Playback, ids: r
     // On JetStream, the next process of a crash loop can win while the healthy members wait for another one's turn.
     return ailments.some(({ whom, kind }) => whom === latest && kind === 'restarts');
   };
+  const poll = (name: string) => {
+    const [leader, win] = [leaderOf(name), wins.get(name)];
+    wins.delete(name);
+    return [name, leader?.program.fencingToken(name) ?? win?.term, leader?.id ?? win?.by] as const;
+  };
   await playUnwellPhase(world, playback, {
     ids,
     timeoutMs: promiseMs,
@@ -74,10 +86,7 @@ export async function playPoolPhase(world: PoolWorld, playback: Playback, ids: r
       ];
       return ailments;
     },
-    findProblem: watchLeaders(
-      () => [...elections].map((name) => [name, leaderOf(name)?.program.fencingToken(name), leaderOf(name)?.id]),
-      isExcused,
-    ),
+    findProblem: watchLeaders(() => [...elections].map(poll), isExcused),
   });
 }
 
