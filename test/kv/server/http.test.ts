@@ -238,7 +238,8 @@ describe('a token', () => {
     const { ask } = await serve({}, tokenFile);
     return {
       tokenFile,
-      statusFor: async (authorization: string) => (await ask('GET /kv', '', { authorization })).slice(0, 3),
+      statusFor: async (authorization: string, path = '/kv') =>
+        (await ask(`GET ${path}`, '', { authorization })).slice(0, 3),
     };
   }
 
@@ -262,7 +263,8 @@ describe('a token', () => {
   test('is retired with # even if it is the last one, and such a file is rejected at the start', async () => {
     const { statusFor, tokenFile } = await serveWith(TOKEN);
     await writeFile(tokenFile, `#${TOKEN}\n`);
-    await until(async () => (await statusFor(`Bearer ${TOKEN}`)) === '401');
+    // Poll a key, since a listing is cut off if its token is revoked while it is being sent.
+    await until(async () => (await statusFor(`Bearer ${TOKEN}`, '/kv/k')) === '401');
     expect(await statusFor(`Bearer #${TOKEN}`)).toBe('401');
     await expect(serve({}, tokenFile)).rejects.toThrow(/^--token-file .* has only comments/);
   });
