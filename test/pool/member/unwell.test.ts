@@ -10,14 +10,14 @@ import { ELECTION, PoolSim } from '../pool-sim.js';
 const CUT = Number.POSITIVE_INFINITY;
 afterEach(() => void vi.restoreAllMocks());
 
-/** A third member joins over a route that is slow, but good enough for a lease. Counts the starts of work after 10 s. */
+/** A third member joins over a route that is slow, but good enough for a lease. Counts the starts of work once it should have its share. */
 async function joinSlowly(backend, inMs: number) {
   const service = new Service({ seed: 1, backend, shards: 24, drainMs: 20, badShards: 0 });
   await service.startBackend();
   for (let count = 0; count < 2; count++) await service.start();
   await service.untilBalanced();
   service.setDelay(await service.start(), { inMs });
-  await service.clock.advance(10_000);
+  await service.clock.advance(service.settleMs + 7_000);
   service.starts = 0;
   await service.clock.advance(2_000);
   return { spread: service.spread, starts: service.starts };
