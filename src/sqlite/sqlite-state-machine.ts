@@ -241,7 +241,7 @@ export class SqliteStateMachine<
 
   /** Calls `folderOf` once, so that a host checks the same folder that is opened. */
   #pathOf(id: string): string {
-    if (this.#located?.id === id) return this.#located.path;
+    if (this.#located !== undefined && this.#located.id === id) return this.#located.path;
     const path = checkValue('folderOf()', this.#options.folderOf(id), ofType('string', 'return a path'));
     this.#located = { id, path };
     return path;
