@@ -111,7 +111,9 @@ export class LeaseWatch {
   }
 
   #begin(handle: Handle, term: number): Leadership {
-    const leadership = { handle, term, untilMs: this.#world.nowMs, hasClockStepped: false, wasAsleep: false };
+    // A restored group announces its leader only when it is published, and may be asleep by then.
+    const wasAsleep = handle.replica.elector.heartbeats?.sleep !== undefined;
+    const leadership = { handle, term, untilMs: this.#world.nowMs, hasClockStepped: false, wasAsleep };
     leadership.untilMs = this.#promiseOf(leadership);
     this.#leaderships.add(leadership);
     this.#checkAlone(leadership);

@@ -32,3 +32,10 @@ test.each(runsAll ? SEEDS : SEEDS.slice(0, 2))('seed %i: %s', { timeout: 120_000
   const command = 'npm run simulate -- --hosts';
   expect(report.verdict === 'passed' ? undefined : describeRun(HOST_SCENARIO, report, { command })).toBeUndefined();
 });
+
+test.each([
+  [5426, 'a pre-vote that has waited for the disk leaves after a later heartbeat response'],
+  [7484, 'the leader of a restored group is asleep when the group is published'],
+])('seed %i: the checker allows that %s', { timeout: 120_000 }, async (seed) => {
+  expect((await runScenario(HOST_SCENARIO, seed)).breach).toBeUndefined();
+});

@@ -1,4 +1,4 @@
-import type { HeartbeatResponse, Message } from '../../../../src/base/messages.js';
+import type { HeartbeatResponse, Message, VoteResponse } from '../../../../src/base/messages.js';
 import { noted } from '../../../../src/testing/engine/coverage.js';
 import { type PlanTimings, timingsOf } from '../../../../src/testing/engine/process-timings.js';
 import { LONGER_WAIT, RESTART_COVERAGE, SHORTER_GRANT } from './plan.js';
@@ -41,7 +41,10 @@ export class GrantWatch {
   /** The latest end of a grant, by voter and leader, and for other grants than those of beats also by group and term. */
   readonly #grantsUntilMs = new Map<string, number>();
   /** By group and voter: until when its heartbeat responses bind its current directory. */
-  readonly #bound = new Map<string, { readonly storageId: number | undefined; readonly untilMs: number }>();
+  readonly #bound = new Map<
+    string,
+    { readonly storageId: number | undefined; readonly term: number; readonly untilMs: number }
+  >();
 
   constructor(world: GrantWorld) {
     this.#world = world;
@@ -56,7 +59,7 @@ export class GrantWatch {
     else if (message.kind === 'voteResponse') {
       if (message.standsBy) this.#grant(from, `${to} ${group} ${message.term}`, nowMs);
       // A transfer overrides a grant for a vote, but never for a pre-vote.
-      if (message.preVote) this.#onPreVote(group, from, message.granted);
+      if (message.preVote) this.#onPreVote(group, from, message);
     }
   }
 
@@ -79,14 +82,17 @@ export class GrantWatch {
     const untilMs = this.#grant(voter, `${leader} ${group} ${term}`, sentAtMs);
     const known = this.#bound.get(`${group} ${voter}`);
     if (known === undefined || known.storageId !== storageId || known.untilMs < untilMs) {
-      this.#bound.set(`${group} ${voter}`, { storageId, untilMs });
+      this.#bound.set(`${group} ${voter}`, { storageId, term, untilMs });
     }
     if (round === 1 && this.#timeoutMs(voter) < this.#timeoutMs(leader)) this.#world.note(SHORTER_GRANT);
   }
 
-  #onPreVote(group: number, voter: string, isGranted: boolean): void {
-    const leftMs = (this.#bound.get(`${group} ${voter}`)?.untilMs ?? 0) - this.#world.nowMs - EPSILON_MS;
-    if (isGranted && leftMs > 0) {
+  #onPreVote(group: number, voter: string, { granted, term }: VoteResponse): void {
+    const bound = this.#bound.get(`${group} ${voter}`);
+    // This one was given before the leader was elected, and has waited for the disk. It cannot lead to a newer term.
+    if (granted && term === bound?.term) return;
+    const leftMs = (bound?.untilMs ?? 0) - this.#world.nowMs - EPSILON_MS;
+    if (granted && leftMs > 0) {
       this.#world.violate('grants are kept', `${voter} gives a pre-vote in group ${group}, ${leftMs} ms too early`);
     } else if (leftMs > this.#grantMs(voter)) this.#world.note(LONGER_WAIT);
   }
