@@ -43,7 +43,7 @@ export class GrantWatch {
   /** By group and voter: until when its heartbeat responses bind its current directory. */
   readonly #bound = new Map<
     string,
-    { readonly storageId: number | undefined; readonly term: number; readonly untilMs: number }
+    { readonly storageId: number | undefined; readonly term: number; readonly atMs: number; readonly untilMs: number }
   >();
 
   constructor(world: GrantWorld) {
@@ -82,15 +82,15 @@ export class GrantWatch {
     const untilMs = this.#grant(voter, `${leader} ${group} ${term}`, sentAtMs);
     const known = this.#bound.get(`${group} ${voter}`);
     if (known === undefined || known.storageId !== storageId || known.untilMs < untilMs) {
-      this.#bound.set(`${group} ${voter}`, { storageId, term, untilMs });
+      this.#bound.set(`${group} ${voter}`, { storageId, term, atMs: this.#world.nowMs, untilMs });
     }
     if (round === 1 && this.#timeoutMs(voter) < this.#timeoutMs(leader)) this.#world.note(SHORTER_GRANT);
   }
 
   #onPreVote(group: number, voter: string, { granted, term }: VoteResponse): void {
     const bound = this.#bound.get(`${group} ${voter}`);
-    // This one was given before the leader was elected, and has waited for the disk. It cannot lead to a newer term.
-    if (granted && term === bound?.term) return;
+    // This one was given before the leader was elected, and has waited for the same write as the heartbeat response.
+    if (granted && term === bound?.term && bound.atMs === this.#world.nowMs) return;
     const leftMs = (bound?.untilMs ?? 0) - this.#world.nowMs - EPSILON_MS;
     if (granted && leftMs > 0) {
       this.#world.violate('grants are kept', `${voter} gives a pre-vote in group ${group}, ${leftMs} ms too early`);
