@@ -42,7 +42,7 @@ export interface DatabaseCopy {
   findMachine(): Promise<PersistentStateMachine<unknown, unknown> | undefined>;
 }
 
-export const DATABASES_GUIDE = 'docs/guide/replicas.md#databases-of-groups';
+export const DATABASES_GUIDE = 'docs/guide/group-databases.md';
 
 /** Tells the application to delete the databases of persistent machines (docs/internals/replication.md, rule 52). */
 export class GroupDatabases {
