@@ -471,7 +471,7 @@ components:
             | `NO_SUCH_KEY` | 404 | for `GET`, `PATCH` and `DELETE` |
             | `NO_SUCH_ROUTE` | 404 | unknown path |
             | `WRONG_METHOD` | 405 | unsupported method |
-            | `SLOW_BODY` | 408 | the body did not arrive within 5 s. Retry |
+            | `SLOW_BODY` | 408 | the body did not arrive within 5 s, or the node shut down before the request arrived. Retry |
             | `VERSION_TOO_OLD` | 410 | list again, and resume from that version |
             | `CONDITION_FAILED` | 412 | `ETag` has the current version |
             | `COMMAND_TOO_LARGE` | 413 | the body exceeds the limit, or your NATS server's |
@@ -482,7 +482,7 @@ components:
             | `NO_LEADER` | 503 | retry |
             | `NOT_LEADER` | 503 | with `--no-forward`: write to the leader, which the message names |
             | `NO_ANSWER` | 503 | the leader did not respond, or this node is far behind. Retry |
-            | `NODE_CLOSED` | 503 | use another node; after the removal of a client CA, reconnect. The status is 408 if the node closed an idle connection before the request arrived |
+            | `NODE_CLOSED` | 503 | use another node; after the removal of a client CA, reconnect. The status is 408 if that removal closed an idle connection before the request arrived |
             | `OUTCOME_UNKNOWN` | 504 | the write may be applied, now or later. Retrying is safe with a version in `If-Match` |
             | `MAP_FULL` | 507 | delete keys, or raise the limit |
           enum:

@@ -51,7 +51,7 @@ const MALFORMED = [
  */
 const SHUTTING_DOWN = [
   408,
-  'NODE_CLOSED',
+  'SLOW_BODY',
   'this node shut down before it received the request: use another one',
 ] as const;
 const CA_REMOVED = [

@@ -205,7 +205,7 @@ describe('a node that shuts down', () => {
     socket.write(PUT);
     await once(socket, 'data');
     const [[notice]] = await Promise.all([once(socket, 'data'), server.drain()]);
-    expect(notice).toMatch(/^HTTP\/1.1 408 .*"NODE_CLOSED"/s);
+    expect(notice).toMatch(/^HTTP\/1.1 408 .*"SLOW_BODY"/s);
     await once(socket.end('DELETE /kv/k HTTP/1.1\r\nhost: localhost\r\n\r\n'), 'close');
     for (let turn = 0; turn < 3; turn++) await nextTurn();
     expect(state.index).toBe(1);
