@@ -1,16 +1,19 @@
+import { ENTER_VERSION } from '../../src/replica/machine/first-index.js';
 import { MapMachine } from '../../src/replica/map/map-machine.js';
 import { MapStore } from '../../src/replica/map/map-store.js';
 
 export interface StoreOptions {
   readonly maxBytes?: number;
   readonly historyBytes?: number;
+  readonly machineVersion?: number;
 }
 
 /** A store whose state machine stands alone, without a log. Its time moves only with `state.timeMs`. */
-export function loneStore({ maxBytes = 2 ** 28, historyBytes }: StoreOptions = {}) {
+export function loneStore({ maxBytes = 2 ** 28, historyBytes, machineVersion = 2 }: StoreOptions = {}) {
   const machine = new MapMachine<string>({ historyBytes });
+  machine[ENTER_VERSION](machineVersion);
   /** Each call of the replica waits for `gate`, and fails if that does. */
-  const state = { index: 0, unapplied: 0, timeMs: 0, machineVersion: 2, gate: async (): Promise<unknown> => undefined };
+  const state = { index: 0, unapplied: 0, timeMs: 0, machineVersion, gate: async (): Promise<unknown> => undefined };
   const apply = (command) =>
     machine.apply(command, { index: ++state.index, timeMs: state.timeMs, machineVersion: state.machineVersion });
   const status = () => ({ replica: { appliedIndex: state.index, lastIndex: state.index + state.unapplied } });

@@ -150,10 +150,17 @@ export class DivergenceCheck {
     return samples;
   }
 
-  /** The formula for the state may change with the machine version, so only equal versions compare it. */
+  /**
+   * The formula for the state may change with the machine version, so only equal versions compare it. All code of a map
+   * beyond its declared version has one formula, so an upgrade of the library does not lift a verdict on the state.
+   */
   protected relationOf(one: Checksums, other: Checksums): 'equal' | 'outcomesDiffer' | 'statesDiffer' | 'unknown' {
     const hasOutcomes = one.since === other.since && one.since <= one.index;
-    const hasStates = one.state !== 0 && other.state !== 0 && one.machineVersion === other.machineVersion;
+    const { mapVersions, declaredVersion } = this.#options.machine;
+    const hasOneFormula =
+      one.machineVersion === other.machineVersion ||
+      (mapVersions !== undefined && Math.min(one.machineVersion, other.machineVersion) > declaredVersion);
+    const hasStates = one.state !== 0 && other.state !== 0 && hasOneFormula;
     if (hasOutcomes && one.outcomes !== other.outcomes) return 'outcomesDiffer';
     if (hasStates && one.state !== other.state) return 'statesDiffer';
     return hasOutcomes || hasStates ? 'equal' : 'unknown';

@@ -51,8 +51,14 @@ export class MachineVersions {
 
   /** Whether this replica leads, and its code is newer than the version in effect. */
   get couldRaise(): boolean {
+    const { mapVersions, machineVersion } = this.#options.machine;
+    const wantsMore = this.#wantsDeclared || (mapVersions?.requested ?? 1) > machineVersion;
+    return wantsMore && this.#state.elector.state === 'LEADER';
+  }
+
+  get #wantsDeclared(): boolean {
     const { machine } = this.#options;
-    if (machine.declaredVersion <= machine.machineVersion || this.#state.elector.state !== 'LEADER') return false;
+    if (machine.declaredVersion <= machine.machineVersion) return false;
     // Format 2 has already ended the option to roll back (rule 45, formats).
     return !machine.defersVersion || this.#state.replicator?.configuration.hasRoles === true;
   }
@@ -77,9 +83,8 @@ export class MachineVersions {
     this.#raiseWithoutSilent(responses, at);
   }
 
-  /** Only the library's map has a founding version. */
   get #isMap(): boolean {
-    return this.#options.machine.codeVersion > this.#options.machine.declaredVersion;
+    return this.#options.machine.mapVersions !== undefined;
   }
 
   #raiseWithoutSilent(responses: Responses, at: Instant): void {
@@ -102,17 +107,26 @@ export class MachineVersions {
   }
 
   #raiseTo(common: number, at: Instant): void {
-    const { encodeVersion, environment, machine } = this.#options;
+    const { encodeVersion, machine } = this.#options;
     if (this.#leadership.isTransferring) return;
     const { term } = this.#state.elector;
     this.#decidedIn = term;
-    const founding = (this.#isMap ? environment.peerVersions?.mapVersion : undefined) ?? machine.codeVersion;
-    const version = Math.min(common, this.#isBlank ? founding : machine.declaredVersion);
+    const version = this.targetVersion(common);
     if (version <= Math.max(machine.machineVersion, this.#raised?.term === term ? this.#raised.version : 1)) return;
     const before = this.#state.replicator?.position.index ?? 0;
     // Appending in the step that decides leaves no room for a new member or term in between.
     this.#state.stepReplicator({ kind: 'propose', payloads: [encodeVersion(version)], nowMs: at.nowMs }, at);
     if ((this.#state.replicator?.position.index ?? 0) > before) this.#raised = { term, version };
+  }
+
+  /** A requested version is taken whole or not at all. One below it would cost a rollback, and bring nothing that was asked for. */
+  protected targetVersion(common: number): number {
+    const { environment, machine } = this.#options;
+    const { mapVersions, declaredVersion } = machine;
+    if (mapVersions?.requested !== undefined && mapVersions.requested <= common) return mapVersions.requested;
+    if (!this.#wantsDeclared) return machine.machineVersion;
+    if (mapVersions === undefined || !this.#isBlank) return Math.min(common, declaredVersion);
+    return Math.min(common, environment.peerVersions?.mapVersion ?? mapVersions.founding);
   }
 
   /** Whether the log is known to have no command. After a restart, the state has none until the log is applied. */

@@ -2,12 +2,11 @@
 // cluster was re-created would resume at the same version of a different map, and an old `If-Match` would fit a new value.
 // So a new map begins at a random index (docs/internals/replication.md, rule 50, change history).
 
-/**
- * The key under which a machine names its *founding version*: a machine version that makes the first index random,
- * and keeps wrong dates from expiring keys. Older code stops at that version, and so cannot apply the same entries
- * differently. A cluster that has commands already never gets it, and keeps its rollback.
- */
-export const FOUNDING_VERSION: unique symbol = Symbol('founding version');
+/** The key under which a map names the `MapVersions` that it has beyond its declared version. */
+export const MAP_VERSIONS: unique symbol = Symbol('map versions');
+
+/** The key of such a machine's method that is told when a version takes effect, which may be long before the next command. */
+export const ENTER_VERSION: unique symbol = Symbol('enter version');
 
 /** The key of such a machine's method that is told how much of a jump in the log's time has not really passed. */
 export const SKIP_TIME: unique symbol = Symbol('skip time');

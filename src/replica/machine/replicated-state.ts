@@ -2,6 +2,7 @@ import { causeText, GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { isRecoveryEntry } from '../../core/membership/roster.js';
 import type { SeatList } from '../../core/membership/seats.js';
+import type { MapVersions } from '../../core/raft/comparison-io.js';
 import { commandIndexAfter } from '../../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../../core/replication/log.js';
 import type { RequestId } from '../../core/replication/messages.js';
@@ -17,7 +18,7 @@ import { isCheckpointMarker } from '../../wire/replica/persistent-formats.js';
 import type { CommandCodec, Entry, StateMachine } from '../state-machine.js';
 import { describeRefused, isMachineVersion, isThenable } from '../state-machine.js';
 import { Checksums } from './checksums.js';
-import { FOUNDING_VERSION, randomFirstIndex, SKIP_TIME } from './first-index.js';
+import { ENTER_VERSION, MAP_VERSIONS, randomFirstIndex, SKIP_TIME } from './first-index.js';
 import { type Capture, captureChunks, restoreChunks } from './machine-snapshots.js';
 
 export type CommandOutcome<Result> =
@@ -44,18 +45,26 @@ interface RunningEntry<Result> {
   readonly outcome: CommandOutcome<Result>[];
 }
 
+/** What the library's map has beyond a user's machine. */
+interface MapMembers {
+  readonly [MAP_VERSIONS]?: MapVersions;
+  [ENTER_VERSION]?(version: number): void;
+  [SKIP_TIME]?(skippedMs: number): void;
+}
+
 /** The state that all replicas share: the user's state machine, and what is needed to give it each command exactly once. */
 export class ReplicatedState<Command, Result> {
   readonly checksums: Checksums;
   /** The version that the state machine declares (rule 46, machine versions). */
   readonly declaredVersion: number;
-  /** The highest version that this code can apply: the declared one, or the machine's {@link FOUNDING_VERSION}. */
+  /** The highest version that this code can apply: the declared one, or the one that a map supports. */
   readonly codeVersion: number;
+  readonly mapVersions: MapVersions | undefined;
   readonly declaresVersion: boolean;
   /** The incarnation of the process that has proposed the commands that are being applied. */
   proposer = 0;
   #machineVersion = 1;
-  readonly #machine: StateMachine<Command, Result> & { [SKIP_TIME]?(skippedMs: number): void };
+  readonly #machine: StateMachine<Command, Result> & MapMembers;
   readonly #codec: CommandCodec<Command>;
   readonly #onApplied: (proposal: AppliedProposal<Result>) => void;
   #recent = new RecentProposals();
@@ -70,7 +79,7 @@ export class ReplicatedState<Command, Result> {
    * @param report receives errors that stop nothing.
    */
   constructor(
-    machine: StateMachine<Command, Result>,
+    machine: StateMachine<Command, Result> & MapMembers,
     codec: CommandCodec<Command>,
     onApplied: (proposal: AppliedProposal<Result>) => void,
     report: (error: GraftError) => void = () => undefined,
@@ -79,7 +88,8 @@ export class ReplicatedState<Command, Result> {
     const { machineVersion } = machine;
     this.declaresVersion = isMachineVersion(machineVersion);
     this.declaredVersion = isMachineVersion(machineVersion) ? machineVersion : 1;
-    this.codeVersion = FOUNDING_VERSION in machine ? Number(machine[FOUNDING_VERSION]) : this.declaredVersion;
+    this.mapVersions = MAP_VERSIONS in machine ? machine[MAP_VERSIONS] : undefined;
+    this.codeVersion = this.mapVersions?.supported ?? this.declaredVersion;
     this.#onApplied = onApplied;
     this.#machine = machine;
     this.#codec = codec;
@@ -211,6 +221,7 @@ export class ReplicatedState<Command, Result> {
       throw new GraftError('MACHINE_TOO_OLD', `${text}. Nothing is lost: start the newer code on the same directory`);
     }
     this.#machineVersion = Math.max(this.#machineVersion, version);
+    if (this.mapVersions !== undefined) this.#machine[ENTER_VERSION]?.(this.#machineVersion);
   }
 
   /**

@@ -6,8 +6,17 @@ export { type KeyVersion, MAP_LIMITS, type MapWrite } from '../../runtime/map-ca
 
 /** The machine version from which transactions, expiry and `limit` are applied. */
 export const TRANSACTIONS_VERSION = 2;
+/** The machine version from which the first index is random, and wrong dates do not expire keys. It adds no command. */
+export const FOUNDING_VERSION = 3;
+/** The machine version from which a write may have an `id`. */
+export const WRITE_IDS_VERSION = 4;
 
-interface Limited {
+/** The id of a write, and a digest of its content, by which the reuse of an id for another write is noticed. */
+export type WriteStamp = readonly [fence: number, writer: string, serial: number, digest: number];
+
+interface WriteFields {
+  /** Proposed only once {@link WRITE_IDS_VERSION} is in effect, since older code would ignore it and apply every copy. */
+  readonly id?: WriteStamp | undefined;
   /**
    * The proposer's `maxBytes`. It is part of the command, so that replicas with different limits refuse the same writes.
    * Ignored at machine version 1, as release 03c27d7 ignores it.
@@ -16,7 +25,7 @@ interface Limited {
 }
 
 /** A change of one key, which every release applies. Without `value` the key is removed. */
-export interface KeyCommand<Value> extends Limited {
+export interface KeyCommand<Value> extends WriteFields {
   readonly key: string;
   readonly value?: Value | undefined;
   /** The condition of `ReplicatedMap`: the key has this version, where 0 means that it does not exist. */
@@ -28,7 +37,7 @@ export interface KeyCommand<Value> extends Limited {
 }
 
 /** It has no `key`, so release 03c27d7 applies it as the removal of a key that does not exist. */
-export interface TransactionCommand<Value> extends Limited {
+export interface TransactionCommand<Value> extends WriteFields {
   readonly conditions: readonly { readonly key: string; readonly version: number | 'present' }[];
   /** At most one for each key. */
   readonly writes: readonly MapWrite<Value>[];
@@ -47,7 +56,8 @@ interface ExpireCommand {
   readonly stall?: Stall | undefined;
 }
 
-export type MapCommand<Value> = KeyCommand<Value> | TransactionCommand<Value> | ExpireCommand;
+export type WriteCommand<Value> = KeyCommand<Value> | TransactionCommand<Value>;
+export type MapCommand<Value> = WriteCommand<Value> | ExpireCommand;
 
 export interface MapResult {
   /** `noSuchKey` means that the conditions were met, and no write had an effect. */
@@ -63,8 +73,10 @@ export interface MapResult {
   readonly conflicts?: readonly KeyVersion[] | undefined;
 }
 
-/** What `apply` returns. `MapStore` turns the last two into errors. */
+/** What `apply` returns. `MapStore` turns all but the first into errors. */
 export type MapOutcome =
   | MapResult
   | { readonly outcome: 'full'; readonly growth: number }
-  | { readonly outcome: 'unsupported' };
+  | { readonly outcome: 'unsupported' }
+  | { readonly outcome: 'idReused' }
+  | { readonly outcome: 'idTooOld' };

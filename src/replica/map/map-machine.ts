@@ -2,17 +2,23 @@
 //
 //   commands --> MapMachine --> MapState (two SortedTrees) --> MapView --> listings, snapshots
 //                    +--------> ChangeHistory --> ChangeCursor --> readers of changes
-import { FOUNDING_VERSION, SKIP_TIME } from '../machine/first-index.js';
+//                    +--------> Receipts
+import type { MapVersions } from '../../core/raft/comparison-io.js';
+import { ENTER_VERSION, MAP_VERSIONS, SKIP_TIME } from '../machine/first-index.js';
 import type { Entry, StateMachine } from '../state-machine.js';
 import { ChangeHistory, removalOf } from './change-history.js';
 import {
+  FOUNDING_VERSION,
   type KeyCommand,
   type KeyVersion,
   type MapCommand,
   type MapOutcome,
+  type MapResult,
   type MapWrite,
   TRANSACTIONS_VERSION,
   type TransactionCommand,
+  WRITE_IDS_VERSION,
+  type WriteCommand,
 } from './commands.js';
 import { ExpiryClock } from './expiry.js';
 import { DEADLINE_BYTES, freezeAndMeasure } from './map-size.js';
@@ -27,12 +33,19 @@ import {
   type StoredEntry,
   storedEntry,
 } from './map-state.js';
+import { Receipts } from './receipts.js';
 
 export const DEFAULT_HISTORY_BYTES = 32 * 1_048_576;
 /** How many keys one command removes when they are due. Replicas must agree on it. */
 const MAX_EXPIRED_KEYS = 1_000;
 
+/** Which clusters this replica gives write ids while it leads. Every replica applies them once they are in effect. */
+export type WriteIdPolicy = 'newClusters' | 'allClusters';
+
+type WriteOutcome = MapResult | Extract<MapOutcome, { outcome: 'full' }>;
+
 interface MapMachineOptions {
+  readonly writeIds?: WriteIdPolicy | undefined;
   readonly historyBytes?: number | undefined;
   /** Gives the event loop a turn. */
   readonly pause?: (() => Promise<void>) | undefined;
@@ -47,7 +60,7 @@ interface Update<Value> {
 /** The state of a replicated map. */
 export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOutcome> {
   readonly machineVersion = TRANSACTIONS_VERSION;
-  readonly [FOUNDING_VERSION] = TRANSACTIONS_VERSION + 1;
+  readonly [MAP_VERSIONS]: MapVersions;
   readonly snapshotIsRepeatable = true;
   readonly history: ChangeHistory<Value>;
   /** Called when {@link nextExpiryMs} may have become earlier. Must not throw. */
@@ -57,10 +70,17 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
   readonly #pause: MapMachineOptions['pause'];
   #state = new MapState<Value>();
   #clock = new ExpiryClock();
+  #receipts = new Receipts();
+  #hasWriteIds = false;
   #hasTransactions = false;
   #isUpgradeWanted = false;
 
-  constructor({ historyBytes = DEFAULT_HISTORY_BYTES, pause }: MapMachineOptions = {}) {
+  constructor({ historyBytes = DEFAULT_HISTORY_BYTES, pause, writeIds }: MapMachineOptions = {}) {
+    this[MAP_VERSIONS] = {
+      supported: WRITE_IDS_VERSION,
+      founding: writeIds === undefined ? FOUNDING_VERSION : WRITE_IDS_VERSION,
+      requested: writeIds === 'allClusters' ? WRITE_IDS_VERSION : undefined,
+    };
     this.history = new ChangeHistory(historyBytes);
     this.#pause = pause;
   }
@@ -78,6 +98,11 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
   /** The index of the last command. */
   get version(): number {
     return this.history.version;
+  }
+
+  /** The fence for the id of a new write. Undefined until this replica has applied the machine version that has ids. */
+  get fence(): number | undefined {
+    return this.#hasWriteIds ? this.version : undefined;
   }
 
   get size(): number {
@@ -136,12 +161,12 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
   apply(command: MapCommand<Value>, entry: Entry): MapOutcome {
     this.#enter(entry);
     try {
-      if ('key' in command) return this.#applyToKey(command, entry.index);
+      if ('key' in command) return this.#applyOnce(command, entry.index);
       if (!this.hasTransactions) {
         this.#isUpgradeWanted = true;
         return { outcome: 'unsupported' };
       }
-      if ('writes' in command) return this.#transact(command, entry.index);
+      if ('writes' in command) return this.#applyOnce(command, entry.index);
       if (command.stall !== undefined) this.#clock.tick(command.stall);
       this.#expire(command.expire, entry.index);
       return { outcome: 'changed', version: entry.index };
@@ -150,25 +175,30 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     }
   }
 
+  [ENTER_VERSION](version: number): void {
+    this.#hasWriteIds = version >= WRITE_IDS_VERSION;
+  }
+
   [SKIP_TIME](skippedMs: number): void {
     this.#clock.skip(skippedMs);
   }
 
-  /** Covers keys, versions and deadlines. A version names the command that has set the value. */
+  /** Covers keys, versions, deadlines, and the size and floor of the receipts. A version names the command that has set the value. */
   stateChecksum(): number {
-    return this.#state.checksum + this.aheadMs;
+    return this.#state.checksum + this.aheadMs + this.#receipts.checksum;
   }
 
   /** A client may have seen a later version of any key, which was lost. Its version must not appear to go back. */
   recovered(entry: Entry): void {
     this.#enter(entry);
     this.#state.raiseVersions(entry.index);
+    if (this.#hasWriteIds) this.#receipts.recovered(entry.index);
     this.history.skipTo(entry.index);
   }
 
   snapshot(): Iterable<Uint8Array> {
-    const [view, clock] = [this.view(), this.#clock.state];
-    return { [Symbol.iterator]: () => chunksOf(view, clock) };
+    const [view, clock, receipts] = [this.view(), this.#clock.state, this.#receipts.capture()];
+    return { [Symbol.iterator]: () => chunksOf(view, clock, receipts) };
   }
 
   /** Replicas call {@link restoreStream}. Here the version after the snapshot is that of its newest key. */
@@ -190,9 +220,10 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     this.#replace(loader, entry);
   }
 
-  #replace({ state, clock, differences }: SnapshotLoader<Value>, entry: Entry): void {
+  #replace({ state, clock, receipts, differences }: SnapshotLoader<Value>, entry: Entry): void {
     for (const meter of this.meters) meter.onRestored();
     this.#state = state;
+    this.#receipts = receipts;
     this.#clock = new ExpiryClock(clock);
     this.#enter(entry);
     this.history.skipTo(entry.index, differences);
@@ -204,7 +235,17 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     this.#hasTransactions = machineVersion >= TRANSACTIONS_VERSION;
   }
 
-  #applyToKey({ key, value, version, only, keepsExpiry, limit }: KeyCommand<Value>, index: number): MapOutcome {
+  #applyOnce(command: WriteCommand<Value>, index: number): MapOutcome {
+    const id = this.#hasWriteIds ? command.id : undefined;
+    const decided = id && this.#receipts.decide(id, index);
+    if (decided !== undefined) return decided;
+    const result = 'key' in command ? this.#applyToKey(command, index) : this.#transact(command, index);
+    // A write that did not fit may be repeated when there is room.
+    if (id !== undefined && result.outcome !== 'full') this.#receipts.record(id, index, result);
+    return result;
+  }
+
+  #applyToKey({ key, value, version, only, keepsExpiry, limit }: KeyCommand<Value>, index: number): WriteOutcome {
     const former = this.#current(key, index);
     const found = former && this.#state.versionOf(former);
     const isMet =
@@ -217,7 +258,7 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     return this.#write([{ former, next }], index, limit) ?? { outcome: 'changed', version: next?.version };
   }
 
-  #transact({ conditions, writes, limit }: TransactionCommand<Value>, index: number): MapOutcome {
+  #transact({ conditions, writes, limit }: TransactionCommand<Value>, index: number): WriteOutcome {
     const conflicts: KeyVersion[] = [];
     for (const { key, version: wanted } of conditions) {
       const version = this.#state.versionOf(this.#current(key, index));
@@ -247,7 +288,7 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
   }
 
   /** Makes all updates, or returns why it has made none. */
-  #write(updates: readonly Update<Value>[], index: number, limit = Infinity): MapOutcome | undefined {
+  #write(updates: readonly Update<Value>[], index: number, limit = Infinity): WriteOutcome | undefined {
     let growth = 0;
     for (const { former, next } of updates) growth += (next?.bytes ?? 0) - (former?.bytes ?? 0);
     if (growth > 0 && this.hasTransactions && this.bytes + growth > limit) return { outcome: 'full', growth };

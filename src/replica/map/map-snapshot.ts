@@ -1,10 +1,11 @@
 // The chunks of a map's snapshot (docs/internals/formats.md). Each is a JSON array of rows. Release 03c27d7 reads the first
-// three fields of a row and ignores the others. The object before them is written only at machine version 2.
+// three fields of a row and ignores the others. The objects before them are written only from machine versions 2 and 4.
 import { stringifyData } from '../machine/json-codec.js';
 import { withOwnBuffers } from '../machine/machine-snapshots.js';
 import { type ChangeRecord, removalOf } from './change-history.js';
 import type { ExpiryClockState } from './expiry.js';
 import { MapState, type MapView, type StoredEntry, storedEntry } from './map-state.js';
+import { type Receipt, Receipts, type StoredReceipts, weightOf } from './receipts.js';
 
 /** The rows of release 03c27d7 lack `created`, and are in that order. */
 type Row<Value> = readonly [key: string, value: Value, version: number, created?: number, deadline?: number];
@@ -16,18 +17,28 @@ const MAX_CHUNK_ROWS = 1_000;
  * string above 128 KiB, so longer chunks decode more slowly.
  */
 const MAX_CHUNK_SIZE = 64 * 1_024;
+const MAX_CHUNK_WEIGHT = 400;
 
 /** From this length, searching a string for each of {@link ESCAPED} is faster than `JSON.stringify`. */
 const MIN_VERBATIM_LENGTH = 2_048;
 /** The ASCII characters that JSON escapes. */
 const ESCAPED: readonly string[] = ['"', '\\', ...Array.from({ length: 32 }, (_, code) => String.fromCharCode(code))];
 
-export function chunksOf<Value>(view: MapView<Value>, clock: ExpiryClockState | undefined): Generator<Uint8Array> {
-  return withOwnBuffers(encodeChunks(view, clock));
+export function chunksOf<Value>(
+  view: MapView<Value>,
+  clock: ExpiryClockState | undefined,
+  receipts?: StoredReceipts,
+): Generator<Uint8Array> {
+  return withOwnBuffers(encodeChunks(view, clock, receipts));
 }
 
-function* encodeChunks<Value>(view: MapView<Value>, clock: ExpiryClockState | undefined): Generator<Uint8Array> {
+function* encodeChunks<Value>(
+  view: MapView<Value>,
+  clock: ExpiryClockState | undefined,
+  receipts: StoredReceipts | undefined,
+): Generator<Uint8Array> {
   if (clock !== undefined) yield new TextEncoder().encode(JSON.stringify({ clock }));
+  if (receipts !== undefined) yield* encodeReceipts(receipts);
   let chunk = new ChunkEncoder();
   for (const { key, value, version: own, created, deadline, bytes } of view.stored()) {
     const version = Math.max(own, view.minVersion);
@@ -40,6 +51,21 @@ function* encodeChunks<Value>(view: MapView<Value>, clock: ExpiryClockState | un
     chunk = new ChunkEncoder();
   }
   if (!chunk.isEmpty) yield chunk.finish();
+}
+
+/** An unused table has no chunk, so that earlier releases can read the snapshot of a map without write ids. */
+function* encodeReceipts({ floor, receipts }: StoredReceipts): Generator<Uint8Array> {
+  const part: Receipt[] = [];
+  const finish = (): Uint8Array => new TextEncoder().encode(JSON.stringify({ floor, receipts: part.splice(0) }));
+  let weight = 0;
+  for (const receipt of receipts) {
+    part.push(receipt);
+    weight += weightOf(receipt);
+    if (weight < MAX_CHUNK_WEIGHT) continue;
+    yield finish();
+    weight = 0;
+  }
+  if (part.length > 0 || floor > 0) yield finish();
 }
 
 /** Produces the same bytes as `JSON.stringify` of the rows, but copies long strings straight into the chunk. */
@@ -94,6 +120,7 @@ const COMPARISONS_PER_STEP = 8_192;
 /** Builds a state from chunks beside the present one, with which it shares the entries that are unchanged. */
 export class SnapshotLoader<Value> {
   readonly state = new MapState<Value>();
+  readonly receipts: Receipts = new Receipts();
   clock: ExpiryClockState | undefined;
   /** The highest version of a key. */
   version = 0;
@@ -107,9 +134,12 @@ export class SnapshotLoader<Value> {
   }
 
   add(chunk: Uint8Array): void {
-    const parsed: Row<Value>[] | { readonly clock: ExpiryClockState } = JSON.parse(this.#decoder.decode(chunk));
+    const parsed: Row<Value>[] | StoredReceipts | { readonly clock: ExpiryClockState } = JSON.parse(
+      this.#decoder.decode(chunk),
+    );
     if (!Array.isArray(parsed)) {
-      this.clock = parsed.clock;
+      if ('receipts' in parsed) this.receipts.load(parsed);
+      else this.clock = parsed.clock;
       return;
     }
     for (const row of parsed) {

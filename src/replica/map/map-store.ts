@@ -14,10 +14,10 @@ import {
   type MapResult,
   type MapWrite,
   TRANSACTIONS_VERSION,
-  type TransactionCommand,
+  type WriteCommand,
 } from './commands.js';
 import { ExpiryTimer } from './expiry.js';
-import { MapMachine } from './map-machine.js';
+import { MapMachine, type WriteIdPolicy } from './map-machine.js';
 import { type MapOptions, parseMapOptions } from './map-options.js';
 import { DEADLINE_BYTES, defaultMaxBytes, type MapUsage, mapFull } from './map-size.js';
 import type { MapEntry, MapPage, MapView, PageRequest, RetentionMeter } from './map-state.js';
@@ -35,8 +35,6 @@ interface MapStoreParts<Value> {
   readonly backpressure?: Pick<Backpressure, 'growthRefusal'> | undefined;
   readonly proposeUrgently?: MapReplica<Value>['propose'] | undefined;
 }
-
-type WriteCommand<Value> = KeyCommand<Value> | TransactionCommand<Value>;
 
 /** A read whose result may have keys that are due. */
 interface ExpiringQuery<Value, Found> {
@@ -75,11 +73,11 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   #isSizeInDoubt = false;
 
   /** Rejects as `Replica.start` does. */
-  static async start<Value>(options: MapOptions): Promise<MapStore<Value>> {
+  static async start<Value>(options: MapOptions, writeIds?: WriteIdPolicy): Promise<MapStore<Value>> {
     const { replication, maxBytes, historyBytes } = parseMapOptions(options);
     // The replica checks `clock` and `rpc` before anything here uses them.
     const getClock = (): Clock => Runtime.of(replication.clock, replication.rpc.shared).clock;
-    const machine = new MapMachine<Value>({ historyBytes, pause: () => nextTurn(getClock()) });
+    const machine = new MapMachine<Value>({ historyBytes, writeIds, pause: () => nextTurn(getClock()) });
     const codec = jsonCodec<MapCommand<Value>>({ stringify: stringifyData });
     const size = {
       get keys() {
@@ -152,7 +150,10 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     return this.#caughtUpAt;
   }
 
-  /** @throws GraftError as `Replica.propose` and `Replica.read`; `MAP_FULL`; `UPGRADE_NEEDED` for a transaction. */
+  /**
+   * @throws GraftError as `Replica.propose` and `Replica.read`; `MAP_FULL`; `UPGRADE_NEEDED` for a transaction or an id;
+   *   `VERSION_TOO_OLD` or `INVALID_OPTION` for an id.
+   */
   write(command: WriteCommand<Value>, waiting?: Waiting): Promise<MapResult> {
     const growth = this.#uncheckedGrowth(command);
     const mustWait = this.#lastWaiting !== undefined || this.#mustCatchUp(command, growth);
@@ -165,6 +166,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
    */
   #mustCatchUp(command: WriteCommand<Value>, growth: number | undefined): boolean {
     if (this.#caughtUpAt === undefined || this.#growthOverLimit(command) > 0) return true;
+    if (command.id !== undefined && this.machine.fence === undefined) return true;
     return growth !== undefined && (this.#isSizeInDoubt || !this.#fits(growth));
   }
 
@@ -198,6 +200,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     growth: number | undefined,
     waiting: Waiting | undefined,
   ): Promise<MapResult> {
+    if (command.id !== undefined && this.machine.fence === undefined) throw refused('idsOff');
     const refusal = this.#backpressure?.growthRefusal();
     if (refusal?.allowsOnlyDeletes && writesOf(command).some(({ value }) => value !== undefined)) {
       throw refusal.toError();
@@ -216,7 +219,8 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     } finally {
       this.#order.remove(ticket);
     }
-    if (result.outcome === 'unsupported') throw upgradeNeeded();
+    if (result.outcome === 'unsupported' || result.outcome === 'idReused' || result.outcome === 'idTooOld')
+      throw refused(result.outcome);
     if (result.outcome !== 'full') return result;
     throw refusal?.toError() ?? mapFull(this.usage, result.growth);
   }
@@ -377,15 +381,34 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
 /** A spread after another property is a call into V8's runtime, so the most frequent command lists its fields. */
 function withLimit<Value>(command: WriteCommand<Value>, limit: number): WriteCommand<Value> {
   if (!('key' in command)) return { limit, ...command };
-  const { key, value, version, only, keepsExpiry } = command;
-  return { limit, key, value, version, only, keepsExpiry } satisfies Record<keyof KeyCommand<Value>, unknown>;
+  const { key, value, version, only, keepsExpiry, id } = command;
+  return { limit, key, value, version, only, keepsExpiry, id } satisfies Record<keyof KeyCommand<Value>, unknown>;
 }
 
 function writesOf<Value>(command: WriteCommand<Value>): readonly MapWrite<Value>[] {
   return 'key' in command ? [command] : command.writes;
 }
 
-function upgradeNeeded(): GraftError {
-  const text = 'transactions and expiry need all members, and one is unreachable or runs an older release';
-  return new GraftError('UPGRADE_NEEDED', `${text}. Nothing was changed: upgrade, start or remove that member`);
+const REFUSALS = {
+  unsupported: [
+    'UPGRADE_NEEDED',
+    'transactions and expiry need all members, and one is unreachable or runs an older release. Nothing was changed: upgrade, start or remove that member',
+  ],
+  idsOff: [
+    'UPGRADE_NEEDED',
+    'write ids are off in this cluster. Nothing was changed: leave out the id, or run all nodes with --write-ids',
+  ],
+  idReused: [
+    'INVALID_OPTION',
+    'the id belongs to another write. Nothing was changed: give each write a new writer or a higher serial',
+  ],
+  idTooOld: [
+    'VERSION_TOO_OLD',
+    'the id has an outdated serial, or a fence that is too old or from another map. This copy was not applied, but an earlier one may have been: read the key, and take a new id',
+  ],
+} as const;
+
+function refused(reason: keyof typeof REFUSALS): GraftError {
+  const [code, text] = REFUSALS[reason];
+  return new GraftError(code, text);
 }

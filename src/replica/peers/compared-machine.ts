@@ -40,7 +40,7 @@ export class ComparedMachine implements VersionedGroup {
       compareChecksums,
       encodeVersion: encodeMachineVersion,
     });
-    const isUsersMachine = state.codeVersion <= state.declaredVersion;
+    const isUsersMachine = state.mapVersions === undefined;
     if (isUsersMachine && state.declaredVersion > 1) environment.peerVersions?.groups.add(this);
   }
 
