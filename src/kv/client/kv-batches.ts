@@ -9,13 +9,13 @@ import type { MapEntry } from '../../runtime/map-calls.js';
 import { nextTurn, onAbort } from '../../runtime/timeouts.js';
 import { KvFailure, MAX_BATCH_CALLS, readEntryLine, responseFailure, silenceFailure } from '../protocol/kv-protocol.js';
 import { kvClock } from './kv-clock.js';
-import { type KvAttempt, KvExchange } from './kv-exchange.js';
+import { type KvAttempt, KvExchange, type KvOperation } from './kv-exchange.js';
 import { connectionFailure, type KvHttpRequest, type KvTransport } from './kv-transport.js';
 
 /** The calls of one batch, with their commas. Less than a node takes, so that more gateways pass it. */
 const MAX_BATCH_BYTES = 60 * 1_024;
 /** A larger call gains little from sharing a request, and would delay the others. */
-const MAX_CALL_BYTES = 8 * 1_024;
+export const MAX_CALL_BYTES = 8 * 1_024;
 /** While so many batches of a lane are in flight, further calls are sent by themselves. */
 const MAX_IN_FLIGHT = 64;
 /** With fewer batches in flight, the next one is sent at the end of the event loop's turn. */
@@ -36,6 +36,7 @@ export interface BatchCall<Result> {
 export class KvBatches {
   /** Whether the endpoint's last response has announced batches. */
   isAnnounced = false;
+  readonly #onResponse: (exchange: KvExchange) => void;
   readonly #url: string;
   readonly #transport: KvTransport;
   /** A shared request must not carry the trace or the tenant of whichever call came first. */
@@ -45,7 +46,9 @@ export class KvBatches {
   #isOpen = false;
   #checkAtMs = -Infinity;
 
-  constructor(url: string, transport: KvTransport) {
+  /** @param onResponse called before any call of a batch has its result. */
+  constructor(url: string, transport: KvTransport, onResponse: (exchange: KvExchange) => void) {
+    this.#onResponse = onResponse;
     this.#url = url;
     this.#transport = transport;
   }
@@ -93,7 +96,7 @@ export class KvBatches {
   async #exchange(batch: Batch, lane: BatchCall<unknown>['lane']): Promise<void> {
     const exchange = new KvExchange(this.#url, batch.silenceMs);
     try {
-      await batch.run(exchange, this.#transport);
+      await batch.run(exchange, this.#transport, this.#onResponse);
     } catch (error) {
       exchange.abort();
       if (batch.isSettled) return;
@@ -192,11 +195,12 @@ class Batch {
     });
   }
 
-  async run(exchange: KvExchange, transport: KvTransport): Promise<void> {
+  async run(exchange: KvExchange, transport: KvTransport, onResponse: (exchange: KvExchange) => void): Promise<void> {
     this.#exchange = exchange;
     const sent = [...this.#unsettled];
     let received = 0;
     await exchange.send(batchRequest(sent.map(({ json }) => json).join(',')), transport);
+    onResponse(exchange);
     for (let results = await exchange.lines(); results.length > 0; results = await exchange.lines()) {
       received += results.length;
       // As in `KvEndpoint.send`, the next call should find this connection free.
@@ -210,7 +214,7 @@ class Batch {
       // The rest was given up, and must not keep the process alive.
       if (this.isSettled && received < sent.length) return exchange.abort();
     }
-    if (!this.isSettled) throw new KvFailure('transient', 'DRIVER_FAILED', 'the response was cut short');
+    if (!this.isSettled) throw cutShort();
   }
 
   fail(failure: KvFailure): void {
@@ -227,6 +231,23 @@ class Batch {
 
 function batchRequest(calls: string): KvHttpRequest {
   return { method: 'POST', path: '/txn', body: `{"batch":[${calls}]}` };
+}
+
+/** A request for one call, which the node carries out as it would in any other batch. */
+export function batchOfOne<Result>({ json, read }: BatchCall<Result>): KvOperation<Result> {
+  return {
+    ...batchRequest(json),
+    async read(exchange) {
+      const [result] = await exchange.lines();
+      if (result === undefined) throw cutShort();
+      await exchange.text();
+      return read(result);
+    },
+  };
+}
+
+function cutShort(): KvFailure {
+  return new KvFailure('transient', 'DRIVER_FAILED', 'the response was cut short');
 }
 
 function unbatched(): KvFailure {

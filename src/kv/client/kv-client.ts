@@ -3,6 +3,7 @@
 // KvClient      checks arguments, and turns each method into requests
 // KvWrites      chooses requests that a gateway does not repeat
 // KvEndpoints   chooses the node, and decides what may be retried
+// WriteCopies   gives a write its id, and tracks the copies that were sent
 // KvQueue       decides which calls are in flight
 // KvEndpoint    one node, and where its address leads
 // KvBatches     lets concurrent calls to one node share a request
@@ -80,7 +81,8 @@ const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, tl
 /**
  * A client of `graft kv`, with the methods of `ReplicatedMap`. Values are strings, and reads are linearizable.
  *
- * A write is applied at most once, except for a renewal that names its version. If a write rejects with `OUTCOME_UNKNOWN` or
+ * A write is applied at most once, except for a renewal that names its version. In a cluster with write ids it outlives the
+ * crash of a node: it is repeated on another one, and returns its original result. If a write rejects with `OUTCOME_UNKNOWN` or
  * with the reason of its signal, it may have been applied, or may be later. After any other error it was not.
  *
  * @example

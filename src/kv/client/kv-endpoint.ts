@@ -1,20 +1,16 @@
 import { nextTurn, onAbort } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
-import { BATCH_HEADER, readKvVersion } from '../protocol/kv-protocol.js';
+import { BATCH_HEADER, KvFailure, readKvVersion } from '../protocol/kv-protocol.js';
+import { FENCE_HEADER } from '../protocol/write-id.js';
 import { type BatchCall, batchedGet, KvBatches } from './kv-batches.js';
 import { kvClock } from './kv-clock.js';
-import { type KvAttempt, KvExchange } from './kv-exchange.js';
-import type { KvHttpRequest, KvTransport } from './kv-transport.js';
+import { type KvAttempt, KvExchange, type KvOperation } from './kv-exchange.js';
+import type { KvTransport } from './kv-transport.js';
 
 /** After this time, a gateway that has not forwarded `/txn` is tried again. */
 const RECHECK_MS = 60_000;
 /** A node's `Keep-Alive` header. It is hop-by-hop, so even a gateway that adds no header removes it (RFC 9110, 7.6.1). */
 const NODE_KEEP_ALIVE = 'timeout=30';
-
-export interface KvOperation<Result> extends KvHttpRequest {
-  /** Reads the response to its end, or returns the exchange to a caller that will abort it. */
-  readonly read: (exchange: KvExchange) => Promise<Result>;
-}
 
 const PROBE_KEY = 'graft-probe';
 /** A linearizable read of an arbitrary key. It succeeds only on a node that reaches a leader. */
@@ -52,13 +48,16 @@ export class KvEndpoint {
   isGateway = false;
   /** Whether the last response has come straight from a node. */
   isDirect = false;
+  /** The fence for the ids of new writes. Undefined unless the endpoint has announced that it takes them. */
+  fence: number | undefined;
   readonly #transport: KvTransport;
   #txnRoute: TxnRoute | undefined;
+  #sharedProbe: Promise<boolean> | undefined;
   #recheckAtMs = -Infinity;
 
   constructor(url: string, transport: KvTransport) {
     this.url = url;
-    this.batches = new KvBatches(url, transport);
+    this.batches = new KvBatches(url, transport, (exchange) => this.#noteFence(exchange));
     this.#transport = transport;
   }
 
@@ -71,6 +70,7 @@ export class KvEndpoint {
       this.isGateway ||= exchange.header('server') + exchange.header('via') !== '';
       this.isDirect = !this.isGateway && exchange.header('keep-alive') === NODE_KEEP_ALIVE;
       this.batches.isAnnounced = exchange.header(BATCH_HEADER) !== '';
+      this.#noteFence(exchange);
       const result = await operation.read(exchange);
       this.respondedAtMs = performance.now();
       // `fetch` frees a connection one turn after its response. Before that, the next request would take another one from
@@ -97,6 +97,30 @@ export class KvEndpoint {
 
   async probe(attempt: KvAttempt): Promise<void> {
     await this.send(PROBE, attempt);
+  }
+
+  /** Whether the node responds to a probe, which concurrent callers share, or meanwhile to anything else. Does not reject. */
+  isResponsive(attempt: KvAttempt): Promise<boolean> {
+    const startMs = performance.now();
+    const isOnlySlow = (cause: unknown): boolean =>
+      this.respondedAtMs > startMs || (cause instanceof KvFailure && cause.code === 'BUSY');
+    this.#sharedProbe ??= this.probe(attempt)
+      .then(() => true, isOnlySlow)
+      .finally(() => {
+        this.#sharedProbe = undefined;
+      });
+    return this.#sharedProbe;
+  }
+
+  /** Makes the next write begin with a probe, which brings a new fence if the endpoint still takes ids. */
+  forgetFence(): void {
+    this.fence = undefined;
+    this.respondedAtMs = -Infinity;
+  }
+
+  /** A gateway's error page has no fence, nor has the error of a node that is starting. Neither means that ids are off. */
+  #noteFence(exchange: KvExchange): void {
+    this.fence = exchange.numberHeader(FENCE_HEADER) ?? this.fence;
   }
 
   /** A final `/kv` is either a gateway's prefix or the node's own route, under which every key would be another one. */

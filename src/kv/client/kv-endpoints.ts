@@ -6,8 +6,9 @@ import { warn } from '../../runtime/warnings.js';
 import { KvFailure, silenceFailure } from '../protocol/kv-protocol.js';
 import type { BatchCall } from './kv-batches.js';
 import { kvClock, retryDelay } from './kv-clock.js';
-import { KvEndpoint, type KvOperation } from './kv-endpoint.js';
-import type { KvAttempt } from './kv-exchange.js';
+import { WriteCopies, type Writer } from './kv-copies.js';
+import { KvEndpoint } from './kv-endpoint.js';
+import type { KvAttempt, KvOperation } from './kv-exchange.js';
 import { KvQueue, type QueuedKvCall } from './kv-queue.js';
 import { isStream, type KvTransport } from './kv-transport.js';
 
@@ -22,13 +23,15 @@ const FIRST_SILENCE_MS = 2_000;
 const HEALTHY_MS = 1_000;
 const BACKOFF = { firstMs: 50, maxMs: 1_000, resetAfterMs: Infinity };
 const WARN_EVERY_MS = 60_000;
+const IDS_ADVICE =
+  '. The client repeats such writes safely once all nodes run with --write-ids, and any gateway passes the header graft-fence: see docs/operations/upgrading.md#write-ids';
 
 export interface KvCall<Result> extends KvOperation<Result>, Waiting {
   /** Sent instead, as part of a batch, while other calls are pending. */
   readonly batched?: BatchCall<Result> | undefined;
   /** Sent instead to an endpoint that does not forward `/txn`. */
   readonly withoutTxn?: KvOperation<Result>;
-  /** Sent instead to a node that is reached without a gateway. */
+  /** Sent instead to a node that is reached without a gateway. It is the same command as `batched`. */
   readonly direct?: KvOperation<Result> | undefined;
   /** Marks a renewal, which is of no use once its key has expired. */
   readonly renewal?: { readonly silenceMs: number; readonly isRepeatable: boolean };
@@ -44,8 +47,7 @@ interface PendingCall<Result> extends QueuedKvCall {
   /** Completes the call with the response of a node that it has already left. */
   resolve: ((result: Result) => void) | undefined;
   silenceMs: number;
-  /** The copies of a write that were sent, and are not known to be rejected. */
-  copiesInDoubt: number;
+  readonly copies: WriteCopies<Result>;
 }
 
 /** Sends each call to the node that has last worked, and fails over to the others. */
@@ -57,9 +59,10 @@ export class KvEndpoints {
   readonly #transport: KvTransport;
   readonly #timeoutMs: number;
   /** Separate, so that reads pass writes that hang, and a client does not lose its lock behind the writes under it. */
-  readonly #queues: Readonly<Record<'reads' | 'writes' | 'renewals', KvQueue>>;
+  readonly #queues: Readonly<Record<'reads' | 'writes' | 'renewals' | 'repetitions', KvQueue>>;
   readonly #batchQueues: Readonly<Record<'reads' | 'writes', KvQueue>>;
   readonly #pending = new Set<Cancellation>();
+  readonly #idleWriters: Writer[] = [];
   #warnedAtMs = -Infinity;
 
   constructor(urls: readonly string[], transport: KvTransport, timeoutMs: number) {
@@ -68,7 +71,12 @@ export class KvEndpoints {
     this.#timeoutMs = timeoutMs;
     const single = { timeoutMs, endpoints: this.#endpoints.size };
     const batched = { ...single, maxInFlight: MAX_BATCHED };
-    this.#queues = { reads: new KvQueue(single), writes: new KvQueue(single), renewals: new KvQueue(single) };
+    this.#queues = {
+      reads: new KvQueue(single),
+      writes: new KvQueue(single),
+      renewals: new KvQueue(single),
+      repetitions: new KvQueue(single),
+    };
     this.#batchQueues = { reads: new KvQueue(batched), writes: new KvQueue(batched) };
   }
 
@@ -103,7 +111,7 @@ export class KvEndpoints {
         this.#timeoutMs / (this.#endpoints.size + 1),
         renewal?.silenceMs ?? Infinity,
       ),
-      copiesInDoubt: 0,
+      copies: new WriteCopies(this.#idleWriters, { takesId: !renewal?.isRepeatable }),
     };
     try {
       // This yields even without `notBefore`, so that the first of several calls that are made together does not seem alone.
@@ -115,12 +123,10 @@ export class KvEndpoints {
         } catch (cause) {
           this.#onFailure(pending, endpoint, cause);
         }
-        // Retries are sent by themselves, so whatever keeps batches from working cannot make a call fail again.
-        await moveTo(this.#queueOf(call), pending);
       }
       const late = deferred<Result>();
       pending.resolve = late.resolve;
-      return await Promise.race([this.#failOver(pending), late.promise]);
+      return await Promise.race([endpoint ? this.#leaveBatch(pending) : this.#failOver(pending), late.promise]);
     } catch (error) {
       signal?.throwIfAborted();
       throw this.#errorOf(pending, error);
@@ -129,7 +135,9 @@ export class KvEndpoints {
       limit.cancel();
       stopListening();
       pending.queue?.leave(pending);
-      if (renewal?.isRepeatable) stop.abort();
+      pending.copies.release();
+      // Only after a failure can there be another copy in flight, or a failover that a late response has overtaken.
+      if (pending.failures.size > 0 || renewal?.isRepeatable) stop.abort();
     }
   }
 
@@ -155,9 +163,9 @@ export class KvEndpoints {
     this.#transport.close();
   }
 
-  #errorOf<Result>({ copiesInDoubt, failures, stop }: PendingCall<Result>, error: unknown): unknown {
-    if (copiesInDoubt > 0)
-      return writeInDoubt(this.closed.aborted ? 'the client was closed' : reasonsOf(failures), error);
+  #errorOf<Result>({ copies, failures, stop }: PendingCall<Result>, error: unknown): unknown {
+    if (copies.inDoubt > 0 && this.closed.aborted) return writeInDoubt('the client was closed', error);
+    if (copies.inDoubt > 0) return writeInDoubt(reasonsOf(failures), error, copies.areIdsOff ? IDS_ADVICE : '');
     if (error instanceof KvFailure) return new GraftError(error.code, error.message, { cause: error });
     if (error !== stop.reason) return error;
     return this.closed.reason ?? notServed(failures, `no endpoint served the request within ${this.#timeoutMs} ms`);
@@ -187,8 +195,17 @@ export class KvEndpoints {
     return method === undefined ? this.#queues.reads : this.#queues.writes;
   }
 
+  /**
+   * Retries are sent by themselves, so whatever keeps batches from working cannot make a call fail again. Writes in doubt have
+   * their own slots, so that on a slow cluster they do not keep new writes waiting.
+   */
+  async #leaveBatch<Result>(pending: PendingCall<Result>): Promise<Result> {
+    await moveTo(pending.copies.inDoubt > 0 ? this.#queues.repetitions : this.#queueOf(pending.call), pending);
+    return await this.#failOver(pending);
+  }
+
   async #failOver<Result>(pending: PendingCall<Result>): Promise<Result> {
-    const { call, stop, failures } = pending;
+    const { call, stop, failures, copies } = pending;
     const backoff = new BackOff(BACKOFF);
     for (;;) {
       for (const endpoint of [...this.#endpoints.values()]) {
@@ -200,8 +217,8 @@ export class KvEndpoints {
         }
       }
       const all = [...failures.values()];
-      if (all.some(({ kind }) => kind === 'refused') && all.every(({ kind }) => kind !== 'transient'))
-        throw notServed(failures, 'the request was refused');
+      const isRefused = all.some(({ kind }) => kind === 'refused') && all.every(({ kind }) => kind !== 'transient');
+      if (isRefused && !(copies.hasId && copies.inFlight > 0)) throw notServed(failures, 'the request was refused');
       if (all.some(({ code }) => code === 'NO_ANSWER'))
         pending.silenceMs = Math.min(2 * pending.silenceMs, this.#timeoutMs);
       await retryDelay(backoff.next(0) * (0.5 + Math.random() / 2), stop);
@@ -210,45 +227,49 @@ export class KvEndpoints {
 
   /** Throws `cause` unless the call may go on to the next node. */
   #onFailure<Result>(
-    { call, stop, failures, copiesInDoubt }: PendingCall<Result>,
-    { url }: KvEndpoint,
+    { call, stop, failures, copies }: PendingCall<Result>,
+    endpoint: KvEndpoint,
     cause: unknown,
   ): void {
-    if (!(cause instanceof KvFailure) || cause.kind === 'final') throw cause;
+    if (!(cause instanceof KvFailure)) throw cause;
     if (cause.kind === 'unbatched') return;
+    if (copies.dropsIdAfter(cause)) {
+      endpoint.forgetFence();
+      return;
+    }
+    const { url } = endpoint;
+    // An attempt that the deadline has cut short says less than the one before it.
+    if (!stop.aborted || !failures.has(url) || copies.inDoubt > 0) failures.set(url, cause);
+    // The copy that is still in flight may bring the result, although its repetition was refused.
+    if (cause.kind === 'final' && !(copies.hasId && copies.inFlight > 0)) throw cause;
     // Also after the caller's abort. A caller with a short deadline would otherwise never leave a frozen node.
     this.demote(url);
-    // An attempt that the deadline has cut short says less than the one before it.
-    if (!stop.aborted || !failures.has(url) || copiesInDoubt > 0) failures.set(url, cause);
-    if (copiesInDoubt > 0 && !call.renewal?.isRepeatable) throw cause;
+    if (copies.inDoubt > 0 && !copies.hasId && !call.renewal?.isRepeatable) throw cause;
   }
 
   /** Leaves a silent node without cancelling the attempt. If the whole cluster is slow, the first copy returns first. */
   #hedge<Result>(pending: PendingCall<Result>, endpoint: KvEndpoint): Promise<Result> {
     return new Promise((resolve, reject) => {
       const limit = kvClock.setTimer(pending.silenceMs, () => reject(silenceFailure()));
-      const succeed = (result: Result): void => {
-        resolve(result);
-        pending.resolve?.(result);
-      };
       this.#attempt(pending, endpoint, this.#timeoutMs)
-        .then(succeed, reject)
+        .then(resolve, reject)
         .finally(() => limit.cancel());
     });
   }
 
   /**
-   * A write without a response cannot be repeated, not even a plain set: the first copy may be applied before or after
+   * A write without an id cannot be repeated, not even a plain set: the first copy may be applied before or after
    * another client's write. So a read goes first unless the node has just responded. It finds a frozen or partitioned
    * node, a gateway without an upstream and a dead keep-alive connection while failing over is still safe. A renewal that
-   * cannot be repeated always reads first, since waiting for such a node would cost its key.
+   * cannot be repeated always reads first, since waiting for such a node would cost its key. For a write with an id,
+   * the read brings a recent fence, and keeps further copies away from a cluster that is too slow to respond.
    */
   async #attempt<Result>(
     pending: PendingCall<Result>,
     endpoint: KvEndpoint,
     silenceMs = pending.silenceMs,
   ): Promise<Result> {
-    const { call, stop } = pending;
+    const { call, stop, copies } = pending;
     const attempt = { silenceMs, stop };
     await endpoint.checkPath(attempt);
     const isCold = performance.now() - endpoint.respondedAtMs > HEALTHY_MS;
@@ -258,7 +279,7 @@ export class KvEndpoints {
       return await endpoint.send(call, attempt);
     }
     if (isCold || call.renewal?.isRepeatable === false) await endpoint.probe(attempt);
-    const operation = await operationFor(call, endpoint, attempt);
+    const operation = copies.repetition() ?? (await newCopyFor(pending, endpoint, attempt));
     return await this.#write(pending, endpoint, silenceMs, (write) => endpoint.send(operation, write));
   }
 
@@ -270,32 +291,46 @@ export class KvEndpoints {
   ): Promise<Result> {
     if (call.lane === 'reads') return await endpoint.sendInBatch(call, pending);
     if (performance.now() - endpoint.respondedAtMs > HEALTHY_MS) await endpoint.probeInBatch(pending);
-    return await this.#write(pending, endpoint, pending.silenceMs, (write) => endpoint.sendInBatch(call, write));
+    const copy = pending.copies.identifyInBatch(call, endpoint);
+    return await this.#write(pending, endpoint, pending.silenceMs, (write) => endpoint.sendInBatch(copy, write));
   }
 
-  /** Sends one copy of a write, which is in doubt unless its failure proves otherwise. */
-  async #write<Result>(
+  /** Sends one copy of a write. If it has an id and seems lost, this rejects, but the copy may still complete the call. */
+  #write<Result>(
     pending: PendingCall<Result>,
     endpoint: KvEndpoint,
     silenceMs: number,
     send: (attempt: KvAttempt) => Promise<Result>,
   ): Promise<Result> {
-    const { stop } = pending;
+    const { stop, copies } = pending;
     stop.throwIfAborted();
-    const overdue = kvClock.setTimer(silenceMs, () => {
-      if (performance.now() - endpoint.respondedAtMs < silenceMs / 2) return;
-      this.demote(endpoint.url);
-      pending.queue?.markStalled(pending);
+    return new Promise((resolve, reject) => {
+      let watch: Cancellation | undefined;
+      const overdue = kvClock.setTimer(silenceMs, () => {
+        if (performance.now() - endpoint.respondedAtMs >= silenceMs / 2) {
+          this.demote(endpoint.url);
+          pending.queue?.markStalled(pending);
+        }
+        if (!copies.hasId) return;
+        watch = new Cancellation();
+        void copies.untilLost(endpoint, { silenceMs, stop: watch }, this.closed).then(() => reject(silenceFailure()));
+      });
+      const end = (): void => {
+        overdue.cancel();
+        watch?.abort();
+      };
+      copies.send(send, { silenceMs: this.#timeoutMs, stop }).then(
+        (result) => {
+          end();
+          resolve(result);
+          pending.resolve?.(result);
+        },
+        (cause: unknown) => {
+          end();
+          reject(cause);
+        },
+      );
     });
-    pending.copiesInDoubt += 1;
-    try {
-      return await send({ silenceMs: this.#timeoutMs, stop });
-    } catch (cause) {
-      if (cause instanceof KvFailure && cause.isDefinite) pending.copiesInDoubt -= 1;
-      throw cause;
-    } finally {
-      overdue.cancel();
-    }
   }
 }
 
@@ -305,18 +340,19 @@ function moveTo<Result>(queue: KvQueue, pending: PendingCall<Result>): Promise<v
   return queue.enter(pending);
 }
 
-async function operationFor<Result>(
-  call: KvCall<Result>,
+async function newCopyFor<Result>(
+  { call, copies }: PendingCall<Result>,
   endpoint: KvEndpoint,
   attempt: KvAttempt,
 ): Promise<KvOperation<Result>> {
-  if (call.direct && endpoint.isDirect) return call.direct;
-  return call.withoutTxn && !(await endpoint.takesTransactions(attempt)) ? call.withoutTxn : call;
+  if (call.direct && endpoint.isDirect) return copies.identify(call.direct, endpoint, call.batched);
+  const operation = call.withoutTxn && !(await endpoint.takesTransactions(attempt)) ? call.withoutTxn : call;
+  return copies.identify(operation, endpoint);
 }
 
-export function writeInDoubt(reason: string, cause?: unknown): GraftError {
+export function writeInDoubt(reason: string, cause?: unknown, advice = ''): GraftError {
   const text = `the write may have been applied, or may be later (${reason}). Read the key before you repeat it`;
-  return new GraftError('OUTCOME_UNKNOWN', text, { cause });
+  return new GraftError('OUTCOME_UNKNOWN', text + advice, { cause });
 }
 
 function reasonsOf(failures: ReadonlyMap<string, KvFailure>): string {

@@ -16,6 +16,11 @@ export interface KvAttempt {
   readonly stop: StopSignal;
 }
 
+export interface KvOperation<Result> extends KvHttpRequest {
+  /** Reads the response to its end, or returns the exchange to a caller that will abort it. */
+  readonly read: (exchange: KvExchange) => Promise<Result>;
+}
+
 /** One request to one node, and its response. Its methods reject with a {@link KvFailure}. */
 export class KvExchange {
   readonly endpoint: string;

@@ -11,9 +11,9 @@ import type { KvTls } from './kv-tls.js';
 
 export interface KvHttpRequest {
   /** Absent for a read. */
-  readonly method?: 'PUT' | 'PATCH' | 'DELETE' | 'POST';
+  readonly method?: 'PUT' | 'PATCH' | 'DELETE' | 'POST' | undefined;
   readonly path: string;
-  readonly headers?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly body?: string | undefined;
 }
 

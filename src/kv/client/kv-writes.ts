@@ -15,8 +15,8 @@ import {
   responseFailure,
 } from '../protocol/kv-protocol.js';
 import { type BatchCall, hasSucceeded } from './kv-batches.js';
-import type { KvOperation } from './kv-endpoint.js';
 import { type KvCall, type KvEndpoints, writeInDoubt } from './kv-endpoints.js';
+import type { KvOperation } from './kv-exchange.js';
 import { nextCommit } from './kv-watcher.js';
 
 /** A node reports `UPGRADE_NEEDED` after waiting 3 s for the missing members. */
@@ -89,7 +89,7 @@ export class KvWrites {
     }
   }
 
-  /** Without a version it is not repeated: a late copy could put a deadline on a value that another client has written. */
+  /** Without a version it is repeated only under an id: a late copy could put a deadline on a value that another client has written. */
   async renew(write: KeyWrite & { readonly ttlMs: number }): Promise<boolean> {
     const silenceMs = Math.max(RENEWAL_SILENCE.minMs, RENEWAL_SILENCE.share * write.ttlMs);
     const renewal = { silenceMs, isRepeatable: write.version !== undefined };

@@ -5,8 +5,9 @@ import { MAX_BATCH_VALUE_LENGTH } from '../protocol/kv-protocol.js';
 import { badRequest, KvError } from './kv-error.js';
 import { NO_PRECONDITIONS } from './kv-preconditions.js';
 import type { KvBatchCall, KvBatchRequest } from './kv-request.js';
+import { type Fenced, setFence } from './kv-response.js';
 import { type KvCapacity, STREAM_HEADERS } from './kv-streams.js';
-import { readFields, readKey, readTransaction, readWrite } from './kv-transaction.js';
+import { readFields, readKey, readTransaction, readWrite, readWriteId } from './kv-transaction.js';
 import { lineOf } from './line-writer.js';
 
 /** The heap for a call in progress. It counts as body, since the limit on connections does not bound the calls of batches. */
@@ -22,27 +23,31 @@ export interface CallResult {
 }
 
 function readCall(call: unknown): KvBatchCall {
-  const fields = readFields(call, 'the call', ['get', 'write', 'transaction']);
-  if (Object.keys(fields).length !== 1) throw badRequest('a call has one field: give get, write or transaction');
+  const fields = readFields(call, 'the call', ['get', 'write', 'transaction', 'id']);
+  const id = readWriteId(fields['id']);
+  if (Object.keys(fields).length !== (id === undefined || 'get' in fields ? 1 : 2))
+    throw badRequest('a call has one field: give get, write or transaction. The last two may have an id beside them');
   if ('transaction' in fields)
-    return { kind: 'transaction', command: readTransaction(fields['transaction'], 'the transaction') };
+    return { kind: 'transaction', command: readTransaction(fields['transaction'], 'the transaction', id) };
   if ('get' in fields)
     return { kind: 'get', key: readKey(fields['get'], 'get'), isStale: false, preconditions: NO_PRECONDITIONS };
   const { key, value, ttlMs } = readWrite(fields['write'], 'write');
-  return { kind: 'change', key, value, ttlMs, preconditions: NO_PRECONDITIONS };
+  return { kind: 'change', key, value, ttlMs, id, preconditions: NO_PRECONDITIONS };
 }
 
 /** The response to one batch. */
 export class BatchResponse {
   readonly #response: ServerResponse;
   readonly #capacity: KvCapacity;
+  readonly #map: Fenced;
   /** The outcomes that wait for their turn to be sent. */
   readonly #ready: (readonly [index: number, outcome: CallResult | KvError])[] = [];
   #wake: (() => void) | undefined;
   #unanswered = 0;
   #valuesBytes = 0;
 
-  constructor(response: ServerResponse, capacity: KvCapacity) {
+  constructor(response: ServerResponse, capacity: KvCapacity, map: Fenced) {
+    this.#map = map;
     this.#response = response;
     this.#capacity = capacity;
   }
@@ -70,7 +75,7 @@ export class BatchResponse {
   #sendReady(): void {
     // An error status would claim that no call was applied, so nothing that can throw comes before this. The headers wait
     // until now so that a node that has begun to drain can still add `connection: close`.
-    if (!this.#response.headersSent) this.#response.writeHead(200, STREAM_HEADERS);
+    if (!this.#response.headersSent) setFence(this.#response, this.#map).writeHead(200, STREAM_HEADERS);
     const ready = this.#ready.splice(0);
     this.#unanswered -= ready.length;
     if (this.#response.destroyed) return;

@@ -5,10 +5,19 @@ import { describe } from '../../base/names.js';
 import { MAP_LIMITS, type TransactionCommand } from '../../replica/map/commands.js';
 import { readBody } from '../../transport/http/server.js';
 import { MAX_BATCH_CALLS, MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES } from '../protocol/kv-protocol.js';
+import type { WriteId } from '../protocol/write-id.js';
 import type { BodyBuffer } from './client-bytes.js';
 import { badRequest, KvError } from './kv-error.js';
 import { NO_PRECONDITIONS, type Preconditions, parseEtags } from './kv-preconditions.js';
-import { checkKeyLength, parseJson, parseTtl, readFields, readList, readTransaction } from './kv-transaction.js';
+import {
+  checkKeyLength,
+  parseJson,
+  parseTtl,
+  readFields,
+  readList,
+  readTransaction,
+  readWriteId,
+} from './kv-transaction.js';
 
 interface KvRead {
   readonly isStale: boolean;
@@ -40,6 +49,7 @@ export interface KvChangeRequest {
   readonly key: string;
   readonly value: string | undefined;
   readonly ttlMs: number | undefined;
+  readonly id: WriteId | undefined;
   readonly preconditions: Preconditions;
 }
 
@@ -82,12 +92,13 @@ export async function readKvRequest(request: IncomingMessage, options: BodyOptio
   const { method } = request;
   const preconditions = readPreconditions(request);
   if (isRead(request)) return { kind: 'get', key, preconditions, isStale: readStale(readQuery(search, ['stale'])) };
-  const ttl = readQuery(search, method === 'DELETE' ? [] : ['ttl']).get('ttl');
+  const query = readQuery(search, method === 'DELETE' ? ['id'] : ['ttl', 'id']);
+  const [ttl, id] = [query.get('ttl'), readWriteId(query.get('id'))];
   const ttlMs = ttl === undefined && method !== 'PATCH' ? undefined : parseTtl(ttl);
   // The client would take its body for stored.
   if (method === 'PATCH' && hasBody(request)) throw badRequest('PATCH only renews a key: send no body, or use PUT');
   const value = method === 'PUT' ? await readText(request, 'value', options) : undefined;
-  return { kind: 'change', key, value, ttlMs, preconditions };
+  return { kind: 'change', key, value, ttlMs, id, preconditions };
 }
 
 function readStreamRequest(request: IncomingMessage, path: string, search: string): KvStreamRequest {

@@ -4,6 +4,12 @@ import type { ServerResponse } from 'node:http';
 import type { MapEntry } from '../../replica/map/map-state.js';
 import { JSON_TYPE } from '../../transport/http/protocol.js';
 import { BATCH_HEADER } from '../protocol/kv-protocol.js';
+import { FENCE_HEADER } from '../protocol/write-id.js';
+
+/** The source of the fence for write ids. */
+export interface Fenced {
+  readonly fence: number | undefined;
+}
 
 /** What a response says about a key. */
 interface KeyState {
@@ -20,6 +26,11 @@ export function setCommonHeaders(response: ServerResponse): ServerResponse {
     .setHeader(BATCH_HEADER, '1');
 }
 
+/** Call it once the request is carried out. Before that, a node that has just started may not know that ids are on. */
+export function setFence(response: ServerResponse, map: Fenced | undefined): ServerResponse {
+  return map?.fence === undefined || response.headersSent ? response : response.setHeader(FENCE_HEADER, map.fence);
+}
+
 /** For an error or a 304. */
 export function setKeyHeaders(response: ServerResponse, { version, expiresAtMs }: Omit<KeyState, 'key'>): void {
   if (version !== undefined) response.setHeader('etag', `"${version}"`);
@@ -27,23 +38,28 @@ export function setKeyHeaders(response: ServerResponse, { version, expiresAtMs }
 }
 
 /** A `ReplicatedMap` that is a member of the cluster can store any JSON value. */
-export function answerValue(response: ServerResponse, { value, version, expiresAtMs }: MapEntry<unknown>): void {
+export function answerValue(
+  response: ServerResponse,
+  { value, version, expiresAtMs }: MapEntry<unknown>,
+  map: Fenced,
+): void {
   const isText = typeof value === 'string';
   const body = isText ? value : JSON.stringify(value);
-  const headers = headersFor(isText ? 'text/plain; charset=utf-8' : JSON_TYPE, body, version);
+  const headers = headersFor(isText ? 'text/plain; charset=utf-8' : JSON_TYPE, body, version, map);
   if (expiresAtMs !== undefined) headers.push('graft-expires-at-ms', `${expiresAtMs}`);
   // Node.js joins a string to the headers, and writes a Buffer as a piece of its own.
   response.writeHead(200, headers).end(body);
 }
 
-export function answerChanged(response: ServerResponse, state: KeyState): void {
+export function answerChanged(response: ServerResponse, state: KeyState, map: Fenced): void {
   const body = `${JSON.stringify(state)}\n`;
-  response.writeHead(200, headersFor(JSON_TYPE, body, state.version)).end(body);
+  response.writeHead(200, headersFor(JSON_TYPE, body, state.version, map)).end(body);
 }
 
 /** Returns names and values in turn. */
-function headersFor(type: string, body: string, version: number | undefined): string[] {
+function headersFor(type: string, body: string, version: number | undefined, { fence }: Fenced): string[] {
   const headers = ['cache-control', 'no-store', 'x-content-type-options', 'nosniff', BATCH_HEADER, '1'];
+  if (fence !== undefined) headers.push(FENCE_HEADER, `${fence}`);
   if (version !== undefined) headers.push('etag', `"${version}"`);
   headers.push('content-type', type, 'content-length', `${Buffer.byteLength(body)}`);
   return headers;

@@ -1,14 +1,15 @@
 import type { ServerResponse } from 'node:http';
 import { describe } from '../../base/names.js';
-import type { KeyCommand, MapResult, TransactionCommand } from '../../replica/map/commands.js';
+import type { MapResult, TransactionCommand } from '../../replica/map/commands.js';
 import type { MapEntry } from '../../replica/map/map-state.js';
 import type { MapStore } from '../../replica/map/map-store.js';
 import { answerJson } from '../../transport/http/server.js';
 import type { CallResult } from './kv-batch.js';
-import { KvError, nodeBusy } from './kv-error.js';
+import { asKeyCommand, commandFor } from './kv-commands.js';
+import { badRequest, KvError, nodeBusy } from './kv-error.js';
 import { answerIfUnmodified, asOneCondition, conditionFailed, failedPrecondition } from './kv-preconditions.js';
 import type { KvBatchCall, KvChangeRequest, KvGetRequest, KvStreamRequest } from './kv-request.js';
-import { answerChanged, answerValue, setCommonHeaders, setKeyHeaders } from './kv-response.js';
+import { answerChanged, answerValue, setCommonHeaders, setFence, setKeyHeaders } from './kv-response.js';
 import { type KvCapacity, KvStreams } from './kv-streams.js';
 
 /** How often a write with a list of ETags is proposed, while other writes keep changing its key. */
@@ -26,6 +27,10 @@ export class KvRoutes {
     this.#capacity = capacity;
     this.#store = store;
     this.#streams = new KvStreams(store, capacity);
+  }
+
+  get fence(): number | undefined {
+    return this.#store.machine.fence;
   }
 
   /**
@@ -56,7 +61,7 @@ export class KvRoutes {
     const found = await this.#read(request, signal);
     if (failedPrecondition(preconditions, found.version) === undefined)
       return this.#respond(() => this.#sendValue(response, found));
-    setKeyHeaders(setCommonHeaders(response), found);
+    setKeyHeaders(setFence(setCommonHeaders(response), this), found);
     await this.#respond(() => answerIfUnmodified(preconditions, found.version, response));
   }
 
@@ -70,7 +75,7 @@ export class KvRoutes {
     const { unsent } = this.#capacity;
     const isShort = typeof entry.value === 'string' && entry.value.length <= SHORT_VALUE_LENGTH;
     if (!isShort && unsent.untilRoom !== undefined) throw nodeBusy('too many responses are waiting for slow readers');
-    answerValue(response, entry);
+    answerValue(response, entry, this);
     if (!isShort) unsent.count(response);
   }
 
@@ -104,7 +109,7 @@ export class KvRoutes {
 
   async #change(request: KvChangeRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
     const { version, expiresAtMs } = await this.#write(request, signal);
-    return this.#respond(() => answerChanged(response, { key: request.key, version, expiresAtMs }));
+    return this.#respond(() => answerChanged(response, { key: request.key, version, expiresAtMs }, this));
   }
 
   async #write(request: KvChangeRequest, signal: AbortSignal): Promise<CallResult> {
@@ -122,6 +127,10 @@ export class KvRoutes {
    * preconditions are evaluated here, and the command then requires the version that they were evaluated for.
    */
   async #writeIfMet(request: KvChangeRequest, signal: AbortSignal): Promise<MapResult> {
+    if (request.id !== undefined)
+      throw badRequest(
+        'a write with an id takes one condition: give If-Match with * or one version, or If-None-Match: *',
+      );
     let version = (await this.#store.get(request.key, { signal }))?.version;
     for (let attempt = 1; failedPrecondition(request.preconditions, version) === undefined; attempt++) {
       if (attempt > MAX_ATTEMPTS) throw new KvError('BUSY', 'the key changes too often to evaluate the ETags: retry');
@@ -134,7 +143,7 @@ export class KvRoutes {
 
   async #transact(command: TransactionCommand<string>, response: ServerResponse, signal: AbortSignal): Promise<void> {
     const result = await this.#commit(command, signal);
-    return this.#respond(() => answerJson(response, result));
+    return this.#respond(() => answerJson(setFence(response, this), result));
   }
 
   async #commit(command: TransactionCommand<string>, signal: AbortSignal): Promise<CallResult> {
@@ -145,27 +154,6 @@ export class KvRoutes {
     const conflicts = single === undefined ? result.conflicts : [{ key: single.key, version: version ?? 0 }];
     throw new KvError('CONDITION_FAILED', 'these keys have other versions', { fields: { conflicts } });
   }
-}
-
-/** Only a transaction can carry a lifetime. Every other write stays a command that release 03c27d7 applies. */
-function commandFor(
-  { key, value, ttlMs }: KvChangeRequest,
-  only: KeyCommand<string>['only'],
-): KeyCommand<string> | TransactionCommand<string> {
-  if (ttlMs === undefined) return { key, value, only };
-  const conditions = only === undefined ? [] : [{ key, version: only === 'absent' ? 0 : only }];
-  return { conditions, writes: [{ key, value, ttlMs }] };
-}
-
-/**
- * `KvClient` sets keys with transactions, which must not make an older map wait for all members or lose its rollback. A delete
- * stays a transaction, since a key command does not return the version of a removal.
- */
-function asKeyCommand({ conditions, writes }: TransactionCommand<string>): KeyCommand<string> | undefined {
-  const [[write], [condition]] = [writes, conditions];
-  if (writes.length > 1 || write?.value === undefined || write.ttlMs !== undefined) return undefined;
-  if (conditions.length > 1 || conditions.some(({ key }) => key !== write.key)) return undefined;
-  return { key: write.key, value: write.value, only: condition?.version === 0 ? 'absent' : condition?.version };
 }
 
 /** The version that the one key of a command has afterwards, if it exists. */

@@ -6,6 +6,8 @@ import { isCount, isRecord, type JsonObject } from '../../base/json.js';
 import { describe } from '../../base/names.js';
 import { type KeyVersion, MAP_LIMITS, type MapWrite, type TransactionCommand } from '../../replica/map/commands.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES, typeOfValue } from '../protocol/kv-protocol.js';
+import { parseWriteId, type WriteId } from '../protocol/write-id.js';
+import { transactionWith } from './kv-commands.js';
 import { badRequest, KvError } from './kv-error.js';
 
 export function checkKeyLength(key: string, name = 'the key'): string {
@@ -22,13 +24,23 @@ export function parseTtl(ttl: unknown, name = 'ttl'): number {
   throw badRequest(`${name} is ${describe(ttl)}: give a duration such as 30s, 1h30m or 7d, from 1ms to ${longest}`);
 }
 
+/** Rejects null, which a failed lookup gives: the client would go on to repeat a write that has no id. */
+export function readWriteId(text: unknown): WriteId | undefined {
+  const id = typeof text === 'string' ? parseWriteId(text) : undefined;
+  if (id !== undefined || text === undefined) return id;
+  const parts = 'the header graft-fence of a response, 16 to 64 random letters, digits, - or _, and a number from 1';
+  throw badRequest(`id is ${describe(text)}: give FENCE.WRITER.SERIAL, which are ${parts}`);
+}
+
 /**
  * Rejects unknown fields: a misspelt condition must not make a transaction unconditional. Nor must null conditions,
  * which a failed lookup gives in jq or Python. An unused field of a write may be null, as typed languages write it.
  * @throws KvError `BAD_REQUEST` or `COMMAND_TOO_LARGE`.
  */
-export function readTransaction(transaction: unknown, name: string): TransactionCommand<string> {
-  const fields = readFields(transaction, name, ['conditions', 'writes']);
+export function readTransaction(transaction: unknown, name: string, callId?: WriteId): TransactionCommand<string> {
+  const fields = readFields(transaction, name, ['conditions', 'writes', 'id']);
+  if (callId !== undefined && 'id' in fields)
+    throw badRequest('both the call and its transaction have an id: give one');
   const conditions = readList(
     'conditions' in fields ? fields['conditions'] : [],
     'conditions',
@@ -39,7 +51,7 @@ export function readTransaction(transaction: unknown, name: string): Transaction
   );
   const repeated = writes.find(({ key }, at) => writes.findIndex((other) => other.key === key) < at);
   if (repeated !== undefined) throw badRequest(`${describe(repeated.key)} is written twice: write each key once`);
-  return { conditions: conditions.map(readCondition), writes };
+  return transactionWith(callId ?? readWriteId(fields['id']), { conditions: conditions.map(readCondition), writes });
 }
 
 export function parseJson(body: string): unknown {
