@@ -15,7 +15,7 @@ import { connectionFailure, type KvHttpRequest, type KvTransport } from './kv-tr
 /** The calls of one batch, with their commas. Less than a node takes, so that more gateways pass it. */
 const MAX_BATCH_BYTES = 60 * 1_024;
 /** A larger call gains little from sharing a request, and would delay the others. */
-export const MAX_CALL_BYTES = 8 * 1_024;
+const MAX_CALL_BYTES = 8 * 1_024;
 /** While so many batches of a lane are in flight, further calls are sent by themselves. */
 const MAX_IN_FLIGHT = 64;
 /** With fewer batches in flight, the next one is sent at the end of the event loop's turn. */

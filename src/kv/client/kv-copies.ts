@@ -2,15 +2,18 @@
 // copy that gets no response is followed by another.
 import { randomBytes } from 'node:crypto';
 import type { GraftErrorCode } from '../../base/errors.js';
+import { onAbort } from '../../runtime/timeouts.js';
 import { KvFailure, MAX_TRANSACTION_BYTES } from '../protocol/kv-protocol.js';
 import { formatWriteId } from '../protocol/write-id.js';
-import { type BatchCall, batchOfOne, MAX_CALL_BYTES } from './kv-batches.js';
+import { type BatchCall, batchOfOne } from './kv-batches.js';
 import { retryDelay } from './kv-clock.js';
 import type { KvEndpoint } from './kv-endpoint.js';
 import type { KvAttempt, KvOperation } from './kv-exchange.js';
 
 /** The most that an id of this client adds to a JSON body. */
 const ID_BYTES = 64;
+/** More than this may simply still be crossing a slow link. */
+const MAX_SPECULATIVE_BYTES = 128 * 1_024;
 /** How a node refuses an id: it is too old, ids are off, or the node's release does not know them. */
 const ID_REFUSALS: readonly GraftErrorCode[] = ['VERSION_TOO_OLD', 'UPGRADE_NEEDED', 'INVALID_OPTION'];
 
@@ -101,15 +104,21 @@ export class WriteCopies<Result> {
   }
 
   /**
-   * Resolves when an overdue copy should be followed by another, or when `stop` aborts. A large write may still be crossing
-   * a slow link, where a second copy would make both miss the deadline, so it waits for as long as its node responds at all.
-   * A small one does not, since behind a load balancer those responses can come from other nodes.
+   * Resolves when an overdue copy should be followed by another, or when `stop` aborts. Silence is not enough: on a slow link or
+   * cluster, second copies would make all miss their deadlines. Its endpoint has to fail a probe that another one passes.
+   * A load balancer passes probes although one of its nodes is frozen, so a few overdue bytes are repeated there too.
    */
-  async untilLost(endpoint: KvEndpoint, { silenceMs, stop }: KvAttempt, closed: AbortSignal): Promise<void> {
-    const isLarge = Buffer.byteLength(this.repetition()?.body ?? '') > MAX_CALL_BYTES;
-    for (let waits = true; waits && !stop.aborted; ) {
-      const probing = isLarge && endpoint.isResponsive({ silenceMs, stop: closed });
-      [waits] = await Promise.all([probing, retryDelay(silenceMs, stop)]);
+  async untilLost(own: KvEndpoint, all: readonly KvEndpoint[], { silenceMs, stop }: KvAttempt): Promise<void> {
+    const bytes = Buffer.byteLength(this.repetition()?.body ?? '');
+    own.overdueBytes += bytes;
+    onAbort(stop, () => {
+      own.overdueBytes -= bytes;
+    });
+    while (!stop.aborted) {
+      const probes = Promise.all([own, ...all].map((endpoint) => endpoint.health(silenceMs)));
+      const [[health, ...healths]] = await Promise.all([probes, retryDelay(silenceMs, stop)]);
+      if (health === 'down' && healths.some((each) => each !== 'down')) return;
+      if (health === 'up' && own.overdueBytes <= MAX_SPECULATIVE_BYTES) return;
     }
   }
 

@@ -38,6 +38,9 @@ const FIND_TXN_ROUTE: KvOperation<TxnRoute> = {
   },
 };
 
+/** `slow` means that a probe has failed, although the endpoint responds. */
+type Health = 'up' | 'slow' | 'down';
+
 /** One address of a node or a gateway, and what the client has learned about it. Methods reject with a `KvFailure`. */
 export class KvEndpoint {
   readonly url: string;
@@ -50,12 +53,16 @@ export class KvEndpoint {
   isDirect = false;
   /** The fence for the ids of new writes. Undefined unless the endpoint has announced that it takes them. */
   fence: number | undefined;
+  /** The size of the writes with ids whose responses are overdue. */
+  overdueBytes = 0;
+  readonly #closed: AbortSignal;
   readonly #transport: KvTransport;
   #txnRoute: TxnRoute | undefined;
-  #sharedProbe: Promise<boolean> | undefined;
+  #sharedProbe: Promise<Health> | undefined;
   #recheckAtMs = -Infinity;
 
-  constructor(url: string, transport: KvTransport) {
+  constructor(url: string, transport: KvTransport, closed: AbortSignal) {
+    this.#closed = closed;
     this.url = url;
     this.batches = new KvBatches(url, transport, (exchange) => this.#noteFence(exchange));
     this.#transport = transport;
@@ -99,13 +106,13 @@ export class KvEndpoint {
     await this.send(PROBE, attempt);
   }
 
-  /** Whether the node responds to a probe, which concurrent callers share, or meanwhile to anything else. Does not reject. */
-  isResponsive(attempt: KvAttempt): Promise<boolean> {
+  /** Sends a probe, which concurrent callers share. Does not reject. */
+  health(silenceMs: number): Promise<Health> {
     const startMs = performance.now();
-    const isOnlySlow = (cause: unknown): boolean =>
-      this.respondedAtMs > startMs || (cause instanceof KvFailure && cause.code === 'BUSY');
-    this.#sharedProbe ??= this.probe(attempt)
-      .then(() => true, isOnlySlow)
+    const afterFailure = (cause: unknown): Health =>
+      this.respondedAtMs > startMs || (cause instanceof KvFailure && cause.code === 'BUSY') ? 'slow' : 'down';
+    this.#sharedProbe ??= this.probe({ silenceMs, stop: this.#closed })
+      .then((): Health => 'up', afterFailure)
       .finally(() => {
         this.#sharedProbe = undefined;
       });

@@ -66,7 +66,7 @@ export class KvEndpoints {
   #warnedAtMs = -Infinity;
 
   constructor(urls: readonly string[], transport: KvTransport, timeoutMs: number) {
-    this.#endpoints = new Map(urls.map((url) => [url, new KvEndpoint(url, transport)]));
+    this.#endpoints = new Map(urls.map((url) => [url, new KvEndpoint(url, transport, this.closed)]));
     this.#transport = transport;
     this.#timeoutMs = timeoutMs;
     const single = { timeoutMs, endpoints: this.#endpoints.size };
@@ -231,7 +231,8 @@ export class KvEndpoints {
     endpoint: KvEndpoint,
     cause: unknown,
   ): void {
-    if (!(cause instanceof KvFailure)) throw cause;
+    // An attempt that is cancelled because another copy has completed the call says nothing against its node.
+    if (!(cause instanceof KvFailure) || !this.#pending.has(stop)) throw cause;
     if (cause.kind === 'unbatched') return;
     if (copies.dropsIdAfter(cause)) {
       endpoint.forgetFence();
@@ -313,7 +314,8 @@ export class KvEndpoints {
         }
         if (!copies.hasId) return;
         watch = new Cancellation();
-        void copies.untilLost(endpoint, { silenceMs, stop: watch }, this.closed).then(() => reject(silenceFailure()));
+        const all = [...this.#endpoints.values()];
+        void copies.untilLost(endpoint, all, { silenceMs, stop: watch }).then(() => reject(silenceFailure()));
       });
       const end = (): void => {
         overdue.cancel();
