@@ -3,12 +3,12 @@ import { builtEtcd } from './go/build.mjs';
 import { startClient } from './kv/clients.mjs';
 import { measureCrowd, measureWatchers } from './kv/crowds.mjs';
 import { measureLocks } from './kv/locks.mjs';
-import { measureFromNode } from './kv/node-case.mjs';
+import { measureFromNode, measureKill } from './kv/node-case.mjs';
 import { inOtherBuild, measureRates, rateRows } from './kv/rates.mjs';
 import { BareServers, Etcd, FloorServers, KvOverHttp, KvOverNats } from './kv/systems.mjs';
 
 const GO_CASES = ['rates', 'watchers', 'crowd'];
-export const KV_CASES = ['node', ...GO_CASES, 'locks'];
+export const KV_CASES = ['node', 'kill', ...GO_CASES, 'locks'];
 const OURS = ['over NATS', 'over HTTP'];
 /** For each number of outstanding requests, the least ratio of our rate to etcd's, on the better transport and the other. */
 const AIMS = {
@@ -19,10 +19,12 @@ const AIMS = {
 /** Measures the map and `graft kv` as their callers see them. */
 export const kv = {
   name: 'kv',
-  about: '3 nodes beside etcd, values of 256 bytes: writes and reads from Node.js and from Go, crowds, watchers, locks',
+  about:
+    '3 nodes beside etcd, values of 256 bytes: writes and reads from Node.js and from Go, a kill, crowds, watchers, locks',
   async run({ cases = KV_CASES, ...options }) {
     const results = [];
     if (cases.includes('node')) results.push(await measureFromNode(options));
+    if (cases.includes('kill')) results.push(await measureKill(options));
     if (cases.some((name) => GO_CASES.includes(name))) results.push(await measureFromGo({ ...options, cases }));
     if (cases.includes('locks')) results.push(await measureLocks(options));
     return { rows: results.flatMap(({ rows }) => rows), notes: results.flatMap(({ notes }) => notes) };

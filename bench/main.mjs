@@ -26,7 +26,7 @@ For the benchmark "pairs":
   --case NAME       only this case; may be repeated: elections, idle-start, idle, commits
 
 For the benchmark "kv":
-  --case NAME       only this case; may be repeated: node, rates, watchers, crowd, locks
+  --case NAME       only this case; may be repeated: node, kill, rates, watchers, crowd, locks
 
 For the benchmark "groups":
   --case NAME       only this case; may be repeated: create, idle, restart, busy, read, cold, new, kill, down, spread

@@ -95,7 +95,7 @@ export async function sendRequests(stores, { operation, outstanding, ms, keys, v
   const latencies = [];
   const begunMs = performance.now();
   const failures = { failed: 0 };
-  let next = 0;
+  let [next, longestMs] = [0, 0];
   const work = async () => {
     while (ms === 0 ? next < keys : next === 0 || performance.now() - begunMs < ms) {
       next += 1;
@@ -108,10 +108,11 @@ export async function sendRequests(stores, { operation, outstanding, ms, keys, v
         failures.failed += 1;
         failures.failure = error.message;
       }
+      longestMs = Math.max(longestMs, performance.now() - sentMs);
     }
   };
   await Promise.all(Array.from({ length: outstanding }, work));
-  return { ...summaryOf(latencies, begunMs), ...failures };
+  return { ...summaryOf(latencies, begunMs), ...failures, longestMs };
 }
 
 function summaryOf(latencies, begunMs) {

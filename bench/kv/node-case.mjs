@@ -1,10 +1,12 @@
-// The case `node` of the benchmark `kv`: what one Node.js process gets from this library, and from etcd through etcd3.
+// The cases `node` and `kill` of the benchmark `kv`: what one Node.js process gets from this library, and from etcd through etcd3.
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 import { ensureNpmPackage } from '../../scripts/install-npm-package.mjs';
 import { builtEtcd } from '../go/build.mjs';
 import { eventually, reasonAgainstEtcd, urlOf } from '../membership/clusters.mjs';
+import { inTurns, median } from '../statistics.mjs';
 import { inOtherBuild, measureRates, rateRows } from './rates.mjs';
 import { Etcd, KvOverHttp, Servers } from './systems.mjs';
 
@@ -14,12 +16,57 @@ const TAKES_ORDERS = { messages: 'json-lines', stderr: 'inherit' };
 /** The least ratio of `KvClient`'s rate to that of etcd3, by the number of outstanding calls. */
 const CLIENT_AIMS = { 16: 2, 256: 4 };
 
-export async function measureFromNode({ library, beside, tiny, progress }) {
+const KILLS = { full: { runs: 3, ms: 8_000, killAtMs: 2_000 }, tiny: { runs: 1, ms: 300, killAtMs: 100 } };
+
+const kvClient = (folder) =>
+  new ClientService(new KvOverHttp(join(folder, 'cli/main.js')), { kind: 'KvClient', folder });
+
+async function findEtcd3(tiny) {
   const whyNoEtcd = reasonAgainstEtcd(tiny);
   const etcd3 = whyNoEtcd ? undefined : await ensureNpmPackage('etcd3', ETCD3_VERSION);
   const etcdTitle = etcd3 && `${builtEtcd().title} with etcd3 ${ETCD3_VERSION}`;
-  const kvClient = (folder) =>
-    new ClientService(new KvOverHttp(join(folder, 'cli/main.js')), { kind: 'KvClient', folder });
+  const etcdClient = etcd3 && (() => new ClientService(new Etcd(), { kind: 'etcd3', folder: etcd3 }));
+  return { etcdClient, etcdTitle, notes: whyNoEtcd ? [`etcd3 is left out: ${whyNoEtcd}`] : [] };
+}
+
+/** What 256 writers see when the leader, which `KvClient` uses, is killed. Each run has a new cluster. */
+export async function measureKill({ library, beside, tiny, progress }) {
+  const { etcdClient, etcdTitle, notes } = await findEtcd3(tiny);
+  const { runs, ...times } = KILLS[tiny ? 'tiny' : 'full'];
+  const systems = {
+    KvClient: () => kvClient(library.folder),
+    ...(beside && { [inOtherBuild('KvClient')]: () => kvClient(beside) }),
+    ...(etcdClient && { etcd: etcdClient }),
+  };
+  const names = Object.keys(systems);
+  progress('killing leaders');
+  const results = await inTurns(names, runs, (name) => systems[name]().writeThroughKill(times));
+  const row = (name, figure, key, unit, aim) => {
+    const medianOf = (system) => median(results[names.indexOf(system)].map((result) => result[key]));
+    const reference = etcdClient && { name: etcdTitle, value: medianOf('etcd') };
+    return {
+      figure: `the leader is killed, ${name}: ${figure}`,
+      value: medianOf(name),
+      unit,
+      samples: runs,
+      aim,
+      beside: reference,
+    };
+  };
+  const rows = names
+    .filter((name) => name !== 'etcd')
+    .flatMap((name) => [
+      row(name, 'failed calls', 'failed', '', name === 'KvClient' ? { atMost: 0 } : undefined),
+      row(name, 'longest call', 'longestMs', 'ms'),
+    ]);
+  const failures = names.map(
+    (name, at) => `failed calls of each run, ${name}: ${results[at].map(({ failed }) => failed).join(', ')}`,
+  );
+  return { rows, notes: [...notes, ...failures] };
+}
+
+export async function measureFromNode({ library, beside, tiny, progress }) {
+  const { etcdClient, etcdTitle, notes } = await findEtcd3(tiny);
   const systems = {
     ReplicatedMap: new MapServices(library.folder),
     KvClient: kvClient(library.folder),
@@ -27,9 +74,9 @@ export async function measureFromNode({ library, beside, tiny, progress }) {
       [inOtherBuild('ReplicatedMap')]: new MapServices(beside),
       [inOtherBuild('KvClient')]: kvClient(beside),
     }),
-    ...(etcd3 && { etcd: new ClientService(new Etcd(), { kind: 'etcd3', folder: etcd3 }) }),
+    ...(etcdClient && { etcd: etcdClient() }),
   };
-  const [rows, notes] = [[], whyNoEtcd ? [`etcd3 is left out: ${whyNoEtcd}`] : []];
+  const rows = [];
   try {
     for (const system of Object.values(systems)) await system.start();
     const load = (name, order) => systems[name].load(order);
@@ -58,16 +105,30 @@ class ClientService {
     this.#config = config;
   }
 
-  async start() {
+  async start({ usesLeader = false } = {}) {
     await this.#servers.start();
     // KvClient uses the first endpoint. Its rate must not depend on who has won the election.
     const leader = await this.#servers.leadingMember();
     const endpoints = [...this.#servers.portsWithout(leader.id), leader.port].map(urlOf);
+    if (usesLeader) endpoints.reverse();
     this.#child = new Subprocess(
       process.execPath,
       [SERVICE, JSON.stringify({ ...this.#config, endpoints })],
       TAKES_ORDERS,
     );
+    return leader;
+  }
+
+  async writeThroughKill({ ms, killAtMs }) {
+    const order = { operation: 'writes', outstanding: 256, keys: 1_000, valueBytes: 256 };
+    try {
+      const leader = await this.start({ usesLeader: true });
+      await this.load({ ...order, ms: killAtMs });
+      const kill = sleep(killAtMs).then(() => process.kill(leader.child.pid, 'SIGKILL'));
+      return (await Promise.all([this.load({ ...order, ms }), kill]))[0];
+    } finally {
+      await this.close();
+    }
   }
 
   load(order) {
