@@ -47,7 +47,7 @@ const overRealServers = [
   'test/pool/nats/**/*.test.ts',
   'test/replica/nats/**/*.test.ts',
   'test/cli/run/process-tree.test.ts',
-  'test/kv/client/client.test.ts',
+  'test/kv/client/{client,write-ids}.test.ts',
   'test/host/recovery-files.test.ts',
   'test/replica/integrity/files.test.ts',
 ];

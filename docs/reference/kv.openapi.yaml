@@ -56,6 +56,7 @@ paths:
         "200":
           description: The value.
           headers:
+            graft-fence: { $ref: "#/components/headers/Fence" }
             ETag: { $ref: "#/components/headers/ETag" }
             graft-expires-at-ms: { $ref: "#/components/headers/ExpiresAt" }
             graft-unapplied-entries: { $ref: "#/components/headers/Unapplied" }
@@ -87,6 +88,7 @@ paths:
       summary: Stores a value, and responds when a majority has it on disk.
       parameters:
         - { name: ttl, in: query, description: Without it the key never expires., schema: { $ref: "#/components/schemas/Ttl" } }
+        - $ref: "#/components/parameters/WriteId"
       requestBody:
         description: Up to 128 KiB of UTF-8, stored as it is, whatever the Content-Type. Content-Range is rejected.
         content:
@@ -102,6 +104,7 @@ paths:
       summary: Gives a key a new lifetime. Its value and version stay.
       parameters:
         - { name: ttl, in: query, required: true, schema: { $ref: "#/components/schemas/Ttl" } }
+        - $ref: "#/components/parameters/WriteId"
       responses:
         "200": { $ref: "#/components/responses/Stored" }
         "404": { $ref: "#/components/responses/NoSuchKey" }
@@ -111,6 +114,8 @@ paths:
     delete:
       operationId: deleteValue
       summary: Removes a key.
+      parameters:
+        - $ref: "#/components/parameters/WriteId"
       responses:
         "200":
           description: The key is removed.
@@ -144,7 +149,8 @@ paths:
         {"index":0,"status":200,"version":538100702}
         ```
 
-        A write whose line never arrives may have been applied. If the node rejects the request as a whole, no call was applied.
+        A write whose line never arrives may have been applied, so give each call its own `id` if you want to repeat it. If the node
+        rejects the request as a whole, no call was applied.
 
         A node that takes batches has the header `graft-batch: 1` in its responses. Releases 0.3 to 0.5 reject a batch with `BAD_REQUEST`,
         and earlier ones with `NO_SUCH_ROUTE`. Send its calls one by one then.
@@ -254,6 +260,11 @@ components:
       in: header
       description: A list of ETags, none of which the key may have, or * if it must not exist.
       schema: { $ref: "#/components/schemas/ETags" }
+    WriteId:
+      name: id
+      in: query
+      description: Makes the write safe to repeat. It may then have only one condition, which is If-Match with * or one ETag, or If-None-Match with *.
+      schema: { $ref: "#/components/schemas/WriteId" }
     Prefix:
       name: prefix
       in: query
@@ -268,6 +279,9 @@ components:
       allowEmptyValue: true
       schema: { type: string, enum: [""] }
   headers:
+    Fence:
+      description: The first part of a write id. In a cluster with write ids, the response to every request that was carried out has it.
+      schema: { type: string, pattern: '^[0-9]+$' }
     MapVersion:
       description: The version of the map at this read, for since.
       required: true
@@ -302,6 +316,8 @@ components:
         ETag: { $ref: "#/components/headers/ETag" }
     NoSuchKey:
       description: NO_SUCH_KEY.
+      headers:
+        graft-fence: { $ref: "#/components/headers/Fence" }
       content: &error
         application/json:
           schema: { $ref: "#/components/schemas/Error" }
@@ -316,10 +332,10 @@ components:
       description: VERSION_TOO_OLD. List again, and resume from the version of that listing.
       content: *error
     OutcomeUnknown:
-      description: OUTCOME_UNKNOWN. The write may be applied, now or later. Retrying is safe with a version in If-Match.
+      description: OUTCOME_UNKNOWN. The write may be applied, now or later. Retrying is safe with the same id, or with a version in If-Match.
       content: *error
     Error:
-      description: Nothing was changed. Retry after 429 and 503, on any node.
+      description: This request has changed nothing. Retry after 429 and 503, on any node.
       content: *error
     ErrorWithoutBody:
       description: The status that GET would return.
@@ -340,6 +356,35 @@ components:
       minLength: 2
       pattern: '^(([0-9]+(\.[0-9]*)?|\.[0-9]+)d)?(([0-9]+(\.[0-9]*)?|\.[0-9]+)h)?(([0-9]+(\.[0-9]*)?|\.[0-9]+)m)?(([0-9]+(\.[0-9]*)?|\.[0-9]+)s)?(([0-9]+(\.[0-9]*)?|\.[0-9]+)ms)?$'
       examples: [30s, 1h30m, 7d]
+    WriteId:
+      type: string
+      pattern: '^[0-9]{1,16}\.[A-Za-z0-9_-]{16,64}\.[1-9][0-9]{0,14}$'
+      examples: [538100702.0f8fad5b-d9cb-469f-a165-70867728950e.1]
+      description: |
+        A write with an id may be sent again, unchanged, to any node. It is applied once, and each copy gets the original result, also
+        if that was `CONDITION_FAILED` or `NO_SUCH_KEY`. The id is `FENCE.WRITER.SERIAL`:
+
+        - `FENCE` is the header `graft-fence` of a recent response, from before the first copy. Without that header, ids are off.
+        - `WRITER` is a random name, such as a UUID, under which one write is made at a time.
+        - `SERIAL` rises with each write of that writer. The cluster keeps only a writer's last result.
+
+        A script can take a new writer for each write. A busy client should reuse its writers, since the cluster remembers about 28,000.
+
+        ```sh
+        fence=$(curl -sI 127.0.0.1:7500/kv/owner | grep -i '^graft-fence:' | tr -dc 0-9)
+        id=$fence.$(od -An -N16 -tx1 /dev/urandom | tr -dc 0-9a-f).1
+        for port in 7500 7501 7502; do
+          curl -fsS -m 5 -X PUT -d me -H 'If-None-Match: *' "127.0.0.1:$port/kv/owner?id=$id" && break
+        done
+        ```
+
+        | response | meaning |
+        |---|---|
+        | 400 `BAD_REQUEST` | the id is malformed, or was used for a different write |
+        | 410 `VERSION_TOO_OLD` | the writer has gone on to a higher serial, or the cluster no longer knows the writes since the fence |
+        | 501 `UPGRADE_NEEDED` | ids are off; see `graft kv --write-ids` |
+
+        **An error says nothing about earlier copies.** If one of them got no response, it may have been applied.
     KeyVersion:
       type: object
       required: [key, version]
@@ -352,6 +397,7 @@ components:
       required: [writes]
       additionalProperties: false
       properties:
+        id: { $ref: "#/components/schemas/WriteId" }
         conditions: { type: array, maxItems: 128, items: { $ref: "#/components/schemas/KeyVersion" } }
         writes:
           description: At most one for each key.
@@ -387,8 +433,8 @@ components:
           items:
             oneOf:
               - { type: object, required: [get], additionalProperties: false, properties: { get: { $ref: "#/components/schemas/Key" } } }
-              - { type: object, required: [write], additionalProperties: false, properties: { write: { $ref: "#/components/schemas/Write" } } }
-              - { type: object, required: [transaction], additionalProperties: false, properties: { transaction: { $ref: "#/components/schemas/Transaction" } } }
+              - { type: object, required: [write], additionalProperties: false, properties: { id: { $ref: "#/components/schemas/WriteId" }, write: { $ref: "#/components/schemas/Write" } } }
+              - { type: object, required: [transaction], additionalProperties: false, properties: { id: { $ref: "#/components/schemas/WriteId" }, transaction: { $ref: "#/components/schemas/Transaction" } } }
     BatchResult:
       description: One line of the response to a batch.
       type: object
@@ -465,25 +511,25 @@ components:
 
             | code | status | meaning |
             |---|---|---|
-            | `BAD_REQUEST` | 400 | invalid key, value, condition, transaction or query, or a body that is compressed or has `Content-Range` |
+            | `BAD_REQUEST` | 400 | invalid key, value, condition, id, transaction or query, or a body that is compressed or has `Content-Range` |
             | `WRONG_TOKEN` | 401 | missing or unknown bearer token. With status 403, the token is read-only |
             | `NOT_LOCAL` | 403 | the request is not from a local program, and no token is configured; or it is plain HTTP, and the port serves HTTPS |
             | `NO_SUCH_KEY` | 404 | for `GET`, `PATCH` and `DELETE` |
             | `NO_SUCH_ROUTE` | 404 | unknown path |
             | `WRONG_METHOD` | 405 | unsupported method |
             | `SLOW_BODY` | 408 | the body did not arrive within 5 s, or the node shut down before the request arrived. Retry |
-            | `VERSION_TOO_OLD` | 410 | list again, and resume from that version |
+            | `VERSION_TOO_OLD` | 410 | list again, and resume from that version. For a write, its `id` is outdated |
             | `CONDITION_FAILED` | 412 | `ETag` has the current version |
             | `COMMAND_TOO_LARGE` | 413 | the body exceeds the limit, or your NATS server's |
             | `BUSY` | 429 | retry with backoff |
             | `HEADERS_TOO_LARGE` | 431 | the URL and headers exceed 8 KiB |
             | `INTERNAL` | 500 | a bug in graft |
-            | `UPGRADE_NEEDED` | 501 | a member runs an older release, or has not answered since the upgrade |
+            | `UPGRADE_NEEDED` | 501 | a member runs an older release, or has not answered since the upgrade; or the write has an `id`, and ids are off |
             | `NO_LEADER` | 503 | retry |
             | `NOT_LEADER` | 503 | with `--no-forward`: write to the leader, which the message names |
             | `NO_ANSWER` | 503 | the leader did not respond, or this node is far behind. Retry |
             | `NODE_CLOSED` | 503 | use another node; after the removal of a client CA, reconnect. The status is 408 if that removal closed an idle connection before the request arrived |
-            | `OUTCOME_UNKNOWN` | 504 | the write may be applied, now or later. Retrying is safe with a version in `If-Match` |
+            | `OUTCOME_UNKNOWN` | 504 | the write may be applied, now or later. Retrying is safe with the same `id`, or with a version in `If-Match` |
             | `MAP_FULL` | 507 | delete keys, or raise the limit |
           enum:
             - BAD_REQUEST # 400

@@ -1,10 +1,15 @@
 // docs/guide/kv.md: its first section is typed into real shells, and nothing is lost in the ways that it invites to try.
+import { exec } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { graftHere } from '../cli/graft-here.js';
+import { gateway } from '../kv/client/gateway.js';
+import { serve } from '../kv/server/served-map.js';
 import { codeBlocks } from './code-blocks.js';
 import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';
@@ -136,4 +141,14 @@ test('the commands of the security page serve and read a key over HTTPS', { time
   await vi.waitFor(() => expect(node.output).toContain('serves https://'), LIMIT);
   await using client = script('as a client with HTTPS');
   expect([await client.end(), client.output]).toEqual([0, 'blue']);
+});
+
+test('the OpenAPI example of a write id takes the key, although the first response is lost', async () => {
+  const { port, state } = await serve({ machineVersion: 4 });
+  const lossy = await gateway(port, (response, forward) => forward().then(() => response.destroy()), /^PUT/);
+  const api = readFileSync(new URL('../../docs/reference/kv.openapi.yaml', import.meta.url), 'utf8');
+  const [, script] = /```sh\n([^`]+)/.exec(api);
+  const local = script.replace(/750[012]/g, (shown) => (shown === '7500' ? new URL(lossy.url).port : `${port}`));
+  const { stdout } = await promisify(exec)(local, { env: { PATH: process.env['PATH'] } });
+  expect([stdout, state.index]).toEqual(['{"key":"owner","version":1}\n', 2]);
 });

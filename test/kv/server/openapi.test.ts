@@ -12,6 +12,7 @@ import { serve, until } from './served-map.js';
 const source = readFileSync(new URL('../../../docs/reference/kv.openapi.yaml', import.meta.url), 'utf8');
 const api = inline(parse(source), parse(source));
 const ajv = new Ajv2020();
+const ID = '0.0f8fad5b-d9cb-469f-a165-70867728950e.1';
 const METHODS = ['get', 'head', 'put', 'delete', 'post', 'patch', 'options'];
 
 /** Replaces references by their targets, and closes every object, so that an undocumented field is an error. */
@@ -65,7 +66,11 @@ function check(
 }
 
 test('every response is as described, and every described response occurs', async () => {
-  const { open, ask, state, server, apply } = await serve({ closingMs: 30_000, historyBytes: 1_000 });
+  const { open, ask, state, server, apply } = await serve({
+    closingMs: 30_000,
+    historyBytes: 1_000,
+    machineVersion: 4,
+  });
   const seen = new Set<string>();
   const send = async (line: string, headers = {}, body?: object) => {
     if (body) expectValid(api.paths['/txn'].post.requestBody.content['application/json'].schema, body);
@@ -129,8 +134,9 @@ test('the server accepts the described methods and query parameters, and no othe
       expect((await statusOf(line)) !== 405, line).toBe(method in item);
       if (!(method in item)) continue;
       const names = [...(item.parameters ?? []), ...(item[method]?.parameters ?? [])].map(({ name }) => name);
-      for (const query of ['prefix', 'stale', 'ttl=1h', 'limit=1', 'after=k', 'since=0']) {
-        const status = await statusOf(`${line}?${query}`, method === 'post' ? '{"writes":[]}' : undefined);
+      for (const query of ['prefix', 'stale', 'ttl=1h', 'limit=1', 'after=k', 'since=0', `id=${ID}`]) {
+        const required = method === 'patch' ? '&ttl=1h' : '';
+        const status = await statusOf(`${line}?${query}${required}`, method === 'post' ? '{"writes":[]}' : undefined);
         expect(status !== 400, `${line}?${query}`).toBe(names.includes(query.split('=')[0]));
       }
     }
@@ -138,7 +144,7 @@ test('the server accepts the described methods and query parameters, and no othe
 });
 
 test('the schemas accept the transactions and conditions that the server accepts, and no others', async () => {
-  const { ask } = await serve();
+  const { ask } = await serve({ machineVersion: 4 });
   // As published: `inline` would close the objects.
   const { paths, components } = parse(source);
   const { schema } = paths['/txn'].post.requestBody.content['application/json'];
@@ -161,6 +167,7 @@ test('the schemas accept the transactions and conditions that the server accepts
     ...writes.map((write) => ({ writes: [write] })),
     ...conditions.map((each) => ({ conditions: each, writes: [] })),
     { writes: [], more: 1 },
+    ...[ID, null, '', '0.me.1'].map((id) => ({ id, writes: [] })),
   ];
   for (const body of bodies.map((each) => JSON.stringify(each)))
     expect(accepts(JSON.parse(body)), body).toBe((await ask('POST /txn', body)) === '200');

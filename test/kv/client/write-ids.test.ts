@@ -1,0 +1,198 @@
+// Rule 53, write ids: when the client repeats a write, and under which id.
+import { text } from 'node:stream/consumers';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { WriteCopies } from '../../../src/kv/client/kv-copies.js';
+import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
+import { MAX_TRANSACTION_BYTES } from '../../../src/kv/protocol/kv-protocol.js';
+import { Receipts } from '../../../src/replica/map/receipts.js';
+import { serve, until } from '../server/served-map.js';
+import { clientOf, failureOf, frozen, gateway, relay } from './gateway.js';
+import { recordBatches, untilBatching } from './sent-batches.js';
+
+afterEach(() => {
+  vi.restoreAllMocks();
+});
+
+const WRITES = /^(?!GET)/;
+const LARGE = 'x'.repeat(128 * 1_024);
+
+/** Keeps the node's own headers, so that the client takes the endpoint for a node. */
+const transparent = async (response, forward) => {
+  const answer = await forward();
+  answer.pipe(response.writeHead(answer.statusCode, answer.headers));
+};
+
+/** A map with the key `k`, and a client with two endpoints, of which the second is a gateway. */
+async function setUp(route = 'gateway', machineVersion = 4) {
+  const node = await serve({ machineVersion });
+  node.apply({ key: 'k', value: '1' });
+  const pass = route === 'gateway' ? relay : transparent;
+  const [first, second] = [await gateway(node.port, pass), await gateway(node.port, relay)];
+  const kv = clientOf([first, second], { timeoutMs: 120_000 });
+  if (route === 'batch') await untilBatching(kv, recordBatches());
+  /** Loses the first response that follows a change of `k`, after `meanwhile` has run. */
+  const loseResponse = (meanwhile = () => node.apply({ key: 'k', value: 'later' })) => {
+    const before = JSON.stringify(node.machine.get('k'));
+    let isLost = false;
+    first.fault = async (response, forward) => {
+      const answer = await forward();
+      if (JSON.stringify(node.machine.get('k')) === before) return pass(response, async () => answer);
+      await text(answer);
+      if (!isLost) meanwhile();
+      isLost = true;
+      response.destroy();
+    };
+  };
+  /** A call is batched only beside another one. */
+  const call = async (make) => (await Promise.all([make(kv), route === 'batch' && kv.get('other')]))[0];
+  const writesTo = ({ requests }) => requests.filter((line) => WRITES.test(line));
+  return { ...node, first, second, kv, loseResponse, call, writesTo };
+}
+
+describe.each(['node', 'gateway', 'batch'])('a response is lost, by way of a %s', (route) => {
+  test.each([
+    ['set', (kv) => kv.set('k', '2'), 2],
+    ['set with a lifetime', (kv) => kv.set('k', '2', { ttlMs: 60_000 }), 2],
+    ['large set', (kv) => kv.set('k', LARGE), 2],
+    ['set that fits no transaction', (kv) => kv.set('k', '\0'.repeat(100_000)), 2],
+    ['delete', (kv) => kv.delete('k'), true],
+    ['update', (kv) => kv.update('k', (now) => `${now}+`), '1+'],
+    ['renewal', (kv) => kv.renew('k', { ttlMs: 60_000 }), true],
+    [
+      'transaction',
+      (kv) => kv.transaction({ conditions: [{ key: 'k', version: 1 }], writes: [{ key: 'k', value: '2' }] }),
+      { succeeded: true, version: 2 },
+    ],
+  ])('a %s returns its original result, and leaves a later write alone', async (_, make, result) => {
+    const { loseResponse, call, machine } = await setUp(route);
+    loseResponse();
+    expect(await call(make)).toEqual(result);
+    expect(machine.get('k')).toEqual({ key: 'k', value: 'later', version: expect.any(Number) });
+  });
+});
+
+test('mutant: if the second copy has a new id, it overwrites the later write', async () => {
+  vi.spyOn(WriteCopies.prototype, 'repetition').mockReturnValue(undefined);
+  const { loseResponse, kv } = await setUp();
+  loseResponse();
+  await kv.set('k', '2');
+  expect(await kv.get('k')).toBe('2');
+});
+
+describe('the cluster refuses an id after a recovery', () => {
+  const recover = ({ machine, state }) => machine.recovered({ ...state, index: ++state.index });
+
+  async function withCopyInDoubt() {
+    const world = await setUp();
+    world.loseResponse(() => {
+      world.first.fault = relay;
+      recover(world);
+    });
+    return [await failureOf(world.kv.update('k', (now) => `${now}+`)), await world.kv.get('k')];
+  }
+
+  async function withoutDoubt() {
+    const world = await setUp();
+    const { propose } = world.replica;
+    vi.spyOn(world.replica, 'propose').mockImplementation((command) => {
+      recover(world);
+      return propose(command);
+    });
+    return { ...world, failure: await failureOf(world.kv.set('k', '2')) };
+  }
+
+  test('a write with a copy in doubt stays unknown', async () => {
+    expect(await withCopyInDoubt()).toEqual([expect.stringMatching(/^OUTCOME_UNKNOWN .*too old.*repeat it$/), '1+']);
+  });
+
+  test('mutant: if the refusal ends all doubt, the update is applied twice', async () => {
+    const { dropsIdAfter } = WriteCopies.prototype;
+    vi.spyOn(WriteCopies.prototype, 'dropsIdAfter').mockImplementation(function (failure) {
+      if (failure.isDefinite) this.inDoubt = 0;
+      return dropsIdAfter.call(this, failure);
+    });
+    expect(await withCopyInDoubt()).toEqual(['no error', '1++']);
+  });
+
+  test('any other write goes on without an id, and the next one has an id again', async () => {
+    const { failure, kv, replica } = await withoutDoubt();
+    await kv.set('k', '3');
+    const hadIds = replica.propose.mock.calls.map(([{ id }]) => id !== undefined);
+    expect([failure, hadIds]).toEqual(['no error', [true, false, true, false]]);
+  });
+
+  test('mutant: if it insists on an id, it fails', async () => {
+    vi.spyOn(WriteCopies.prototype, 'dropsIdAfter').mockReturnValue(false);
+    expect((await withoutDoubt()).failure).toMatch(/^VERSION_TOO_OLD/);
+  });
+});
+
+test('while ids are off, nothing is repeated, and the error says how to turn them on', async () => {
+  const { loseResponse, kv, second, writesTo } = await setUp('node', 3);
+  loseResponse();
+  expect(await failureOf(kv.set('k', '2'))).toMatch(/^OUTCOME_UNKNOWN .*--write-ids/);
+  expect(writesTo(second)).toEqual([]);
+});
+
+test('the client keeps writing when its cluster is replaced by one without ids', async () => {
+  const [{ kv, first, second }, { port }] = [await setUp(), await serve()];
+  await kv.set('k', '2');
+  for (const endpoint of [first, second]) endpoint.port = port;
+  expect([await kv.set('k', '3'), await kv.set('k', '4')]).toEqual([1, 2]);
+});
+
+test('a transaction of the largest size has no id, and is accepted', async () => {
+  const { kv } = await setUp();
+  const writes = ['a', 'b'].map((key) => ({ key, value: 'x'.repeat(131_000) }));
+  writes[0].key += 'a'.repeat(MAX_TRANSACTION_BYTES - JSON.stringify({ conditions: [], writes }).length);
+  expect(await kv.transaction({ writes })).toEqual({ succeeded: true, version: 2 });
+});
+
+test('a client has as many writers as it has writes in flight', async () => {
+  const { kv } = await setUp();
+  const { mock } = vi.spyOn(Receipts.prototype, 'record');
+  for (let round = 0; round < 10; round++) await Promise.all(['a', 'b', 'c'].map((key) => kv.set(key, 'v')));
+  expect(mock.calls).toHaveLength(30);
+  expect(new Set(mock.calls.map(([[, writer]]) => writer)).size).toBeLessThanOrEqual(3);
+});
+
+describe('a copy gets no response', () => {
+  /** Holds the first copy before the node. */
+  async function withHeldCopy(value: string) {
+    const world = await setUp();
+    await world.kv.set('k', '2');
+    let deliver: (() => void) | undefined;
+    world.first.fault = (response, forward) => {
+      if (response.req.method === 'GET' || deliver !== undefined) return relay(response, forward);
+      deliver = () => relay(response, forward);
+    };
+    const result = world.kv.set('k', value);
+    await until(() => deliver);
+    return { ...world, result, deliver };
+  }
+
+  test('a small write is repeated although the endpoint responds, as a load balancer would', async () => {
+    expect(await (await withHeldCopy('3')).result).toBe(3);
+  });
+
+  test('while no endpoint passes a probe, the call only waits for its first copy', async () => {
+    const { first, second, result, deliver } = await withHeldCopy('3');
+    for (const endpoint of [first, second]) endpoint.fault = (response) => response.destroy();
+    const { mock } = vi.spyOn(KvEndpoint.prototype, 'health');
+    await until(() => mock.contexts.filter(({ url }) => url === second.url).length === 2);
+    deliver();
+    expect(await result).toBe(3);
+  });
+
+  test('a large write is repeated only once its node fails a probe, and its first copy can still complete it', async () => {
+    const { first, second, result, deliver, writesTo } = await withHeldCopy(LARGE);
+    const { mock } = vi.spyOn(KvEndpoint.prototype, 'health');
+    await until(() => mock.contexts.filter(({ url }) => url === second.url).length === 2);
+    expect(writesTo(second)).toEqual([]);
+    first.fault = (response) => response.destroy();
+    second.fault = (response, forward) => (response.req.method === 'GET' ? relay : frozen)(response, forward);
+    await until(() => writesTo(second).length > 0);
+    deliver();
+    expect(await result).toBe(3);
+  });
+});
