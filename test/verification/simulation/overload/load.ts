@@ -11,6 +11,8 @@ export interface Load {
   readonly commandBytes?: number;
   /** The number of cheap commands just before the load, from which the windows learn too high a rate. */
   readonly cheapCommands?: number;
+  /** Allows terms to change. The goodput and the outcomes of the writes are still checked. */
+  readonly allowsElections?: boolean;
 }
 
 /** Says for each violated property what was seen. */
@@ -73,7 +75,8 @@ export async function violationsUnder(cluster: FiniteCluster, load: Load): Promi
   );
   await clock.advance(NORMAL_MS);
   const isAccountedFor = inTime.done + inTime.BUSY === sent && applied === inTime.done;
-  if (goodput < MIN_GOODPUT || !isAccountedFor || cluster.terms() !== terms) {
+  const hasUnexpectedElection = !load.allowsElections && cluster.terms() !== terms;
+  if (goodput < MIN_GOODPUT || !isAccountedFor || hasUnexpectedElection) {
     violations.goodput = `${goodput} of the capacity; ${sent} sent, ${applied} applied, ${JSON.stringify(inTime)}; terms ${cluster.terms()}`;
   }
   const verdict = verdictOf(cluster.statuses());

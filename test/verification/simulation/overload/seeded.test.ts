@@ -28,8 +28,18 @@ function planOf(seed: number) {
 
 /** Its queue is too short to seem hopeless, but too long to be gone in time. */
 const MILD_OVERLOAD_SEED = 31;
+/** Three hosts saturate links of 8 Mbit/s, and one of their groups has an election. */
+const SLOW_LINK_ELECTION_SEED = 189;
 
-test.each([...new Set([...seeds(SEEDS), MILD_OVERLOAD_SEED])])(
+/** 30 Mbit/s (docs/reference/guarantees.md, Speed). */
+const MIN_PROMISED_BYTES_PER_SECOND = 3_750_000;
+
+/** A known limit of rule 29: hosts that forward to each other over saturated links can lose sight of each other's leaders. */
+function allowsElections({ through, groups, bytesPerSecond = Infinity }: ReturnType<typeof planOf>): boolean {
+  return through === 'hosts' && groups > 1 && bytesPerSecond < MIN_PROMISED_BYTES_PER_SECOND;
+}
+
+test.each([...new Set([...seeds(SEEDS), MILD_OVERLOAD_SEED, SLOW_LINK_ELECTION_SEED])])(
   'goodput, recovery and honest status hold with seed %i',
   async (seed) => {
     const plan = planOf(seed);
@@ -38,7 +48,8 @@ test.each([...new Set([...seeds(SEEDS), MILD_OVERLOAD_SEED])])(
     cluster.network.setConditions({ delayMs: [delayMs, 1.2 * delayMs] });
     const capacity = applyMs === undefined ? bytesPerSecond / commandBytes / cluster.linkShare : 1_000 / applyMs;
     const replay = `replay with GRAFT_SEED=${seed}: ${JSON.stringify(plan)}`;
-    expect(await violationsUnder(cluster, { capacity, ...plan }), replay).toEqual({});
+    const load = { ...plan, capacity, allowsElections: allowsElections(plan) };
+    expect(await violationsUnder(cluster, load), replay).toEqual({});
   },
 );
 
