@@ -5,7 +5,7 @@ import type { Ledger } from '../../replicas/operator/ledger.js';
 import { keysIn } from '../../replicas/operator/volume.js';
 import type { HostReports } from '../invariants.js';
 import { describe } from '../lease-watch.js';
-import type { Handle } from '../machine.js';
+import type { Handle, HostMachine } from '../machine.js';
 import type { NameWatch } from '../name-watch.js';
 
 /**
@@ -42,6 +42,8 @@ export class RestoreWatch {
   readonly #byNumber = new Map<GroupNumber, Restore>();
   /** Includes those that have closed, since their data stays on the disk. */
   readonly #replicas: Handle[] = [];
+  /** The groups whose first copy was written before the catalogue's upgrade, and that have never been pending. */
+  readonly #unstaged = new Set<GroupNumber>();
 
   constructor(world: HostReports, names: NameWatch, ledger: Ledger) {
     this.#world = world;
@@ -56,6 +58,23 @@ export class RestoreWatch {
   /** Whether a restored group has been started, and has never served. */
   get hasAbandoned(): boolean {
     return [...this.#byNumber.values()].some(({ service }) => service === undefined);
+  }
+
+  onSync({ id, program }: HostMachine): void {
+    for (const { number, by, isPending } of program?.facts.catalogue.reservations.values() ?? []) {
+      if (isPending) this.#unstaged.delete(number);
+      else if (by === id && !program.facts.isUpgraded) this.#unstaged.add(number);
+    }
+  }
+
+  /** Finds the name of a group that was listed before its unreadable backup was read (rule G31), if this host reports its failure. */
+  findListedUnreadable({ host, program }: HostMachine): string | undefined {
+    return [...this.#byOrigin.values()].find(
+      ({ name, isReadable }) =>
+        !isReadable &&
+        this.#unstaged.has(program?.facts.catalogue.listings.get(name)?.number) &&
+        host?.status().unhealthy.some((group) => group.name === name && group.code === 'STATE_MACHINE_FAILED'),
+    )?.name;
   }
 
   begin(request: RestoreRequest): Restore {

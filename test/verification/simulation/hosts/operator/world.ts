@@ -42,7 +42,8 @@ export class OperatorWorld extends HostWorld {
     this.#countdowns.push({ syncs, step });
   }
 
-  onSync(): void {
+  onSync(machine: HostMachine): void {
+    this.traffic.restores.onSync(machine);
     for (const { program } of this.serving) {
       if (program?.facts.isUpgraded !== false) continue;
       for (const id of program.facts.catalogue.retirements.keys()) this.targets.retiredBeforeUpgrade(id);
@@ -165,16 +166,26 @@ export class OperatorWorld extends HostWorld {
 
   protected override findProblem(): string | undefined {
     this.#removeReservedIds();
+    this.#removeUnreadableGroups();
     return super.findProblem() ?? this.names.map((name) => this.targets.findMismatch(name, this.serving)).find(Boolean);
   }
 
-  /** The only repair after the healing; see `Operator.readded`. */
+  /** A repair after the healing; see `Operator.readded`. */
   #removeReservedIds(): void {
     const leader = this.serving.find(({ host }) => host?.election.isLeader());
     if (leader === undefined || this.isCalling(leader.process)) return;
     for (const { id, role } of leader.host.members.peek()) {
       if (role === 'voter' || !this.#operator.readded.has(id) || this.machine(id).isInService) continue;
       void this.call(leader, 'removing a reserved id', (host) => host.members.remove(id));
+    }
+  }
+
+  /** The repair that docs/operations/backups.md prescribes after a failed restore on hosts that are not all upgraded. */
+  #removeUnreadableGroups(): void {
+    for (const machine of this.serving) {
+      const name = this.traffic.restores.findListedUnreadable(machine);
+      if (name === undefined || this.isCalling(machine.process)) continue;
+      void this.call(machine, 'removing an unreadable group', (host) => this.clients.remove(host, name));
     }
   }
 

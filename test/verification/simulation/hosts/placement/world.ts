@@ -27,7 +27,7 @@ export class PlacementWorld extends OperatorWorld {
   readonly #lost: HostMachine[] = [];
 
   override onSync(machine: HostMachine): void {
-    super.onSync();
+    super.onSync(machine);
     if (machine.program !== undefined) this.copies.check(machine.program.facts);
   }
 

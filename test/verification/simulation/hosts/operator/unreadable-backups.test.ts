@@ -1,0 +1,55 @@
+// Until the catalogue is upgraded, a restored group is listed before its backup is read (docs/internals/groups.md, rule G31).
+import { afterEach, expect, test, vi } from 'vitest';
+import { Catalogue } from '../../../../../src/host/catalogue/catalogue.js';
+import { runScenario } from '../../../../../src/testing/engine/runner.js';
+import type { OperatorPlan } from './plan.js';
+import { HOST_OPERATOR_SCENARIO } from './scenario.js';
+import { action, storyPlan } from './stories.js';
+
+/** A founder is down before the upgrade, and an unreadable backup is restored under the name of a removed group. */
+const EARLY_RESTORE_SEED = 14_779;
+const REPAIRED = { breaks: undefined, isRemoved: true };
+
+afterEach(() => vi.restoreAllMocks());
+
+async function outcomeOf(seed: number, schedule?: OperatorPlan['schedule']) {
+  let isRemoved = false;
+  const { breach } = await runScenario(HOST_OPERATOR_SCENARIO, seed, {
+    plan: (drawn) => (schedule === undefined ? drawn : storyPlan(schedule, 18_000)),
+    trace: (line) => (isRemoved ||= line.includes('removing an unreadable group succeeds')),
+  });
+  return { breaks: breach?.invariant, isRemoved };
+}
+
+function restore(voters?: string[]) {
+  return { ...action('restoreUnreadable', { name: 'p1', voters }), atMs: 9_000 };
+}
+
+test(`hosts rest once the group of an unreadable backup is removed: seed ${EARLY_RESTORE_SEED}`, async () => {
+  expect(await outcomeOf(EARLY_RESTORE_SEED)).toEqual(REPAIRED);
+});
+
+test.each([
+  { target: 'the calling host', voters: ['a'] },
+  { target: 'another host', voters: ['b'] },
+  { target: 'all hosts', voters: undefined },
+])('before the upgrade, a failed restore onto $target leaves a group that can be removed', async ({ voters }) => {
+  const outage = { ...action('outage', { whom: 'c' }), atMs: 3_000 };
+  expect(await outcomeOf(1, [outage, restore(voters)])).toEqual(REPAIRED);
+});
+
+test('after the upgrade, a failed restore leaves nothing to remove', async () => {
+  expect(await outcomeOf(1, [restore()])).toEqual({ breaks: undefined, isRemoved: false });
+});
+
+test('the operator notices if an upgraded host lists a group before its backup is read', async () => {
+  const { propose } = Catalogue.prototype;
+  vi.spyOn(Catalogue.prototype, 'propose').mockImplementation(function (command, options) {
+    return propose.call(
+      this,
+      command.op === 'stage' ? { ...command, op: 'publish', replace: false } : command,
+      options,
+    );
+  });
+  expect(await outcomeOf(1, [restore()])).toEqual({ breaks: 'all rest after healing', isRemoved: false });
+});
