@@ -2,7 +2,13 @@
 import { expect, test } from 'vitest';
 import { readPages } from './pages.js';
 
-const ALLOWED = ['CHANGELOG.md', 'docs/internals/formats.md', 'docs/operations/upgrading.md'];
+const ALLOWED = [
+  'CHANGELOG.md',
+  'docs/changelog-older-releases.md',
+  'docs/internals/formats.md',
+  'docs/operations/upgrading.md',
+  'docs/operations/upgrading-older-releases.md',
+];
 
 /** A bare "0.4" may be a measurement, so a release is recognized by the word before it and the lack of a unit. */
 const INTRODUCTION = /\b(?:releases?|versions?|runs?|ran|running|of|before|since|until|from|to|with|in|on|for)\s+/;
