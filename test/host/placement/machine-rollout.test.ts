@@ -1,4 +1,4 @@
-// The order of docs/guide/groups.md, "Upgrading your state machine", on five hosts with three copies.
+// The order of docs/operations/hosts.md, "Upgrading your state machine", on five hosts with three copies.
 import { expect, test } from 'vitest';
 import { Replica } from '../../../src/host/index.js';
 import { Hosts } from '../hosts.js';
