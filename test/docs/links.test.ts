@@ -75,6 +75,13 @@ describe('relative links', () => {
     expect(links.flatMap((link) => faultOf(link, { path: 'src or deploy', text: '' }, pages) ?? [])).toEqual([]);
   });
 
+  test('lead somewhere from the messages of earlier releases, which users still run', async () => {
+    const pages = await readPages();
+    const links = readFileSync(new URL('released-links.txt', import.meta.url), 'utf8').match(/^docs\/.*/gm) ?? [];
+    expect(links.length).toBeGreaterThan(10);
+    expect(links.flatMap((link) => faultOf(link, { path: 'a release', text: '' }, pages) ?? [])).toEqual([]);
+  });
+
   test('stay within the package, in its pages for users', async () => {
     expect(linksOutOfPackage(await readPages())).toEqual([]);
   });
