@@ -8,6 +8,6 @@ const handler = new ChanHandler();
 const node = await Node.start({ id, cluster, rpc, handler, log: `./graft-${id}.json`, logger: console });
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => node.close());
 
-for await (const { from, to, term } of handler.stateChanges()) {
-  console.log(to === 'LEADER' ? `${id} leads term ${term}` : `${id}: ${from} -> ${to}`);
+for await (const { to, term } of handler.stateChanges()) {
+  if (to === 'LEADER') console.log(`${id} leads term ${term}`);
 }

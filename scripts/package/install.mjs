@@ -1,4 +1,4 @@
-// Installs the package with each of the README's commands and each package manager, using the settings that the docs give.
+// Installs the package with each documented command and each package manager, using the settings that the docs give.
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
@@ -15,7 +15,13 @@ const COMPATIBILITY = readFileSync(join(project, 'docs/reference/compatibility.m
 const CLONE = '/path/to/clone';
 
 const MANAGERS = [
-  { program: 'npm', version: '12.2.3', onNode24: true, gitFlag: only(/npm 12 needs `(\S+)`/, README), compiles: true },
+  {
+    program: 'npm',
+    version: '12.2.3',
+    onNode24: true,
+    gitFlag: only(/npm 12 needs `(\S+)`/, COMPATIBILITY),
+    compiles: true,
+  },
   { program: 'npm', version: '10.9.11' },
   { program: 'pnpm', version: '10.34.11', gitSetting: only(/Add `(.*?)` to `pnpm-workspace.yaml`/, COMPATIBILITY) },
 ];
@@ -82,8 +88,8 @@ async function pathWith({ program, version, onNode24 }) {
 }
 
 function waysOf({ program, gitFlag = '', gitSetting, compiles }, { complete, prebuilt }) {
-  const [fromTarball] = installCommands('from a tarball');
-  const commands = [...installCommands('from git'), fromTarball, `${fromTarball} -g`];
+  const [fromTarball] = installCommands(README, 'from a tarball');
+  const commands = [...installCommands(COMPATIBILITY, 'from git'), fromTarball, `${fromTarball} -g`];
   const ways = commands.map((line) => {
     const isGlobal = line.split(' ').includes('-g');
     const command = line.replace(/^npm/, program);
@@ -103,9 +109,9 @@ function waysOf({ program, gitFlag = '', gitSetting, compiles }, { complete, pre
   return ways.filter(({ isGlobal }) => program === 'npm' || !isGlobal);
 }
 
-/** Returns the `npm install` lines of the README's block with this mark, without their comments. */
-function installCommands(mark) {
-  const block = only(new RegExp(`^<!-- installs: ${mark} -->\\n\`\`\`sh\\n(.*?)^\`\`\`$`, 'ms'), README);
+/** Returns the `npm install` lines of the page's block with this mark, without their comments. */
+function installCommands(page, mark) {
+  const block = only(new RegExp(`^<!-- installs: ${mark} -->\\n\`\`\`sh\\n(.*?)^\`\`\`$`, 'ms'), page);
   return block.match(/^npm install [^#\n]*/gm).map((line) => line.trim());
 }
 

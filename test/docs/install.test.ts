@@ -1,5 +1,5 @@
 // The package is not on npm. Installing or running it by name would fetch whatever a stranger publishes under that
-// name, so nothing may tell users to, and the commands that work are in the README's install section alone.
+// name, so nothing may tell users to, and each command that works is on one page alone.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -44,10 +44,10 @@ test.each([
   expect(text.match(BY_NAME)).toHaveLength(1);
 });
 
-test('only the README installs from a git URL or a tarball, and it names the tarball of this version', () => {
-  expect(
-    new Set(matches(/npm install .*(?:git\+|graft-election-.*\.tgz)/g).map((found) => found.split(':')[0])),
-  ).toEqual(new Set(['README.md']));
+test('one page installs from a git URL, and only the README from a tarball, which is that of this version', () => {
+  const pagesWith = (pattern: RegExp) => [...new Set(matches(pattern).map((found) => found.split(':')[0]))];
+  expect(pagesWith(/npm install .*git\+/g)).toEqual(['docs/reference/compatibility.md']);
+  expect(pagesWith(/npm install .*graft-election-.*\.tgz/g)).toEqual(['README.md']);
   expect(matches(/graft-election-\d[\w.]*\.tgz/g)).toEqual([`README.md: graft-election-${manifest.version}.tgz`]);
 });
 
