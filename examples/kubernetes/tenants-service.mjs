@@ -3,9 +3,11 @@ import * as prom from '@prometheus-io/client'; // on Node.js 20: 'prom-client'
 import { NodeMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';
 import { ReplicaHost } from 'graft-election/replica';
+import { serveBackups } from './backup-server.mjs';
 import { createReplicaServer, drain } from './replica-server.mjs';
 
 const { CLUSTER, NODE_ID, VOTERS, GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
+const { BACKUP_DIR, BACKUP_PORT = '8081' } = process.env;
 if (!DATA_DIR) throw new Error('DATA_DIR is not set: give the folder in which this process keeps its data');
 
 const host = await ReplicaHost.start({
@@ -32,8 +34,10 @@ const server = createReplicaServer({
     'POST /visits': () => host.call('acme', 'visits'),
   },
 }).listen(Number(PORT));
+const servers = [server];
+if (BACKUP_DIR) servers.push(serveBackups({ host, directory: BACKUP_DIR, port: Number(BACKUP_PORT) }));
 
 process.once('SIGTERM', async () => {
-  await drain(server);
+  await Promise.all(servers.map(drain));
   await host.close();
 });

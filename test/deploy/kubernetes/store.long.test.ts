@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { createImage, editProgram, LIMIT } from './pods.js';
 import { startStorePod, visit } from './store.js';
 
@@ -45,4 +46,31 @@ test.concurrent('a host of tenants serves a call, exports its metrics and exits 
   expect(await visit(pod), pod.output).toBe('1');
   expect(await pod.metrics()).toContain('graft_host_local_groups{');
   expect(await pod.end(), pod.output).toBe(0);
+});
+
+test.concurrent('a host of tenants takes a backup, which a new cluster restores', async ({ expect }) => {
+  await using server = await NatsServer.start();
+  await using image = await createImage();
+  await editProgram(image, 'tenants-service.mjs', 'copies: 3', 'copies: 1');
+  const port = await freePort();
+  const common = { NATS_URL: server.url, BACKUP_DIR: image.folder, BACKUP_PORT: String(port) };
+  const start = (ordinal: number) =>
+    startStorePod(image, ordinal, { ...common, VOTERS: `store-${ordinal}` }, 'tenants-service.mjs');
+  const post = async (path: string) => {
+    const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST' });
+    return [response.status, await response.json()];
+  };
+
+  await using lost = await start(0);
+  expect(await visit(lost), lost.output).toBe('1');
+  expect((await lost.fetch('/backup/monday', { method: 'POST' })).status).toBe(404);
+  expect(await post('/backup/monday')).toMatchObject([200, { groups: [{ name: 'acme' }], missing: [] }]);
+  expect(await visit(lost)).toBe('2');
+  expect(await post('/backup/monday')).toMatchObject([500, { code: 'DIRECTORY_NOT_EMPTY' }]);
+  expect(await lost.end(), lost.output).toBe(0);
+
+  await using fresh = await start(1);
+  await fresh.untilPasses('readinessProbe');
+  expect(await post('/restore/monday')).toMatchObject([200, { restored: ['acme'], existing: [] }]);
+  expect(await visit(fresh), fresh.output).toBe('2');
 });

@@ -26,7 +26,7 @@ const BY_ORIGIN = {
     'blob db.batch() error.cause.code migrations.slice() query.toSQL() randomUUID() select super.execute()',
   'units and time zones': 'UTC',
   'examples and placeholders':
-    'Acme DIR.SUFFIX LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu password url x x.b',
+    'Acme BACKUP_DIR BACKUP_PORT DIR.SUFFIX LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu password url x x.b',
   'ours, but described as removed or internal': 'VoteRequest.leadershipTransfer d0ad369 d0b6a89',
   'ours, in input or output that has no public type':
     'CRON_TZ GraftPoolSchedule GraftWarning TZ current err err.cause periods reigns rejects replica.map ttl yes',
