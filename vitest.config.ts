@@ -1,7 +1,7 @@
 import { dirname, join, resolve, sep } from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { compiledLibrary } from './scripts/compiled-library.mjs';
+import { compiledLibrary } from './scripts/build/compiled-library.mjs';
 import { commitId } from './test/support/commit.js';
 import { runsReleaseChecks } from './test/support/rounds.js';
 import { SHORT_LIVED } from './test/support/short-lived.js';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
+import { ensureNatsServer } from '../scripts/install/ensure-nats-server.mjs';
 import { buildGoProgram } from './go/build.mjs';
 import * as measure from './groups/cases.mjs';
 import { GroupCluster, NotSettled } from './groups/cluster.mjs';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { builtPackage } from '../scripts/built-package.mjs';
+import { builtPackage } from '../scripts/build/built-package.mjs';
 import { NatsServer } from '../scripts/harness/nats-server.mjs';
 import { Subprocess } from '../scripts/harness/subprocess.mjs';
 import { libraryIn } from './library.mjs';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { builtPackage } from '../scripts/built-package.mjs';
-import { compiledLibrary } from '../scripts/compiled-library.mjs';
+import { builtPackage } from '../scripts/build/built-package.mjs';
+import { compiledLibrary } from '../scripts/build/compiled-library.mjs';
 
 /** The entry points of the build in `folder`, which may be a bundled dist/. */
 export function libraryIn(folder) {

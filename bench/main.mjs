@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { ensureDependencies } from '../scripts/ensure-dependencies.mjs';
+import { ensureDependencies } from '../scripts/install/ensure-dependencies.mjs';
 import { measuredLibrary } from './library.mjs';
 import { machine } from './machine.mjs';
 import { meetsAim, table } from './report.mjs';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { builtPackage } from '../scripts/built-package.mjs';
+import { builtPackage } from '../scripts/build/built-package.mjs';
 import { ensureSqlite, installSqliteExample } from '../scripts/ensure-sqlite.mjs';
 import { Trio } from './replica/trio.mjs';
 import { inTurns, median } from './statistics.mjs';

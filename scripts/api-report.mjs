@@ -3,8 +3,8 @@
 import { spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { ensureDependencies } from './ensure-dependencies.mjs';
-import { ensureNatsServer } from './ensure-nats-server.mjs';
+import { ensureDependencies } from './install/ensure-dependencies.mjs';
+import { ensureNatsServer } from './install/ensure-nats-server.mjs';
 
 ensureDependencies();
 const { path } = await ensureNatsServer();

@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { ensureDependencies } from './ensure-dependencies.mjs';
+import { ensureDependencies } from './install/ensure-dependencies.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const source = join(project, 'src');

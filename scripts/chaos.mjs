@@ -3,9 +3,9 @@ import { setMaxListeners } from 'node:events';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { compiledChaosDir } from './chaos/compile.mjs';
-import { ensureDependencies } from './ensure-dependencies.mjs';
-import { ensureFaketime } from './ensure-faketime.mjs';
-import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from './ensure-nats-server.mjs';
+import { ensureDependencies } from './install/ensure-dependencies.mjs';
+import { ensureFaketime } from './install/ensure-faketime.mjs';
+import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from './install/ensure-nats-server.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const CANNOT_RUN = 2;

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { compiledLibrary } from './compiled-library.mjs';
+import { compiledLibrary } from './build/compiled-library.mjs';
 import { ClusterView } from './demo/cluster-view.mjs';
 import { runConsole } from './demo/console.mjs';
 import { MemoryCluster } from './demo/memory-cluster.mjs';
@@ -14,8 +14,8 @@ import { tellPoolStory } from './demo/pool/story.mjs';
 import { ProcessCluster } from './demo/process-cluster.mjs';
 import { Screen } from './demo/screen.mjs';
 import { tellStory } from './demo/story.mjs';
-import { ensureDependencies } from './ensure-dependencies.mjs';
-import { ensureNatsServer } from './ensure-nats-server.mjs';
+import { ensureDependencies } from './install/ensure-dependencies.mjs';
+import { ensureNatsServer } from './install/ensure-nats-server.mjs';
 
 const USAGE = `npm run demo [-- options]
 

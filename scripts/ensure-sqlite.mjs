@@ -2,8 +2,8 @@
 // `npm ci` and every install from git would then need a compiler wherever its prebuilt binaries cannot be downloaded.
 import { cpSync, existsSync, mkdirSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ensureNpmPackage, installNpmPackages } from './install-npm-package.mjs';
-import { run, toolFolder } from './install-package.mjs';
+import { ensureNpmPackage, installNpmPackages } from './install/install-npm-package.mjs';
+import { run, toolFolder } from './install/install-package.mjs';
 
 /** Version 13 needs Node.js 22. */
 const VERSION = '12.9.0';

@@ -1,9 +1,9 @@
 // `npm run fuzz`: sends random and damaged bytes to everything that reads bytes; see docs/internals/verification.md.
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { compiledOnce } from './compiled-once.mjs';
-import { ensureDependencies } from './ensure-dependencies.mjs';
+import { compiledOnce } from './build/compiled-once.mjs';
 import { NatsServer } from './harness/nats-server.mjs';
+import { ensureDependencies } from './install/ensure-dependencies.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const PARTS = ['src', 'scripts/harness', 'test/verification/fuzz', 'test/support'];

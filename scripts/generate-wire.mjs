@@ -1,5 +1,5 @@
 // Generates the wire code from the files in proto/: `node scripts/generate-wire.mjs [folder]`, by default into src. The
-// result is committed, and a test fails if it is stale. scripts/wire-schema.mjs lists the annotations in the schemas.
+// result is committed, and a test fails if it is stale. scripts/build/wire-schema.mjs lists the annotations in the schemas.
 //
 // Each message X gets:
 //
@@ -13,7 +13,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import protobuf from 'protobufjs';
-import { annotationsOf, enumNames, readSchema } from './wire-schema.mjs';
+import { annotationsOf, enumNames, readSchema } from './build/wire-schema.mjs';
 
 const target = process.argv[2] ?? fileURLToPath(new URL('../src', import.meta.url));
 

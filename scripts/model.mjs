@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { ensureDependencies } from './ensure-dependencies.mjs';
+import { ensureDependencies } from './install/ensure-dependencies.mjs';
 
 const IN_LARGE_HEAP = 'GRAFT_MODEL_IN_LARGE_HEAP';
 /** Large configurations need more memory than Node allows by default. The jobs leave no core for parallel collection. */

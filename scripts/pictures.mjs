@@ -1,7 +1,7 @@
 // `npm run pictures`: regenerates the documentation's pictures from real runs.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ensureDependencies } from './ensure-dependencies.mjs';
+import { ensureDependencies } from './install/ensure-dependencies.mjs';
 import { comparisonPlot, FROM_GO, FROM_NODE } from './pictures/comparison.mjs';
 import { overloadPlot } from './pictures/overload.mjs';
 

@@ -2,10 +2,10 @@
 // newest nats-server, and the gRPC service with clients in Go
 // (test/verification/interop, docs/operations/migrating-from-go.md). Arguments after `--` go to vitest. Exits with code 3 if there is
 // no Go toolchain. `--ci` avoids the long Go builds: it uses an installed nats-server, and leaves out two files.
-import { buildCheckers, buildInterop, NO_GO_EXIT_CODE, NoGoToolchain } from './build-interop.mjs';
-import { ensureDependencies } from './ensure-dependencies.mjs';
-import { ensureNatsServer } from './ensure-nats-server.mjs';
-import { runVitest } from './run-vitest.mjs';
+import { buildCheckers, buildInterop, NO_GO_EXIT_CODE, NoGoToolchain } from './build/build-interop.mjs';
+import { runVitest } from './harness/run-vitest.mjs';
+import { ensureDependencies } from './install/ensure-dependencies.mjs';
+import { ensureNatsServer } from './install/ensure-nats-server.mjs';
 
 /** These need grpcurl, a gRPC client and a patched nats-server. */
 const WITH_LONG_BUILDS = '**/{grpc,server-clocks}.test.ts';

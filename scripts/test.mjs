@@ -1,10 +1,10 @@
 // `npm test` and `npm run test:all`, which also work in an empty clone. Arguments after `--` go to vitest:
 // `npm test -- test/core/election`.
 import { join } from 'node:path';
-import { builtPackage } from './built-package.mjs';
-import { ensureDependencies } from './ensure-dependencies.mjs';
-import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from './ensure-nats-server.mjs';
-import { runVitest } from './run-vitest.mjs';
+import { builtPackage } from './build/built-package.mjs';
+import { runVitest } from './harness/run-vitest.mjs';
+import { ensureDependencies } from './install/ensure-dependencies.mjs';
+import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from './install/ensure-nats-server.mjs';
 
 const given = process.argv.slice(2);
 const runsAll = given.includes('--all');

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
-import { ensureNpmPackage } from '../../scripts/install-npm-package.mjs';
+import { ensureNpmPackage } from '../../scripts/install/install-npm-package.mjs';
 import { builtEtcd } from '../go/build.mjs';
 import { eventually, reasonAgainstEtcd, urlOf } from '../membership/clusters.mjs';
 import { inTurns, median } from '../statistics.mjs';

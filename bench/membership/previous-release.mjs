@@ -1,7 +1,7 @@
 // What the ability to change members costs three voters that never do.
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { builtRelease } from '../../scripts/built-release.mjs';
+import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { inTurns, median } from '../statistics.mjs';
 import { eventually, GraftCluster } from './clusters.mjs';
 import { Load } from './load.mjs';

@@ -1,5 +1,5 @@
-import { bundling } from '../compiled-library.mjs';
-import { compiledOnce } from '../compiled-once.mjs';
+import { bundling } from '../build/compiled-library.mjs';
+import { compiledOnce } from '../build/compiled-once.mjs';
 
 /** These are bundled, because a run restarts them all the time. */
 const MEMBERS = ['member', 'pool-member', 'pool-voter', 'replica-member', 'hosts/host-member'];

@@ -167,7 +167,7 @@ export class NatsServer {
 async function defaultProgram() {
   if (process.env.GRAFT_NATS_SERVER) return process.env.GRAFT_NATS_SERVER;
   // Imported late, since a copy of the harness beside compiled code lacks this file. Its launcher sets the variable.
-  const { ensureNatsServer } = await import('../ensure-nats-server.mjs');
+  const { ensureNatsServer } = await import('../install/ensure-nats-server.mjs');
   return (await ensureNatsServer()).path;
 }
 

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { compiledOnce } from '../compiled-once.mjs';
+import { compiledOnce } from '../build/compiled-once.mjs';
 
 const PARTS = [
   ...['src/base', 'src/core/membership', 'src/core/election', 'test/verification/model', 'test/core/election/mutants'],

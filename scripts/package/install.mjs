@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
-import { ATTEMPT_TIMEOUTS_MS } from '../ensure-dependencies.mjs';
-import { ensureNpmPackage } from '../install-npm-package.mjs';
+import { ATTEMPT_TIMEOUTS_MS } from '../install/ensure-dependencies.mjs';
+import { ensureNpmPackage } from '../install/install-npm-package.mjs';
 import { check, expectEqual } from './check.mjs';
 import { demoElects, firstProgram, oneLeads, only, README } from './documented-programs.mjs';
 import { completeRepository, prebuiltRepository } from './repositories.mjs';
@@ -82,7 +82,7 @@ export async function checkInstalls(lists, server) {
 /** Installs a package manager, and returns a PATH on which it comes first, also for the nested install of a git URL. */
 async function pathWith({ program, version, onNode24 }) {
   const programs = join(await ensureNpmPackage(program, version), '../.bin');
-  const ensureNode24 = [join(project, 'scripts/ensure-tools.mjs'), 'node24'];
+  const ensureNode24 = [join(project, 'scripts/install/ensure-tools.mjs'), 'node24'];
   const rest = onNode24 ? execFileSync(process.execPath, ensureNode24, { encoding: 'utf8' }).trim() : process.env.PATH;
   return `${programs}${delimiter}${rest}`;
 }

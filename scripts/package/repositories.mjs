@@ -11,7 +11,7 @@ const BUILD_TOOL = 'yaml';
 /** Like the real build, this fails without the development dependencies. */
 const COPYING_BUILD = `
 import { cpSync } from 'node:fs';
-import { ensureDependencies } from './ensure-dependencies.mjs';
+import { ensureDependencies } from './install/ensure-dependencies.mjs';
 ensureDependencies();
 await import('${BUILD_TOOL}');
 cpSync(${JSON.stringify(join(project, 'dist'))}, new URL('../dist', import.meta.url), { recursive: true });

@@ -3,9 +3,9 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { ATTEMPT_TIMEOUTS_MS } from '../ensure-dependencies.mjs';
-import { withExtraCertificates } from '../extra-certificates.mjs';
+import { withExtraCertificates } from '../harness/extra-certificates.mjs';
 import { Subprocess } from '../harness/subprocess.mjs';
+import { ATTEMPT_TIMEOUTS_MS } from '../install/ensure-dependencies.mjs';
 
 const execute = promisify(execFile);
 const shell = process.platform === 'win32';

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { chromium } from 'playwright-core';
-import { compiledLibrary } from '../compiled-library.mjs';
-import { ensureChromium } from '../ensure-chromium.mjs';
+import { compiledLibrary } from '../build/compiled-library.mjs';
 import { NatsServer } from '../harness/nats-server.mjs';
 import { Subprocess } from '../harness/subprocess.mjs';
+import { ensureChromium } from '../install/ensure-chromium.mjs';
 
 const VOTERS = ['a', 'b', 'c'];
 /** Wide enough that the table of nodes is beside the ring. */

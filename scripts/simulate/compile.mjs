@@ -3,7 +3,7 @@
 import { linkSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { compiledOnce, madeOnce } from '../compiled-once.mjs';
+import { compiledOnce, madeOnce } from '../build/compiled-once.mjs';
 
 const MUTANTS = [
   'test/core/election/mutants',

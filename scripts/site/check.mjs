@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { chromium } from 'playwright-core';
-import { ensureChromium } from '../ensure-chromium.mjs';
+import { ensureChromium } from '../install/ensure-chromium.mjs';
 import { serveSite } from './build.mjs';
 
 /** A topic finds the manual's page first, and the name of a class its API page. */

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { builtPackage } from '../../scripts/built-package.mjs';
+import { builtPackage } from '../../scripts/build/built-package.mjs';
 import { bench } from './bench-process.js';
 
 // A tiny run needs the package, and building it must not count toward a test's timeout.

@@ -2,8 +2,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtPackage } from '../../scripts/built-package.mjs';
-import { builtRelease, RELEASES } from '../../scripts/built-release.mjs';
+import { builtPackage } from '../../scripts/build/built-package.mjs';
+import { builtRelease, RELEASES } from '../../scripts/build/built-release.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { declarationLoader, typeReport, writeEntryPoints, writeReportedTypes } from './api/declarations.mjs';
 import { missingFromTypes } from './api/missing-types.mjs';

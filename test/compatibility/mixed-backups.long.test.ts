@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { builtRelease } from '../../scripts/built-release.mjs';
+import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../scripts/harness/ports.mjs';
 import * as client from '../../src/client/index.js';

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { builtRelease } from '../../scripts/built-release.mjs';
+import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { freePort } from '../../scripts/harness/ports.mjs';
 import { Replica } from '../../src/host/index.js';
 import { HttpRpcDriver } from '../../src/transport/http/index.js';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { connect } from 'nats';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { builtRelease } from '../../scripts/built-release.mjs';
+import { builtRelease } from '../../scripts/build/built-release.mjs';
 import * as current from '../../src/pool/index.js';
 import { encodeQuestion } from '../../src/transport/control/protocol.js';
 import { encodeTriggerTarget } from '../../src/transport/control/trigger-request.js';

@@ -3,8 +3,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { builtPackage } from '../../scripts/built-package.mjs';
-import { builtRelease, RELEASES } from '../../scripts/built-release.mjs';
+import { builtPackage } from '../../scripts/build/built-package.mjs';
+import { builtRelease, RELEASES } from '../../scripts/build/built-release.mjs';
 import { ConsumerProject } from './consumer-project.js';
 import { copyPrograms, expectToSucceed, PROGRAMS, programsOf, TEST_LIMIT_MS } from './programs/runner.js';
 

@@ -8,7 +8,7 @@
 // that a real upgrade does not have: a member that has just stepped down waits before it campaigns again.
 import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { RELEASES } from '../../scripts/built-release.mjs';
+import { RELEASES } from '../../scripts/build/built-release.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../scripts/harness/ports.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';

@@ -1,8 +1,8 @@
 // The stored duration of lease grants (rule 7) is read back, and does not prevent a rollback to release 0.4.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease } from '../../scripts/built-release.mjs';
-import { compiledLibrary } from '../../scripts/compiled-library.mjs';
+import { builtRelease } from '../../scripts/build/built-release.mjs';
+import { compiledLibrary } from '../../scripts/build/compiled-library.mjs';
 import { ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
 import { Node } from '../../src/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';

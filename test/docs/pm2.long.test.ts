@@ -5,8 +5,8 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { installNpmPackages } from '../../scripts/install-npm-package.mjs';
-import { toolFolder } from '../../scripts/install-package.mjs';
+import { installNpmPackages } from '../../scripts/install/install-npm-package.mjs';
+import { toolFolder } from '../../scripts/install/install-package.mjs';
 import { codeOf, readPage } from './pages.js';
 import { UserProject } from './user-project.js';
 

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { withoutExtraCertificates } from '../../scripts/extra-certificates.mjs';
+import { withoutExtraCertificates } from '../../scripts/harness/extra-certificates.mjs';
 import { UserProject } from '../../scripts/package/user-project.mjs';
 
 const execute = promisify(execFile);
-const scripts = fileURLToPath(new URL('../../scripts/', import.meta.url));
+const installers = fileURLToPath(new URL('../../scripts/install/', import.meta.url));
 
 let folder: string;
 beforeEach(() => {
@@ -34,7 +34,7 @@ async function whyInstall(installed: Packages | undefined): Promise<string> {
     writeFileSync(join(folder, 'node_modules/.package-lock.json'), JSON.stringify({ packages: installed }));
   }
   const program = `
-    const { whyInstall } = await import(${JSON.stringify(`${scripts}ensure-dependencies.mjs`)});
+    const { whyInstall } = await import(${JSON.stringify(`${installers}ensure-dependencies.mjs`)});
     console.log(whyInstall(${JSON.stringify(folder)}));`;
   const { stdout } = await execute(process.execPath, ['--input-type=module', '--eval', program], { cwd: folder });
   return stdout.trim();
@@ -67,7 +67,7 @@ describe('dependencies are installed', () => {
       if (require('node:fs').existsSync('node_modules')) setTimeout(() => {}, 600_000);`,
     );
     const program = `
-      const { installWithNpm } = await import(${JSON.stringify(`${scripts}ensure-dependencies.mjs`)});
+      const { installWithNpm } = await import(${JSON.stringify(`${installers}ensure-dependencies.mjs`)});
       console.log(installWithNpm(['ci'], { cwd: '.', timeoutsMs: [300, 600_000] }));`;
     const options = { cwd: folder, env: { ...process.env, npm_execpath: npm } };
     expect(await execute(process.execPath, ['--input-type=module', '--eval', program], options)).toEqual({
@@ -87,7 +87,7 @@ test('an installer of check:package that hangs is killed with its children, and 
 
 describe('a Chromium', () => {
   function ensureChromium(env: Readonly<Record<string, string | undefined>>) {
-    return execute(process.execPath, [`${scripts}ensure-chromium.mjs`], { env: { ...process.env, ...env } });
+    return execute(process.execPath, [`${installers}ensure-chromium.mjs`], { env: { ...process.env, ...env } });
   }
 
   test('that GRAFT_CHROMIUM names is taken, whatever else is there', async () => {
@@ -118,7 +118,7 @@ describe('a Chromium', () => {
 
 describe('a nats-server', () => {
   function ensureNatsServer(env: Readonly<Record<string, string | undefined>>) {
-    return execute(process.execPath, [`${scripts}ensure-nats-server.mjs`], { env: { ...process.env, ...env } });
+    return execute(process.execPath, [`${installers}ensure-nats-server.mjs`], { env: { ...process.env, ...env } });
   }
 
   test('is found, and its path and version are printed', async () => {
@@ -147,7 +147,7 @@ describe('a nats-server', () => {
 
 test.each(['/dev/null', undefined])('NODE_EXTRA_CA_CERTS=%s reaches an installer, but not its test', async (file) => {
   const program = `
-    const { run } = await import(${JSON.stringify(`${scripts}install-package.mjs`)});
+    const { run } = await import(${JSON.stringify(`${installers}install-package.mjs`)});
     const { output } = await run(process.execPath, ['--print', 'process.env.NODE_EXTRA_CA_CERTS']);
     console.log(process.env.NODE_EXTRA_CA_CERTS, output.trim());`;
   const env = withoutExtraCertificates({ NODE_EXTRA_CA_CERTS: file });

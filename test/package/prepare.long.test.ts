@@ -11,7 +11,7 @@ import { scratchDirectory } from '../storage/scratch.js';
 
 const BUILD = `
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
-import { ensureDependencies } from './ensure-dependencies.mjs';
+import { ensureDependencies } from './install/ensure-dependencies.mjs';
 ensureDependencies();
 const { default: program } = await import('compiler');
 mkdirSync('dist', { recursive: true });
@@ -38,7 +38,7 @@ beforeAll(async () => {
 async function writeTemplate(folder: string): Promise<void> {
   const { clone, sh } = stageIn(folder);
   for (const name of ['clone/compiler', 'runtime', 'user']) await mkdir(join(folder, name), { recursive: true });
-  for (const name of ['prepare.mjs', 'ensure-dependencies.mjs']) {
+  for (const name of ['prepare.mjs', 'install/ensure-dependencies.mjs']) {
     await cp(new URL(`../../scripts/${name}`, import.meta.url), join(clone, 'scripts', name));
   }
   const { scripts, files } = manifest;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { connect } from 'nats';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { builtRelease } from '../../scripts/built-release.mjs';
+import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { MemoryJournal, Pool, Voter } from '../../src/pool/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { graftHere } from '../cli/graft-here.js';

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
-import { builtRelease } from '../../scripts/built-release.mjs';
+import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { decodeReplicaMessage, encodeReplicaMessage } from '../../src/wire/replica/codec.js';
 import { SimulatedReplicas } from '../verification/replica-worlds/simulated-replicas.js';
 

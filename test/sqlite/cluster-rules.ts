@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { builtRelease } from '../../scripts/built-release.mjs';
+import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { restoreSnapshot } from '../../src/host/index.js';
 import { Database } from './example-copy.js';
 import { insert, NUMBERS, type Rule } from './machines.js';

@@ -2,7 +2,7 @@ import { copyFileSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { builtPackage } from '../../scripts/built-package.mjs';
+import { builtPackage } from '../../scripts/build/built-package.mjs';
 import { ensureSqlite, installSqliteExample } from '../../scripts/ensure-sqlite.mjs';
 
 export const packages = { library: await builtPackage(), sqlite: await ensureSqlite() };

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { builtRelease } from '../../scripts/built-release.mjs';
+import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { jsonCodec } from '../../src/replica/machine/json-codec.js';
 import { managedCodec, managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.js';
 import { simulateStateMachine } from '../../src/testing/index.js';

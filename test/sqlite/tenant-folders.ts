@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { builtRelease } from '../../scripts/built-release.mjs';
+import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { codeBlocks } from '../docs/code-blocks.js';
 import { readPage } from '../docs/pages.js';
 import { packages } from './example-copy.js';

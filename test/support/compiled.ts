@@ -1,4 +1,4 @@
-import { compiledLibrary } from '../../scripts/compiled-library.mjs';
+import { compiledLibrary } from '../../scripts/build/compiled-library.mjs';
 
 let folder: string | undefined;
 

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { connect, type NatsConnection } from 'nats';
-import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from '../../scripts/ensure-nats-server.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
+import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from '../../scripts/install/ensure-nats-server.mjs';
 
 const READY_LIMIT_MS = 60_000;
 

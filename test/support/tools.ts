@@ -15,7 +15,7 @@ export async function isInstalled(...programs: readonly string[]): Promise<boole
   const missing = programs.filter((_, index) => lookups[index]?.status === 'rejected');
   if (missing.length > 0 && requiresTools()) {
     throw new Error(
-      `GRAFT_REQUIRE_TOOLS is set, and the PATH lacks ${missing.join(', ')}: see scripts/ensure-tools.mjs`,
+      `GRAFT_REQUIRE_TOOLS is set, and the PATH lacks ${missing.join(', ')}: see scripts/install/ensure-tools.mjs`,
     );
   }
   return missing.length === 0;

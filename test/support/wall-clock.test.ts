@@ -3,8 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ensureFaketime } from '../../scripts/ensure-faketime.mjs';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
+import { ensureFaketime } from '../../scripts/install/ensure-faketime.mjs';
 import { WallClock } from './wall-clock.js';
 
 /** Tells, for each line that it is sent, its wall clock and its monotonic one, in milliseconds. */

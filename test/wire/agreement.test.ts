@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
-import { type Fields, type StaticType, staticProtobufjs } from '../../scripts/static-protobufjs.mjs';
-import { annotationsOf, enumNames, readSchema } from '../../scripts/wire-schema.mjs';
+import { type Fields, type StaticType, staticProtobufjs } from '../../scripts/build/static-protobufjs.mjs';
+import { annotationsOf, enumNames, readSchema } from '../../scripts/build/wire-schema.mjs';
 import type { Message } from '../../src/base/messages.js';
 import { encodeFrame, encodeMessage } from '../../src/wire/election/codec.js';
 import * as graftCode from '../../src/wire/election/graft.pb.js';

@@ -1,7 +1,7 @@
 // A malformed message is refused with MALFORMED_MESSAGE, and nothing else happens (rule 15, interop mode).
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Fields, type StaticType, staticProtobufjs } from '../../scripts/static-protobufjs.mjs';
+import { type Fields, type StaticType, staticProtobufjs } from '../../scripts/build/static-protobufjs.mjs';
 import { GraftError } from '../../src/base/errors.js';
 import type { Message, MessageKind } from '../../src/base/messages.js';
 import { describe as describeValue } from '../../src/base/names.js';

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
-import { ensureChromium } from '../../../scripts/ensure-chromium.mjs';
+import { ensureChromium } from '../../../scripts/install/ensure-chromium.mjs';
 
 /** A visit to the page, with all errors in it. Closed at the end of the block that holds it. */
 export class Visit implements AsyncDisposable {

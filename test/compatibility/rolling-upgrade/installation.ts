@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { builtPackage } from '../../../scripts/built-package.mjs';
+import { builtPackage } from '../../../scripts/build/built-package.mjs';
 
 const PROGRAMS = fileURLToPath(new URL('.', import.meta.url));
-const BUILD_SCRIPT = fileURLToPath(new URL('../../../scripts/built-release.mjs', import.meta.url));
+const BUILD_SCRIPT = fileURLToPath(new URL('../../../scripts/build/built-release.mjs', import.meta.url));
 
 /** A project with the programs of this folder, in which `graft-election` resolves to one build of the library. */
 export interface Installation extends AsyncDisposable {

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { IContainer } from 'kubernetes-models/v1';
 import { expect, vi } from 'vitest';
-import { ensureNpmPackage } from '../../../scripts/install-npm-package.mjs';
+import { ensureNpmPackage } from '../../../scripts/install/install-npm-package.mjs';
 import { RunningService } from '../../docs/running-service.js';
 import { UserProject } from '../../docs/user-project.js';
 

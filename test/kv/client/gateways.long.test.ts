@@ -3,10 +3,10 @@ import { execFile } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/built-release.mjs';
-import { ensureNginx } from '../../../scripts/ensure-nginx.mjs';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
+import { ensureNginx } from '../../../scripts/install/ensure-nginx.mjs';
 import { GraftProcess } from '../../cli/graft-process.js';
 import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
 import { compiledSourceDir } from '../../support/compiled.js';
@@ -23,7 +23,7 @@ let path: string;
 let release: string;
 beforeAll(async () => {
   await ensureNginx();
-  path = (await promisify(execFile)(process.execPath, ['scripts/ensure-tools.mjs', 'caddy'])).stdout.trim();
+  path = (await promisify(execFile)(process.execPath, ['scripts/install/ensure-tools.mjs', 'caddy'])).stdout.trim();
   release = join(await builtRelease('d0b6a89'), 'dist');
 }, 600_000);
 

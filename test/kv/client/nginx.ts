@@ -1,8 +1,8 @@
 import { chmod } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { ensureNginx } from '../../../scripts/ensure-nginx.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
+import { ensureNginx } from '../../../scripts/install/ensure-nginx.mjs';
 import { temporaryFiles } from '../../support/temporary-files.js';
 
 /** Starts an nginx that balances between `upstreams`, compresses, keeps its connections, and serves under /kv. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/built-release.mjs';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { freePorts, ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { GraftProcess } from '../../cli/graft-process.js';
 import { codeBlocks } from '../../docs/code-blocks.js';

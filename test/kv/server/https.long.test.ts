@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/built-release.mjs';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { KvClient } from '../../../src/client/index.js';

@@ -4,9 +4,9 @@ import { chmod } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { dirname } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { ensureNginx } from '../../../scripts/ensure-nginx.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
+import { ensureNginx } from '../../../scripts/install/ensure-nginx.mjs';
 import { GraftProcess } from '../../cli/graft-process.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/built-release.mjs';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { Pool } from '../../../src/pool/index.js';
 import { graftHere } from '../../cli/graft-here.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';

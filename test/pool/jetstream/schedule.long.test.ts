@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'nats';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/built-release.mjs';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { placeInOrder } from '../../../src/core/pool/ids.js';
 import { Pool } from '../../../src/pool/index.js';
 import { DEFAULT_BUCKET } from '../../../src/pool/member/options.js';

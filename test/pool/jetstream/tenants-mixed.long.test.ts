@@ -1,7 +1,7 @@
 // The features of tenants.test.ts beside members and voters of release 0.3.
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/built-release.mjs';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import * as current from '../../../src/pool/index.js';
 import { Tenants } from '../member/tenants.js';
 import { LIMIT, MANY_NAMES, smallServer } from './small-server.js';

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
-import { builtRelease } from '../../../scripts/built-release.mjs';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { Replica } from '../../../src/host/index.js';
 import { Cluster } from '../members/cluster.js';
 import { inMemory, Ledger, memberWith } from './ledger.js';

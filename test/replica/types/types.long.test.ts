@@ -2,7 +2,7 @@ import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { builtPackage } from '../../../scripts/built-package.mjs';
+import { builtPackage } from '../../../scripts/build/built-package.mjs';
 import { ConsumerProject } from '../../compatibility/consumer-project.js';
 
 const TSC = fileURLToPath(new URL('../../../node_modules/typescript/bin/tsc', import.meta.url));

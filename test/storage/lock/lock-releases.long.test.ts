@@ -1,7 +1,7 @@
 /** Outside Linux, a process of release 03c27d7 and one of this code never own the same log, however deep its folder. */
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { builtRelease } from '../../../scripts/built-release.mjs';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { LogProcess } from '../log-process.js';
 import { directoryOfLength } from '../scratch.js';
 

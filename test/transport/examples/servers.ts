@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePort } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { installWithConda } from '../../../scripts/install-package.mjs';
+import { installWithConda } from '../../../scripts/install/install-package.mjs';
 
 const execute = promisify(execFile);
 const NOBODY = 65_534;
@@ -41,7 +41,7 @@ export class Server {
 }
 
 async function environmentWith(tool: string) {
-  const { stdout } = await execute(process.execPath, ['scripts/ensure-tools.mjs', tool]);
+  const { stdout } = await execute(process.execPath, ['scripts/install/ensure-tools.mjs', tool]);
   return { PATH: stdout.trim(), LC_ALL: 'C' };
 }
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, describe, expect } from 'vitest';
-import { ensureFaketime } from '../../../scripts/ensure-faketime.mjs';
+import { ensureFaketime } from '../../../scripts/install/ensure-faketime.mjs';
 import { WallClock } from '../../support/wall-clock.js';
 import { PATIENT, scenario } from './scenario.js';
 

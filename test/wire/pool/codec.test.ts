@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
-import { type StaticType, staticProtobufjs } from '../../../scripts/static-protobufjs.mjs';
+import { type StaticType, staticProtobufjs } from '../../../scripts/build/static-protobufjs.mjs';
 import { GraftError } from '../../../src/base/errors.js';
 import { parseNodeId } from '../../../src/base/names.js';
 import { parseElectionName } from '../../../src/core/pool/ids.js';

@@ -1,4 +1,4 @@
-// Package time gets this file when scripts/build-interop.mjs builds a nats-server whose clock can be set.
+// Package time gets this file when scripts/build/build-interop.mjs builds a nats-server whose clock can be set.
 package time
 
 import "syscall"

@@ -1,4 +1,4 @@
-// Finds or installs the external programs that .ci/run needs: `node scripts/ensure-tools.mjs prometheus actionlint`.
+// Finds or installs the external programs that .ci/run needs: `node scripts/install/ensure-tools.mjs prometheus actionlint`.
 // Prints the PATH under which they run, and exits with code 1 if one is still missing. It also runs in an empty clone,
 // so it may import only modules of Node itself.
 import { delimiter, join } from 'node:path';

@@ -1,4 +1,4 @@
-// `node scripts/bundle-command.mjs FOLDER` replaces the programs of `graft` in a compiled copy of src/ with bundles, as in
+// `node scripts/build/bundle-command.mjs FOLDER` replaces the programs of `graft` in a compiled copy of src/ with bundles, as in
 // the published package. Tests start them often, and loading hundreds of modules costs more than most commands do.
 // Further arguments name more programs to bundle, relative to FOLDER.
 import { basename, dirname, join, relative } from 'node:path';

@@ -15,7 +15,7 @@ const FLAGS = 'optional omitted positive priority id clusterName poolName electi
 
 /** Returns the messages and enums of a file, such as `proto/graft.proto`. */
 export function readSchema(proto) {
-  const source = readFileSync(new URL(`../${proto}`, import.meta.url), 'utf8');
+  const source = readFileSync(new URL(`../../${proto}`, import.meta.url), 'utf8');
   const parsed = protobuf.parse(source, { keepCase: true, alternateCommentMode: true, preferTrailingComment: true });
   parsed.root.resolveAll();
   const all = parsed.root.lookup(parsed.package).nestedArray;

@@ -4,10 +4,10 @@
 // with code 3 if there is no Go toolchain. It may import only modules of Node itself.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 
-const project = dirname(dirname(fileURLToPath(import.meta.url)));
+const project = join(import.meta.dirname, '../..');
 const module = join(project, 'test/verification/interop/go');
 const grpcModule = join(project, 'test/verification/interop/grpc');
 const target = join(project, '.cache/bin');

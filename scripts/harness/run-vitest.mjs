@@ -1,9 +1,8 @@
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { withoutExtraCertificates } from './extra-certificates.mjs';
-import { Subprocess } from './harness/subprocess.mjs';
+import { Subprocess } from './subprocess.mjs';
 
-const project = dirname(dirname(fileURLToPath(import.meta.url)));
+const project = join(import.meta.dirname, '../..');
 
 /**
  * Runs vitest on this terminal.

@@ -1,11 +1,11 @@
 // Finds a nats-server, or installs one. As a command, it prints the path and the version. It also runs in an empty
 // clone, so it may import only modules of Node itself.
 import { homedir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { delimiter, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { installWithApt, installWithBrew, lastLine, run, toolFolder, unpackWithApt } from './install-package.mjs';
 
-const project = dirname(dirname(fileURLToPath(import.meta.url)));
+const project = join(import.meta.dirname, '../..');
 const ownFolder = join(project, '.cache', 'bin');
 const unpackedFolder = toolFolder('nats-server');
 const executable = process.platform === 'win32' ? 'nats-server.exe' : 'nats-server';

@@ -1,14 +1,14 @@
 // Builds an earlier release from this repository's git history, for the tests that run it beside the current code.
-// As a command, `node scripts/built-release.mjs 03c27d7` prints the folder of the build.
+// As a command, `node scripts/build/built-release.mjs 03c27d7` prints the folder of the build.
 import { execFileSync } from 'node:child_process';
 import { linkSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { withExtraCertificates } from '../harness/extra-certificates.mjs';
+import { installWithNpm, whyInstall } from '../install/ensure-dependencies.mjs';
 import { madeOnce } from './compiled-once.mjs';
-import { installWithNpm, whyInstall } from './ensure-dependencies.mjs';
-import { withExtraCertificates } from './extra-certificates.mjs';
 
-const project = dirname(dirname(fileURLToPath(import.meta.url)));
+const project = join(import.meta.dirname, '../..');
 
 /** The commit of each release, oldest first. */
 export const RELEASES = ['d0ad369', '03c27d7', '413ddf5', 'd0b6a89', '9d60578c', '23bc9617'];

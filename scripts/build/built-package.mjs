@@ -5,11 +5,10 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { ensureDependencies } from '../install/ensure-dependencies.mjs';
 import { madeOnce } from './compiled-once.mjs';
-import { ensureDependencies } from './ensure-dependencies.mjs';
 
-const project = dirname(dirname(fileURLToPath(import.meta.url)));
+const project = join(import.meta.dirname, '../..');
 const cache = join(project, '.cache/packages');
 
 /** The folders that the build reads. It may read any top-level file too. */

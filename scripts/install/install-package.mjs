@@ -3,12 +3,12 @@
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { withExtraCertificates } from './extra-certificates.mjs';
-import { Subprocess } from './harness/subprocess.mjs';
+import { withExtraCertificates } from '../harness/extra-certificates.mjs';
+import { Subprocess } from '../harness/subprocess.mjs';
 
 /** Where a tool is installed for this checkout only. */
 export function toolFolder(name) {
-  return fileURLToPath(new URL(`../.cache/tools/${name}`, import.meta.url));
+  return fileURLToPath(new URL(`../../.cache/tools/${name}`, import.meta.url));
 }
 
 /**

@@ -2,10 +2,9 @@
 // modules of Node itself.
 import { spawnSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
-const project = dirname(dirname(fileURLToPath(import.meta.url)));
+const project = join(import.meta.dirname, '../..');
 
 /** The timeout of each attempt to install. What one has downloaded stays in npm's cache for the next. */
 export const ATTEMPT_TIMEOUTS_MS = [180_000, 600_000, 1_200_000];

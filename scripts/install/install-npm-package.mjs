@@ -1,8 +1,8 @@
 // Installs npm packages that only long tests or benchmarks need, outside the project's own dependencies.
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { withExtraCertificates } from '../harness/extra-certificates.mjs';
 import { installWithNpm } from './ensure-dependencies.mjs';
-import { withExtraCertificates } from './extra-certificates.mjs';
 import { toolFolder } from './install-package.mjs';
 
 /** Resolves with the folder of a package that needs no build, in .cache/tools. */
