@@ -28,7 +28,7 @@ export function completeRepository(folder) {
  * checkout's dist/. The rest of package.json, `prepare` and the packed files are the real ones.
  */
 export function prebuiltRepository(folder) {
-  copyWorkingTree(folder, [':!src', ':!test', ':!bench', ':!findings']);
+  copyWorkingTree(folder, [':!src', ':!test', ':!bench']);
   const devDependencies = { [BUILD_TOOL]: manifest.devDependencies[BUILD_TOOL] };
   const lock = JSON.parse(readFileSync(join(project, 'package-lock.json'), 'utf8'));
   const kept = Object.entries(lock.packages).filter(([path, { dev }]) => !dev || path === `node_modules/${BUILD_TOOL}`);

@@ -16,7 +16,7 @@ export async function readPage(path: string): Promise<Page> {
 /** Every page: those beside the README, and those in the folders for users. */
 export async function readPages(): Promise<readonly Page[]> {
   const paths = await readdir(root);
-  for (const folder of ['deploy', 'docs', 'examples', 'findings']) {
+  for (const folder of ['deploy', 'docs', 'examples', 'test/findings']) {
     paths.push(...(await readdir(root + folder, { recursive: true })).map((name) => `${folder}/${name}`));
   }
   const pages = paths.filter((path) => path.endsWith('.md') && !path.includes('node_modules'));

@@ -1,5 +1,5 @@
 // The client side of gRPC, on node:http2. A client of @grpc/grpc-js cannot abort a connection attempt: the socket to a
-// stopped peer outlives `close()` and keeps the process alive (findings/grpc-js-keeps-connecting.sh). It also hides the
+// stopped peer outlives `close()` and keeps the process alive (test/findings/grpc-js-keeps-connecting.sh). It also hides the
 // socket's error, which tells a dead leader from a slow one.
 import { type ClientHttp2Session, connect as connectHttp2, type IncomingHttpHeaders } from 'node:http2';
 import { connect as connectTcp, isIP, type LookupFunction, type Socket } from 'node:net';

@@ -45,7 +45,7 @@ const REPOSITORY = ['src', 'test', 'scripts', 'bench', 'proto', 'deploy', 'examp
  */
 const SUBJECTS: readonly (readonly [pages: RegExp, paths: readonly string[]])[] = [
   [/^docs\/internals\/|^CONTRIBUTING/, REPOSITORY],
-  [/^findings\//, ['findings']],
+  [/^test\/findings\//, ['test/findings']],
   [/^examples\//, ['examples']],
   [/guide\/recipes/, ['examples/recipes']],
   [/^deploy\/|^docs\/operations\/(?:deploying|membership)/, ['deploy']],
