@@ -1,6 +1,6 @@
 import type { GraftErrorCode } from '../base/errors.js';
 import type { VoterStatus } from '../core/pool/status.js';
-import type { MembershipStatus } from '../pool/member/pool.js';
+import type { MembershipStatus } from '../pool/member/status.js';
 import {
   errorSamples,
   type Reading,

@@ -39,8 +39,9 @@ export type { Channel, ChannelContext, ChannelDriver } from '../transport/channe
 export type { LeaderChange } from './member/leaders/leader-directory.js';
 export type { LeaderHint } from './member/leaders/leader-source.js';
 export type { PoolOptions } from './member/options.js';
-export type { LeaderOfOptions, LedElectionStatus, MembershipStatus, PoolEvents } from './member/pool.js';
+export type { LeaderOfOptions } from './member/pool.js';
 export { Pool } from './member/pool.js';
 export type { NamedShardLeadership, NamedShardWork, ShardLeadership, ShardWork } from './member/sharded-work.js';
+export type { LedElectionStatus, MembershipStatus, PoolEvents } from './member/status.js';
 export type { VoterStartOptions } from './voter/options.js';
 export { Voter, type VoterEvents } from './voter/voter.js';

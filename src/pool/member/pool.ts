@@ -1,27 +1,13 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { GraftError, type GraftErrorCode } from '../../base/errors.js';
+import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import { describe } from '../../base/names.js';
-import { notConstructible, type OptionNames, type OptionTable, oneOf } from '../../base/options.js';
-import type { ScheduleStatus } from '../../base/schedule.js';
-import type { WorkState } from '../../base/states.js';
+import { notConstructible, type OptionTable, oneOf } from '../../base/options.js';
 import { type ElectionName, type PoolName, parseElectionName } from '../../core/pool/ids.js';
-import type { LossReason } from '../../core/pool/member-io.js';
-import { MAX_CLAIMS } from '../../core/pool/messages.js';
 import { decodeMetadata } from '../../core/pool/profile.js';
-import { escapedElection, givenElection, parseGivenElection } from '../../core/pool/shard-names.js';
-import {
-  electionOf,
-  MAX_GROUPS,
-  type NamedShards,
-  parseShards,
-  type ShardGroup,
-  type Shards,
-  splitShard,
-} from '../../core/pool/shards.js';
-import type { MemberElectionStatus, MemberStatus } from '../../core/pool/status.js';
+import { givenElection, parseGivenElection } from '../../core/pool/shard-names.js';
+import { type NamedShards, parseShards, type Shards } from '../../core/pool/shards.js';
 import type { Listener } from '../../runtime/events.js';
 import { Reporter } from '../../runtime/reporter.js';
 import type { CronLike } from '../../runtime/schedule/cron.js';
@@ -29,32 +15,22 @@ import { FailureHandover } from '../../runtime/schedule/failure-handover.js';
 import type { ScheduledJob, ScheduleOptions } from '../../runtime/schedule/options.js';
 import { Schedules } from '../../runtime/schedule/schedules.js';
 import { checkWaiting, untilAborted, type Waiting } from '../../runtime/timeouts.js';
-import { type LeadOptions, type LeadSettings, parseLead } from '../../runtime/work/lead-options.js';
+import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
 import { VERSION } from '../../version.js';
 import { BucketBackend } from './bucket-backend.js';
 import { WorkRegistry } from './election-work.js';
+import { LeadCalls } from './lead-calls.js';
 import { type LeaderChange, LeaderDirectory } from './leaders/leader-directory.js';
 import type { LeaderHint } from './leaders/leader-source.js';
+import { LeadershipChanges } from './leadership-changes.js';
 import { type AnyPoolMember, type MemberListener, PoolMember } from './member.js';
-import { checkNameClashes } from './name-clashes.js';
 import { type PoolOptions, type PoolSettings, parsePoolOptions } from './options.js';
 import { OwnProfile } from './own-profile.js';
 import { PoolTriggers } from './pool-triggers.js';
-import { type NamedShardWork, ShardedWork, type ShardWork } from './sharded-work.js';
+import type { NamedShardWork, ShardWork } from './sharded-work.js';
+import { type MembershipStatus, POOL_EVENTS, type PoolEvents } from './status.js';
 import { VoterBackend } from './voter-backend.js';
-
-/** The events of a pool, each with its data. */
-export interface PoolEvents {
-  /** This member has become the leader. `term` is the fencing token. */
-  readonly elected: { readonly election: ElectionName; readonly term: Term };
-  /** This member has stopped leading. `term` is the token that it led with. */
-  readonly deposed: { readonly election: ElectionName; readonly term: Term; readonly reason: LossReason };
-  /** An error that no call could throw. */
-  readonly asyncError: GraftError;
-}
-
-const POOL_EVENTS: OptionNames<PoolEvents> = { elected: true, deposed: true, asyncError: true };
 
 /** The options of {@link Pool.leaderOf}. */
 export interface LeaderOfOptions extends Waiting {
@@ -65,28 +41,6 @@ export interface LeaderOfOptions extends Waiting {
 const LEADER_OF_OPTIONS = {
   group: { prefix: '', names: { signal: true, fresh: oneOf(true, false) } satisfies OptionTable<LeaderOfOptions> },
 };
-
-/** The status of a member at one instant. */
-export interface MembershipStatus extends MemberStatus {
-  readonly pool: PoolName;
-  readonly elections: readonly LedElectionStatus[];
-  /** While this member is draining, up to 1000 of the elections and shards that it takes part in once it resumes. */
-  readonly suspended?: readonly ElectionName[];
-  /** How long a lease lasts from the sending of its heartbeat. It derives from the shortest `promiseMs`. */
-  readonly leaseMs: number;
-  /** The pending calls of `schedule()`. Absent if there are none. */
-  readonly schedules?: readonly ScheduleStatus[];
-  /** The version of this library. */
-  readonly version: string;
-  /** How often each error has occurred. */
-  readonly errors: Readonly<Partial<Record<GraftErrorCode, number>>>;
-}
-
-/** The status of one election in which a member takes part. */
-export interface LedElectionStatus extends MemberElectionStatus {
-  /** The state of the work under `lead()`. */
-  readonly work: WorkState;
-}
 
 /**
  * A member of a pool: one instance of a service among any number of others. It can lead elections and shards, and needs
@@ -102,15 +56,12 @@ export class Pool implements AsyncDisposable {
   readonly #member: AnyPoolMember;
   readonly #reporter: Reporter<PoolEvents>;
   readonly #works: WorkRegistry;
-  /** The number of pending `lead()` calls for each election that is not a shard. */
-  readonly #leadCalls = new Map<ElectionName, number>();
+  readonly #calls: LeadCalls;
   readonly #schedules: Schedules;
   readonly #profile: OwnProfile;
   readonly #leaders: LeaderDirectory;
   readonly #triggers: PoolTriggers;
-  readonly #shardGroups = new Map<string, ShardedWork>();
-  /** Elections that were won without work to run. No `elected` was emitted for them, so no `deposed` is. */
-  readonly #unwanted = new Set<ElectionName>();
+  readonly #changes: LeadershipChanges;
   #closing: Promise<void> | undefined;
   #hasFailed = false;
 
@@ -147,11 +98,11 @@ export class Pool implements AsyncDisposable {
       metadata: settings.metadata,
       clock,
       workState,
-      elections: () => this.#leadCalls.keys(),
+      elections: () => this.#calls.elections(),
     });
     this.#member = createMember(settings, this.#profile, {
-      won: (election, term) => this.#onWon(election, term),
-      lost: (election, term, reason) => this.#onLost(election, term, reason),
+      won: (election, term) => this.#changes.onWon(election, term),
+      lost: (election, term, reason) => this.#changes.onLost(election, term, reason),
       report: this.#reporter.report,
       stepDownRequested: (stored) => {
         const election = givenElection(stored);
@@ -181,13 +132,27 @@ export class Pool implements AsyncDisposable {
     });
     const { report } = this.#reporter;
     this.#works = new WorkRegistry({ member: this.#member, drainTimeoutMs, report, nowMs: () => clock.nowMs() });
+    this.#calls = new LeadCalls({
+      member: this.#member,
+      works: this.#works,
+      profile: this.#profile,
+      reporter: this.#reporter,
+      closing: () => this.#closing,
+    });
     const metadata = decodeMetadata(settings.metadata);
     const ownLeadership = (election: ElectionName) => {
       const term = this.#works.find(election)?.term;
       return term === undefined ? undefined : { member: member.name, session: this.#member.session, term, metadata };
     };
-    const onNoLeader = (election: ElectionName) => this.#warnOfBareShard(election);
+    const onNoLeader = (election: ElectionName) => this.#calls.warnOfBareShard(election);
     this.#leaders = new LeaderDirectory({ member: this.#member, clock, ownLeadership, onNoLeader });
+    this.#changes = new LeadershipChanges({
+      member: this.#member,
+      works: this.#works,
+      calls: this.#calls,
+      leaders: this.#leaders,
+      reporter: this.#reporter,
+    });
     this.#triggers = new PoolTriggers({
       member: this.#member,
       leaders: this.#leaders,
@@ -212,20 +177,8 @@ export class Pool implements AsyncDisposable {
    */
   fencingToken(election: string): Term | undefined {
     const work = this.#works.find(election);
-    if (work === undefined) this.#warnOfBareShard(String(election));
+    if (work === undefined) this.#calls.warnOfBareShard(String(election));
     return work?.term;
-  }
-
-  /** `acme` is never read as `tenant.acme`: other members may have an ordinary election of that name, with other tokens. */
-  #warnOfBareShard(election: string): void {
-    if (this.#works.all.has(election)) return;
-    // A router asks about other members' shards for every request, and must not pay for a search of the lists.
-    for (const group of this.#shardGroups.keys())
-      if (election[group.length] === '.' && election.startsWith(group)) return;
-    for (const sharded of this.#shardGroups.values()) {
-      const text = sharded.explainBareName(election);
-      if (text !== undefined) this.#reporter.warn(text, { election });
-    }
   }
 
   /**
@@ -278,19 +231,11 @@ export class Pool implements AsyncDisposable {
       ...this.#schedules.status(),
       pool: this.name,
       elections,
-      ...(this.isDraining && { suspended: this.#suspended() }),
+      ...(this.isDraining && { suspended: this.#calls.names() }),
       leaseMs,
       version: VERSION,
       errors: this.#reporter.errorCounts,
     };
-  }
-
-  #suspended(): readonly ElectionName[] {
-    const all = [...this.#leadCalls.keys()];
-    for (const { group, shards, names } of this.#groups()) {
-      for (let at = 0; at < shards && all.length < MAX_CLAIMS; at++) all.push(electionOf(group, names?.[at] ?? at));
-    }
-    return all.map(givenElection);
   }
 
   // ---------------------------------------------------------------- commands
@@ -353,8 +298,8 @@ export class Pool implements AsyncDisposable {
     if (this.#closing !== undefined) {
       throw new GraftError('POOL_CLOSED', `lead() was called on pool ${this.name}, which is closed or closing`);
     }
-    if (typeof name === 'string') await this.#leadOne(name, work as Work, settings);
-    else await this.#leadShards({ ...name, backoff: settings.backoff?.options }, work, options);
+    if (typeof name === 'string') await this.#calls.leadOne(name, work as Work, settings);
+    else await this.#calls.leadShards({ ...name, backoff: settings.backoff?.options }, work, options);
   }
 
   /**
@@ -397,66 +342,6 @@ export class Pool implements AsyncDisposable {
     return await this.#triggers.trigger(schedule, signal);
   }
 
-  async #leadOne(name: ElectionName, work: Work, settings: LeadSettings): Promise<void> {
-    if (!this.#leadCalls.has(name) && this.#leadCalls.size >= MAX_CLAIMS) {
-      const text =
-        `election ${name} was not joined: a member takes part in ${MAX_CLAIMS} elections at most, besides its ` +
-        'shards. For more, lead a group of shards';
-      throw new GraftError('POOL_FULL', text);
-    }
-    if (escapedElection(name) !== undefined) checkNameClashes(this.#groups(), [name]);
-    this.#leadCalls.set(name, (this.#leadCalls.get(name) ?? 0) + 1);
-    const electionWork = this.#works.getOrCreate(name);
-    electionWork.setSuspended(this.isDraining);
-    try {
-      await electionWork.run((leadership) => this.#profile.observe(name, work, leadership), settings);
-    } finally {
-      // A service that keeps using new election names would leak memory otherwise.
-      if (electionWork.state === 'none') this.#works.all.delete(name);
-      const calls = (this.#leadCalls.get(name) ?? 1) - 1;
-      if (calls === 0) this.#leadCalls.delete(name);
-      else this.#leadCalls.set(name, calls);
-      // The caller may exit as soon as this settles, which must not cut the handover short.
-      await this.#closing;
-    }
-  }
-
-  #groups(): readonly ShardGroup[] {
-    return [...this.#shardGroups.values()].map(({ group }) => group);
-  }
-
-  async #leadShards(group: ShardGroup, work: ShardWork | NamedShardWork, options: LeadOptions): Promise<void> {
-    const name = group.group;
-    if (this.#shardGroups.has(name)) {
-      throw new GraftError(
-        'INVALID_OPTION',
-        `shards ${name} are already being led: call lead() once for each group of shards`,
-      );
-    }
-    if (this.#shardGroups.size >= MAX_GROUPS) {
-      const text =
-        `shards ${name} were not joined: a member leads ${MAX_GROUPS} groups of shards at most. Use fewer groups ` +
-        'with more shards each';
-      throw new GraftError('POOL_FULL', text);
-    }
-    const checkNames = (changed: ShardGroup): void =>
-      checkNameClashes([changed, ...this.#groups().filter((each) => each.group !== name)], this.#leadCalls.keys());
-    checkNames(group);
-    const sharded = new ShardedWork(group, work, options, {
-      checkNames,
-      member: this.#member,
-      works: this.#works,
-      profile: this.#profile,
-    });
-    this.#shardGroups.set(name, sharded);
-    try {
-      await sharded.run();
-    } finally {
-      this.#shardGroups.delete(name);
-      await this.#closing;
-    }
-  }
-
   /**
    * Replaces this instance's list of names in a group that it is leading with `lead({ name, shards: [...] })`. The work
    * on a removed shard is drained. The other shards keep their leaders, unless the group has to be balanced. Does
@@ -466,12 +351,7 @@ export class Pool implements AsyncDisposable {
    */
   setShards(name: string, shards: readonly string[]): void {
     if (this.#closing !== undefined) return;
-    const sharded = this.#shardGroups.get(name);
-    if (sharded === undefined) {
-      const text = `this instance has no shards ${describe(name)}: call lead({ name, shards: [...] }) first`;
-      throw new GraftError('INVALID_OPTION', text);
-    }
-    sharded.setNames(shards);
+    this.#calls.setShards(name, shards);
   }
 
   /**
@@ -502,8 +382,8 @@ export class Pool implements AsyncDisposable {
     if (isDraining === this.isDraining || this.#closing !== undefined) return;
     this.#profile.isDraining = isDraining;
     this.#reporter.log('info', isDraining ? 'is draining, and leads nothing until it resumes' : 'has resumed');
-    for (const sharded of this.#shardGroups.values()) sharded.drainingChanged();
-    for (const election of this.#leadCalls.keys()) {
+    for (const sharded of this.#calls.shardGroups()) sharded.drainingChanged();
+    for (const election of this.#calls.elections()) {
       this.#works.all.get(election)?.setSuspended(isDraining);
       if (isDraining) void this.stepDown(election);
     }
@@ -552,9 +432,7 @@ export class Pool implements AsyncDisposable {
   /** Ends all leadership immediately, without a handover, and closes the pool. */
   #fail(failure: GraftError): void {
     this.#hasFailed = true;
-    for (const [name, { wonTerm: term }] of this.#works.all) {
-      if (term !== undefined) this.#onLost(parseElectionName(name), term, 'leaseExpired');
-    }
+    this.#changes.loseAll();
     this.#reporter.report(failure);
     this.#closing ??= this.#close(failure);
   }
@@ -563,35 +441,10 @@ export class Pool implements AsyncDisposable {
     const reason = `pool ${this.name} is closing`;
     this.#triggers.close();
     this.#leaders.close(new GraftError('POOL_CLOSED', `pool ${this.name} is closed or closing`));
-    const sharded = [...this.#shardGroups.values()].map((group) => group.stop(reason, failure));
+    const sharded = [...this.#calls.shardGroups()].map((group) => group.stop(reason, failure));
     await Promise.all([...sharded, ...[...this.#works.all.values()].map((work) => work.close(reason, failure))]);
     await this.#member.close();
     this.#profile.running.close();
-  }
-
-  #onWon(stored: ElectionName, term: Term): void {
-    const work = this.#works.all.get(stored) ?? this.#shardGroups.get(splitShard(stored)?.group ?? '')?.workFor(stored);
-    // The work was cancelled during the candidacy, so another instance has to lead.
-    if (work === undefined) {
-      this.#unwanted.add(stored);
-      this.#member.post({ kind: 'leave', election: stored });
-    }
-    work?.win(term, () => {
-      const election = givenElection(stored);
-      this.#leaders.ownChanged(election);
-      this.#reporter.events.emit('elected', { election, term });
-      this.#reporter.log('info', `leads ${election} with token ${term}`, { election, term });
-    });
-  }
-
-  #onLost(stored: ElectionName, term: Term, reason: LossReason): void {
-    const election = givenElection(stored);
-    this.#works.all.get(stored)?.lose(`leadership of ${election} is over: ${reason}`);
-    this.#leaders.ownChanged(election);
-    if (this.#unwanted.delete(stored)) return;
-    this.#reporter.events.emit('deposed', { election, term, reason });
-    const level = reason === 'leaseExpired' ? 'warn' : 'info';
-    this.#reporter.log(level, `no longer leads ${election} (${reason})`, { election, term, reason });
   }
 }
 

@@ -3,7 +3,7 @@ import type { LossReason } from '../../core/pool/member-io.js';
 import type { PoolMessage } from '../../core/pool/messages.js';
 import type { VoterStatus } from '../../core/pool/status.js';
 import type { VoterDurableState } from '../../core/pool/voter/journal.js';
-import type { MembershipStatus } from '../../pool/member/pool.js';
+import type { MembershipStatus } from '../../pool/member/status.js';
 import type { ControlMessage } from '../../wire/pool/codec.js';
 import type { HearerOf, InvariantOf } from '../engine/monitor.js';
 import type { EngineEvent } from '../engine/simulation.js';
