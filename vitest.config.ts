@@ -89,7 +89,7 @@ const expensive = [
   'test/storage/journal/kills.test.ts',
   'test/storage/{shared/crashes,vote-file/crash}.test.ts',
   'test/storage/{vote-file/disk-faults,lock/lock-race}.test.ts',
-  'test/support/wall-clock.test.ts',
+  'test/support/{quiet-warnings,wall-clock}.test.ts',
   'test/testing/{linearizability,nodes/world,pools/world}.test.ts',
   'test/testing/{replicas/*,nodes/faults,nodes/healed}.test.ts',
   'test/thread/{end,grpc,hooks,node,renewed-credentials}.test.ts',
@@ -215,9 +215,13 @@ const v8Flags = [
 
 const env = { GRAFT_PROPERTY_SEED: process.env['GRAFT_PROPERTY_SEED'] ?? commitId()?.slice(0, 7) ?? '1' };
 
+/** A passing test gets a line of its own only if it is slow enough to belong in a long file. */
+const slowTestThreshold = 10_000;
+
 const common = {
+  slowTestThreshold,
   hookTimeout: 60_000,
-  setupFiles: ['test/support/stop-leftovers.ts', 'test/support/property-seed.ts'],
+  setupFiles: ['test/support/stop-leftovers.ts', 'test/support/property-seed.ts', 'test/support/quiet-warnings.ts'],
   // Files share the modules that are loaded, since loading them again costs more than most files do.
   isolate: false,
 };
@@ -262,6 +266,7 @@ const projects = [
 export default defineConfig({
   test: {
     sequence: { sequencer: SlowFirst },
+    slowTestThreshold,
     coverage: { include: ['src/**/*.ts'], reporter: ['text-summary', 'html', 'lcovonly'], reportOnFailure: true },
     projects: projects.map((project, groupOrder) => ({ plugins, test: { ...project, sequence: { groupOrder } } })),
   },
