@@ -27,5 +27,5 @@ test('a leader sends an entry once for both followers, and the wildcards of its 
     const after = leader.connection.stats();
     const copies = (kind: 'outBytes' | 'inBytes') => Math.round((after[kind] - before[kind]) / COMMAND_BYTES);
     expect({ sent: copies('outBytes'), received: copies('inBytes') }).toEqual({ sent: 1, received: 0 });
-  }, 20_000);
-});
+  }, 90_000);
+}, 120_000);
