@@ -1,140 +1,32 @@
 // KvClient and its commands against real processes of graft kv.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/build/built-release.mjs';
-import { freePorts, ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { GraftProcess } from '../../cli/graft-process.js';
+import { expect, test, vi } from 'vitest';
+import { builtRelease } from '../../../scripts/built-release.mjs';
+import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { codeBlocks } from '../../docs/code-blocks.js';
 import { InstalledCommand } from '../../docs/installed-command.js';
 import { readPage } from '../../docs/pages.js';
-import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
 import { RunningService } from '../../docs/running-service.js';
 import { ShellCommand } from '../../docs/shell-command.js';
 import { UserProject } from '../../docs/user-project.js';
-import { compiledSourceDir } from '../../support/compiled.js';
-import { seededRandom } from '../../support/seeded-random.js';
 import { Authority } from '../../transport/http/certificates.js';
-import { checkMapHistory, type MapCall, type MapOperation } from '../../verification/histories/map-history.js';
-import { carryOut, operateOn } from '../../verification/histories/map-workload.js';
-import { checkWatchers, type WatchHistory } from '../../verification/histories/watch-history.js';
+import { checkWatchers } from '../../verification/histories/watch-history.js';
 import { serve } from '../server/served-map.js';
+import { currentProgram, programOf, startCluster, untilServing, WAIT } from './cluster.js';
 import { clientOf, frozen, gateway, relay } from './gateway.js';
 import { startNginx } from './nginx.js';
 import { recordBatches, untilBatching } from './sent-batches.js';
+import { startWorkload } from './workload.js';
 
-const WAIT = { timeout: 90_000, interval: 50 };
-/** The concurrent calls of each client. Pairs of them use the same keys. */
-const CALLERS = [0, 1, 2, 3];
 vi.setConfig({ testTimeout: 300_000 });
 
-async function startCluster(program: string, ids: readonly string[]) {
-  await using ports = await ReservedPorts.reserve(2 * ids.length);
-  const cwd = await mkdtemp(join(tmpdir(), 'graft-kv-client-'));
-  const peers = ids.map((id, at) => `${id}=http://127.0.0.1:${ports.all[ids.length + at]}`);
-  for (const port of ports.all) await ports.take(port);
-  const nodes = ids.map((id, at) => {
-    const line = `kv -c flags --voters ${ids} --peers ${peers} --id ${id} --dir ${id} --serve ${ports.all[at]}`;
-    const start = (main = program) => GraftProcess.startProgram(main, [...line.split(' '), ...PATIENT_FLAGS], { cwd });
-    return { url: `http://127.0.0.1:${ports.all[at]}`, peerUrl: peers[at].split('=')[1], start, process: start() };
-  });
-  onTestFinished(async () => {
-    await Promise.all(nodes.map((node) => node.process.end('SIGKILL')));
-    await rm(cwd, { recursive: true });
-  });
-  for (const node of nodes) await untilServing(node);
-  return nodes;
-}
-
-const untilServing = (node: { url: string }) => clientOf([node], { timeoutMs: WAIT.timeout }).get('k');
-
-/** Runs the workload of the map's simulations, with a client and a watcher that begin at each node, and one for each gateway. */
-async function startWorkload(nodes: readonly { url: string }[], gateways: readonly { url: string }[] = []) {
-  const orders = [
-    ...nodes.map((_, at) => [...nodes.slice(at), ...nodes.slice(0, at)]),
-    ...gateways.map((each) => [each]),
-  ];
-  const history: MapOperation[] = [];
-  const watchers: WatchHistory[] = [];
-  const rejected: string[] = [];
-  const problems: unknown[] = [];
-  const answered = orders.map(() => 0);
-  let [values, isRunning] = [0, true];
-  onTestFinished(() => {
-    isRunning = false;
-  });
-  const clientAt = (at: number, timeoutMs = 8_000) => clientOf(orders[at % orders.length], { timeoutMs });
-  const listing = await clientAt(0, WAIT.timeout).list();
-  const watch = async (at: number) => {
-    watchers[at] = { prefix: '', listing, batches: [] };
-    for await (const batch of clientAt(at, WAIT.timeout).watch({ after: listing.version }))
-      watchers[at].batches.push(batch);
-  };
-  const workers = orders.map(async (_, at) => {
-    watch(at).catch((error) => problems.push(error));
-    const kv = clientAt(at);
-    const random = { next: seededRandom(at + 1) };
-    const call = async (call: MapCall) => {
-      const calledAt = performance.now();
-      try {
-        const answer = await carryOut(kv, call);
-        history.push({ call, answer, calledAt, returnedAt: performance.now() });
-        answered[at] += 1;
-        return answer;
-      } catch (error) {
-        // After any other error the call is left out, so the check fails if it had an effect.
-        if (error.code === 'OUTCOME_UNKNOWN') history.push({ call, calledAt, returnedAt: undefined });
-        else rejected.push(error.code);
-        return undefined;
-      }
-    };
-    while (isRunning) {
-      const client = { random, newValue: () => `v${++values}`, call };
-      await Promise.all(
-        CALLERS.map((caller) => operateOn(`${Math.floor(history.length / 120)}.${caller % 2}/`, client)),
-      );
-      // A client that is ahead slows down, so that waiting for the others costs little CPU time.
-      await sleep(answered[at] > 40 ? 500 : 1);
-    }
-  });
-  /** Waits until every watcher has seen a new write, and every client has had more answers. */
-  const progress = async () => {
-    const version = await vi.waitFor(() => clientAt(1).set('mark', `v${++values}`), WAIT);
-    await vi.waitUntil(
-      () => problems.length > 0 || watchers.every(({ batches }) => batches.at(-1)?.version >= version),
-      WAIT,
-    );
-    expect(problems).toEqual([]);
-    answered.fill(0);
-    await vi.waitUntil(() => answered.every((count) => count >= 20), { ...WAIT, interval: 5 });
-  };
-  const check = async () => {
-    isRunning = false;
-    await Promise.all(workers);
-    // The log's time has whole milliseconds, and the wall clock may be slewed.
-    expect(checkMapHistory(history, { dueAt: ({ calledAt }, ttlMs) => calledAt + ttlMs - 5 })).toBeUndefined();
-    expect(checkWatchers(watchers, history)).toBeUndefined();
-    // A gateway whose nodes have all been slow responds with an error page.
-    const outages = ['NO_ANSWER', 'NO_LEADER', ...gateways.map(() => 'DRIVER_FAILED')];
-    expect(rejected.filter((code) => !outages.includes(code))).toEqual([]);
-    const written = watchers[0].batches.flatMap(({ changes }) => changes.flatMap(({ value }) => value ?? []));
-    expect(written, 'no write is applied twice').toEqual([...new Set(written)]);
-  };
-  return { history, watchers, progress, check };
-}
-
 test('histories of batching clients are linearizable through an upgrade by kills, a frozen node and a rollback, also behind nginx', async () => {
-  const [old, current] = [
-    join(await builtRelease('9d60578c'), 'dist/cli/main.js'),
-    `${await compiledSourceDir()}/cli/main.js`,
-  ];
+  const [old, current] = [programOf('9d60578c'), await currentProgram()];
   const nodes = await startCluster(old, ['a', 'b', 'c']);
   const [port] = await freePorts(1);
   const nginx = await startNginx(port, nodes, 'proxy_set_header Host 127.0.0.1; proxy_read_timeout 1500ms;');
   const batches = recordBatches();
-  const { history, watchers, progress, check } = await startWorkload(nodes, [nginx]);
+  const { history, watchers, progress, check } = await startWorkload(nodes, { gateways: [nginx] });
   const replace = async (node, program: string) => {
     await node.process.end('SIGKILL');
     await progress();
@@ -202,7 +94,7 @@ test('a program with idle TLS connections and an abandoned read exits without cl
 });
 
 test('the client sends batches to a node of release 0.6', async () => {
-  const nodes = await startCluster(join(await builtRelease('23bc9617'), 'dist/cli/main.js'), ['a']);
+  const nodes = await startCluster(programOf('23bc9617'), ['a']);
   const batches = recordBatches();
   const { progress, check } = await startWorkload(nodes);
   await vi.waitUntil(() => batches.some(({ status, calls }) => status === 200 && calls.length > 1), WAIT);
@@ -213,7 +105,7 @@ test('the client sends batches to a node of release 0.6', async () => {
 test.each(Object.entries({ '0.3': '413ddf5', '0.4': 'd0b6a89', '0.5': '9d60578c' }))(
   'the client works with a node of release %s',
   async (_, commit) => {
-    const nodes = await startCluster(join(await builtRelease(commit), 'dist/cli/main.js'), ['a']);
+    const nodes = await startCluster(programOf(commit), ['a']);
     await expect(clientOf([{ url: nodes[0].peerUrl }]).get('k')).rejects.toThrow(/refused.*peer port/);
     const kv = clientOf(nodes);
     for (const key of ['..', 'a/%+ b']) {
