@@ -13,6 +13,7 @@ import { compiledSourceDir } from '../../support/compiled.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { clientOf, failureOf, gateway, relay } from './gateway.js';
+import { loseNextResponse } from './lost-response.js';
 import { startNginx } from './nginx.js';
 import { recordBatches, untilBatching } from './sent-batches.js';
 
@@ -56,16 +57,6 @@ async function behindGateways(folder: string) {
   return { link, urls: ports.map((each) => `http://127.0.0.1:${each}/kv`) };
 }
 
-/** Breaks the upstream connection after the node has applied the next write. */
-function loseNextResponse(link): void {
-  link.fault = async (response, forward) => {
-    const answer = await forward();
-    if (answer.statusCode !== 200) return relay(response, async () => answer);
-    link.fault = relay;
-    response.destroy();
-  };
-}
-
 const append = (now = '') => `${now}x`;
 
 describe.each(['this release', 'release 0.4'])('with a node of %s', (name) => {
@@ -86,15 +77,17 @@ describe.each(['this release', 'release 0.4'])('with a node of %s', (name) => {
       expect(await kv.renew('jobs/7', { ttlMs: 600_000 })).toBe(true);
 
       const writes = [
-        () => kv.set('n', values['ä +%?#']),
-        () => kv.set('n', 'x'),
-        () => kv.update('n', append),
-        () => kv.delete('n'),
+        { write: () => kv.set('n', values['ä +%?#']), result: expect.any(Number) },
+        { write: () => kv.set('n', 'x'), result: expect.any(Number) },
+        { write: () => kv.update('n', append), result: 'xx' },
+        { write: () => kv.delete('n'), result: true },
       ];
-      for (const write of writes) {
+      for (const { write, result } of writes) {
         await kv.get('n');
         loseNextResponse(link);
-        expect(await failureOf(write())).toMatch(/^OUTCOME_UNKNOWN/);
+        if (name === 'this release') expect(await write()).toEqual(result);
+        else expect(await failureOf(write())).toMatch(/^OUTCOME_UNKNOWN/);
+        expect(link.fault, 'a response was lost').toBe(relay);
       }
       for (const length of [128 * 1_024, 1, 2, undefined])
         expect((await watcher.next()).value.changes[0].value?.length).toBe(length);
