@@ -130,10 +130,11 @@ const longAtAnySpeed = [
 ];
 /** These need Go: `npm run test:interop`. */
 const withGo = 'test/verification/interop/**';
-/** Trial runs of benchmarks and development tools, and searches for mutants. `--ci` leaves them out. */
+/** Trial runs of benchmarks and development tools, searches for mutants, and fault matrices. `--ci` leaves them out. */
 const releaseOnly = [
   'test/bench/{command-line,every-benchmark.long}.test.ts',
   'test/demo/*.long.test.ts',
+  'test/kv/client/write-ids-matrix.long.test.ts',
   'test/package/prepare.long.test.ts',
   'test/verification/chaos/faults.long.test.ts',
   'test/verification/fuzz/canaries.long.test.ts',
