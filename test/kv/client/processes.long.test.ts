@@ -1,7 +1,7 @@
 // KvClient and its commands against real processes of graft kv.
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/built-release.mjs';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { codeBlocks } from '../../docs/code-blocks.js';
 import { InstalledCommand } from '../../docs/installed-command.js';

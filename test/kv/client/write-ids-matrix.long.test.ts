@@ -1,7 +1,7 @@
 // Write ids through every failure of a minority, and through a rolling upgrade. write-ids.long.test.ts has a sample.
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/built-release.mjs';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { currentProgram, type KvNode, leaderOf, programOf, startCluster, untilWriteIds, WAIT } from './cluster.js';
 import { type Deployment, expectExactlyOnce, type Failure } from './faulty-cluster.js';
 import { recordWrites } from './sent-writes.js';
