@@ -82,8 +82,10 @@ const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, tl
  * A client of `graft kv`, with the methods of `ReplicatedMap`. Values are strings, and reads are linearizable.
  *
  * A write is applied at most once, except for a renewal that names its version. In a cluster with write ids it outlives the
- * crash of a node: it is repeated on another one, and returns its original result. If a write rejects with `OUTCOME_UNKNOWN` or
- * with the reason of its signal, it may have been applied, or may be later. After any other error it was not.
+ * crash of a node: it is repeated on another one, and returns its original result.
+ *
+ * If a write rejects with `OUTCOME_UNKNOWN` or with the reason of its signal, it may have been applied, or may be later.
+ * After any other error it was not.
  *
  * @example
  * const kv = new KvClient({ endpoints: ['http://a:7500', 'http://b:7500', 'http://c:7500'], token });

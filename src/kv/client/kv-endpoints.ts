@@ -40,6 +40,7 @@ export interface KvCall<Result> extends KvOperation<Result>, Waiting {
 /** The state of one call across its attempts. */
 interface PendingCall<Result> extends QueuedKvCall {
   readonly call: KvCall<Result>;
+  readonly stop: Cancellation;
   /** Where it waits, or has a slot. */
   queue: KvQueue | undefined;
   /** The last one of each endpoint. */
