@@ -14,6 +14,8 @@ export type MapEntry = { readonly atUs: number } & (
 
 /** The log's time is in whole milliseconds, and wall clocks may be slewed. */
 const CLOCK_ERROR_US = 5_000;
+/** Writes of expiring keys that a pause keeps open for seconds can make the search of one group take millions of steps. */
+const MAX_STEPS = 20_000_000;
 
 /** Finds what those clients have seen, and no single map would have answered. */
 export function featureViolations({ lives, faults }: RunRecord): readonly string[] {
@@ -24,7 +26,7 @@ export function featureViolations({ lives, faults }: RunRecord): readonly string
     const jumps = steps.filter(({ untilUs }) => untilUs >= calledAt).map(({ fromUs }) => fromUs);
     return Math.min(calledAt + ttlMs * 1000 - CLOCK_ERROR_US, ...jumps);
   };
-  const problem = checkMapHistory(history, { dueAt });
+  const problem = checkMapHistory(history, { dueAt, maxSteps: MAX_STEPS });
   if (problem !== undefined) return [`the map is not linearizable: ${problem}`];
   const missed = checkWatchers(
     lives.flatMap(({ entries }) => watchersIn(entries)),
