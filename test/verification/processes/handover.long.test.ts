@@ -19,9 +19,10 @@ describe('A leader of three', () => {
     'the twin: killed instead, it is missed for an election timeout',
     { timings: PATIENT },
     async ({ cluster }) => {
-      await (await cluster.untilLed()).kill();
+      const leader = await untilReadyToHandOver(cluster);
+      await leader.kill();
       await cluster.untilLed();
-      expect(gapsMs(cluster)).toEqual([expect.toSatisfy((gap) => gap > electionTimeoutMinMs / 2)]);
+      expect(gapsMs(cluster, leader)).toEqual([expect.toSatisfy((gap) => gap > electionTimeoutMinMs / 2)]);
     },
   );
 
@@ -42,8 +43,8 @@ describe('A leader of three', () => {
         const leader = await cluster.untilLed();
         expect(await cluster.handOver(leader, heir)).toBe(heir.id);
         expect((await cluster.untilLed()).name).toBe(heir.name);
+        expect(Math.max(...gapsMs(cluster, leader))).toBeLessThan(electionTimeoutMinMs / 2);
       }
-      expect(Math.max(...gapsMs(cluster))).toBeLessThan(electionTimeoutMinMs / 2);
     },
   );
 });

@@ -15,7 +15,7 @@ describe('A leader of three', () => {
       expect(await leader.terminate()).toEqual({ by: 'exit', code: 0 });
       const heir = await cluster.untilLed();
       expect(heir.name).not.toBe(leader.name);
-      expect(gapsMs(cluster)).toEqual([expect.toSatisfy((gap) => gap < electionTimeoutMinMs / 2)]);
+      expect(gapsMs(cluster, leader)).toEqual([expect.toSatisfy((gap) => gap < electionTimeoutMinMs / 2)]);
       expect(leader.changes.slice(-2).map(({ from, to, reason }) => [from, to, reason])).toEqual([
         ['LEADER', 'FOLLOWER', 'steppedDown'],
         ['FOLLOWER', 'CLOSED', 'closed'],

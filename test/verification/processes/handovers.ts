@@ -5,9 +5,13 @@ import { spansOfAnswers } from './history.js';
 import type { Member } from './member.js';
 import { PATIENT } from './scenario.js';
 
-/** Returns the times without a leader, in milliseconds: between each leadership and the next. */
-export function gapsMs({ members }: Cluster): readonly number[] {
-  const spans = members.flatMap(spansOfAnswers).sort((a, b) => a.term - b.term);
+/**
+ * Returns the times without a leader, in milliseconds, since `former` last led. Earlier ones do not count, since a split vote
+ * at the start can give another member a brief leadership.
+ */
+export function gapsMs({ members }: Cluster, former: Member): readonly number[] {
+  const all = members.flatMap(spansOfAnswers).sort((a, b) => a.term - b.term);
+  const spans = all.slice(all.findLastIndex(({ name }) => name === former.name));
   return spans.slice(1).map(({ sinceUs }, index) => (sinceUs - (spans[index]?.untilUs ?? 0)) / 1000);
 }
 
@@ -25,5 +29,5 @@ export async function exitsAfterLead(cluster: Cluster): Promise<void> {
   await leader.ask('exitAfterLead', {});
   expect(await leader.terminate()).toEqual({ by: 'exit', code: 0 });
   await cluster.untilLed();
-  expect(gapsMs(cluster)).toEqual([expect.toSatisfy((gap) => gap < PATIENT.electionTimeoutMinMs / 2)]);
+  expect(gapsMs(cluster, leader)).toEqual([expect.toSatisfy((gap) => gap < PATIENT.electionTimeoutMinMs / 2)]);
 }
