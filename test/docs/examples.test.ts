@@ -1,19 +1,23 @@
 // The programs in examples/ do what its README says. test/transport/http/example.long.test.ts runs examples/leader.
-import { copyFile, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFailed, test, vi } from 'vitest';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
 import { PATIENT_TIMINGS } from './patient-timings.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
 
-const WAIT = { timeout: 30_000, interval: 200 };
+const WAIT = { timeout: 90_000, interval: 200 };
+vi.setConfig({ testTimeout: 300_000 });
 
 /** Copies an example into a project that has the library installed, and returns its path there. */
 async function install(example: string, project: UserProject): Promise<string> {
   const program = join(project.folder, basename(example));
-  await copyFile(new URL(`../../examples/${example}`, import.meta.url), program);
+  const source = await readFile(new URL(`../../examples/${example}`, import.meta.url), 'utf8');
+  // With the default timings, replicas that get a small share of a processor keep losing their leases.
+  const timings = `$& timings: ${JSON.stringify(PATIENT_TIMINGS)},`;
+  await writeFile(program, source.replace(/Replica(?:Host)?\.start\(\{/, timings));
   return program;
 }
 
@@ -57,7 +61,8 @@ test('shared-state: the stock never goes below zero, and a replica recovers it a
   for (const port of ports.all) await ports.take(port);
   await using a = start(0);
   await using b = start(1);
-  await using _c = start(2);
+  await using c = start(2);
+  onTestFailed(() => console.error([a, b, c].map(({ output }) => output).join('\n')));
   for (const at of [0, 1, 2]) await untilReads(at, 0);
   expect(await request(0, 5)).toBe('200 5');
   expect(await request(1, -2)).toBe('200 3');
@@ -74,9 +79,6 @@ test('sharded-map: keys go to different groups, and a host serves all of them af
   await using project = await UserProject.create();
   await using ports = await ReservedPorts.reserve(8);
   const program = await install('sharded-map/map.mjs', project);
-  // With the default timings, hosts that get a small share of a processor keep losing their leases.
-  const timings = `$& timings: ${JSON.stringify(PATIENT_TIMINGS)},`;
-  await writeFile(program, (await readFile(program, 'utf8')).replace('ReplicaHost.start({', timings));
   const [peerPorts, apiPorts] = [ports.all.slice(0, 4), ports.all.slice(4)];
   const start = (at: number) =>
     new RunningService(program, ['abcd'.charAt(at), peerPorts.join(), String(apiPorts[at])], project.folder);

@@ -167,11 +167,15 @@ test('three graft run survive every problem of their servers, and the cluster ha
   ];
 
   const told = [`first leader after ${await untilLed()} ms`];
-  // These end if their first connection takes 5 s, so they do not start together with other processes.
-  const watch = keep(await GraftProcess.start(['watch', ...asked, '--json']));
-  await watch.says(/"kind":"leader"/);
-  const dashboard = keep(await GraftProcess.start(['dashboard', ...asked, '--listen', '0']));
-  await dashboard.says(/^http:/);
+  // These end if their first connection takes 5 s, as it can on a busy machine.
+  const connected = (args: readonly string[], firstOutput: RegExp) =>
+    vi.waitFor(async () => {
+      const command = keep(await GraftProcess.start(args));
+      await command.says(firstOutput);
+      return command;
+    }, LIMIT);
+  const watch = await connected(['watch', ...asked, '--json'], /"kind":"leader"/);
+  const dashboard = await connected(['dashboard', ...asked, '--listen', '0'], /^http:/);
   for (const { name, begin, end, leadsMeanwhile = false } of troubles) {
     const beganMs = performance.now();
     await begin();
