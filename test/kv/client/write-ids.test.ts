@@ -6,7 +6,7 @@ import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
 import { MAX_TRANSACTION_BYTES } from '../../../src/kv/protocol/kv-protocol.js';
 import { Receipts } from '../../../src/replica/map/receipts.js';
 import { serve, until } from '../server/served-map.js';
-import { clientOf, failureOf, frozen, gateway, relay } from './gateway.js';
+import { clientOf, failureOf, frozen, gateway, rejects, relay } from './gateway.js';
 import { recordBatches, untilBatching } from './sent-batches.js';
 
 afterEach(() => {
@@ -77,6 +77,19 @@ test('mutant: if the second copy has a new id, it overwrites the later write', a
   loseResponse();
   await kv.set('k', '2');
   expect(await kv.get('k')).toBe('2');
+});
+
+test('mutant: if a delete is repeated under its id as a transaction, its result is lost', async () => {
+  const { repetition } = WriteCopies.prototype;
+  vi.spyOn(WriteCopies.prototype, 'repetition').mockImplementation(function () {
+    const copy = repetition.call(this);
+    if (copy === undefined) return undefined;
+    const [{ id, write }] = JSON.parse(copy.body).batch;
+    return { ...copy, body: JSON.stringify({ batch: [{ id, transaction: { writes: [write] } }] }) };
+  });
+  const { loseResponse, kv } = await setUp('node');
+  loseResponse();
+  expect(await failureOf(kv.delete('k'))).toMatch(/^OUTCOME_UNKNOWN .*belongs to another write/);
 });
 
 describe('the cluster refuses an id after a recovery', () => {
@@ -173,6 +186,19 @@ describe('a copy gets no response', () => {
 
   test('a small write is repeated although the endpoint responds, as a load balancer would', async () => {
     expect(await (await withHeldCopy('3')).result).toBe(3);
+  });
+
+  test.each([
+    [507, 'MAP_FULL'],
+    [410, 'VERSION_TOO_OLD'],
+  ])('the first copy completes the call although its repetitions get %i', async (status, code) => {
+    const { first, second, result, deliver, writesTo } = await withHeldCopy('3');
+    for (const endpoint of [first, second])
+      endpoint.fault = (response, forward) =>
+        (response.req.method === 'GET' ? relay : rejects(status, code))(response, forward);
+    await Promise.race([result, until(() => writesTo(second).length >= 3)]);
+    deliver();
+    expect(await result).toBe(3);
   });
 
   test('while no endpoint passes a probe, the call only waits for its first copy', async () => {
