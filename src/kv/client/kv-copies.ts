@@ -65,6 +65,8 @@ export class WriteCopies<Result> {
     const json = method === 'POST' ? body : equivalent?.json;
     const id = this.#nextId(endpoint);
     if (id === undefined || Buffer.byteLength(json ?? '') > MAX_TRANSACTION_BYTES - ID_BYTES) return operation;
+    // A gateway may drop the query, and the id with it. A renewal would then fail, since its lifetime is there too.
+    if ((method === 'PUT' || method === 'DELETE') && !endpoint.isDirect) return operation;
     const copy =
       method === 'POST'
         ? { method, path, headers, body: withId(body ?? '', id), read }

@@ -77,15 +77,16 @@ describe.each(['this release', 'release 0.4'])('with a node of %s', (name) => {
       expect(await kv.renew('jobs/7', { ttlMs: 600_000 })).toBe(true);
 
       const writes = [
-        { write: () => kv.set('n', values['ä +%?#']), result: expect.any(Number) },
+        // This fits no transaction, and a PUT through a gateway has no id.
+        { write: () => kv.set('n', values['ä +%?#']), hasId: false },
         { write: () => kv.set('n', 'x'), result: expect.any(Number) },
         { write: () => kv.update('n', append), result: 'xx' },
         { write: () => kv.delete('n'), result: true },
       ];
-      for (const { write, result } of writes) {
+      for (const { write, result, hasId = name === 'this release' } of writes) {
         await kv.get('n');
         loseNextResponse(link);
-        if (name === 'this release') expect(await write()).toEqual(result);
+        if (hasId) expect(await write()).toEqual(result);
         else expect(await failureOf(write())).toMatch(/^OUTCOME_UNKNOWN/);
         expect(link.fault, 'a response was lost').toBe(relay);
       }

@@ -14,6 +14,8 @@ afterEach(() => {
 });
 
 const WRITES = /^(?!GET)/;
+/** JSON escapes make it too large for a transaction. */
+const ESCAPED = '\0'.repeat(100_000);
 const LARGE = 'x'.repeat(128 * 1_024);
 
 /** Keeps the node's own headers, so that the client takes the endpoint for a node. */
@@ -54,7 +56,7 @@ describe.each(['node', 'gateway', 'batch'])('a response is lost, by way of a %s'
     ['set', (kv) => kv.set('k', '2'), 2],
     ['set with a lifetime', (kv) => kv.set('k', '2', { ttlMs: 60_000 }), 2],
     ['large set', (kv) => kv.set('k', LARGE), 2],
-    ['set that fits no transaction', (kv) => kv.set('k', '\0'.repeat(100_000)), 2],
+    ...(route === 'gateway' ? [] : [['set that fits no transaction', (kv) => kv.set('k', ESCAPED), 2]]),
     ['delete', (kv) => kv.delete('k'), true],
     ['update', (kv) => kv.update('k', (now) => `${now}+`), '1+'],
     ['renewal', (kv) => kv.renew('k', { ttlMs: 60_000 }), true],
@@ -90,6 +92,42 @@ test('mutant: if a delete is repeated under its id as a transaction, its result 
   const { loseResponse, kv } = await setUp('node');
   loseResponse();
   expect(await failureOf(kv.delete('k'))).toMatch(/^OUTCOME_UNKNOWN .*belongs to another write/);
+});
+
+describe('a gateway forwards only /kv, and drops the query', () => {
+  async function afterLostResponse(make) {
+    const { first, loseResponse, machine } = await setUp();
+    loseResponse();
+    const lose = first.fault;
+    first.fault = (response, forward) => {
+      if (WRITES.test(response.req.method)) first.fault = relay;
+      return lose(response, forward);
+    };
+    const notFound = (response) => response.writeHead(404).end();
+    const front = await gateway(first.server.address().port, notFound, /^\w+ (?!\/kv)/);
+    front.server.prependListener('request', (request) => {
+      [request.url] = request.url.split('?');
+    });
+    return [await failureOf(make(clientOf([front]))), machine.get('k')?.value];
+  }
+
+  test.each([
+    ['set', (kv) => kv.set('k', '2')],
+    ['delete', (kv) => kv.delete('k')],
+    ['update', (kv) => kv.update('k', (now) => `${now}+`)],
+    ['a set that fits no transaction', (kv) => kv.set('k', ESCAPED)],
+    ['an update that fits no transaction', (kv) => kv.update('k', () => ESCAPED)],
+  ])('%s is not repeated', async (_, make) => {
+    expect(await afterLostResponse(make)).toEqual([expect.stringMatching(/^OUTCOME_UNKNOWN/), 'later']);
+  });
+
+  test('mutant: if the write relies on an id in its query, it overwrites the later write', async () => {
+    const { identify } = WriteCopies.prototype;
+    vi.spyOn(WriteCopies.prototype, 'identify').mockImplementation(function (operation, { fence }) {
+      return identify.call(this, operation, { fence, isDirect: true });
+    });
+    expect(await afterLostResponse((kv) => kv.set('k', '2'))).toEqual(['no error', '2']);
+  });
 });
 
 describe('the cluster refuses an id after a recovery', () => {
