@@ -7,6 +7,7 @@ import {
   SAMPLES_9D60578C,
   SAMPLES_23BC9617,
   SAMPLES_413DDF5,
+  SAMPLES_4860AA58,
   SAMPLES_D0B6A89,
 } from './stored-data-fixtures.js';
 
@@ -21,6 +22,7 @@ test.each([
   ['stored-d0b6a89', 'SAMPLES_D0B6A89', SAMPLES_D0B6A89],
   ['stored-9d60578c', 'SAMPLES_9D60578C', SAMPLES_9D60578C],
   ['stored-23bc9617', 'SAMPLES_23BC9617', SAMPLES_23BC9617],
+  ['stored-4860aa58', 'SAMPLES_4860AA58', SAMPLES_4860AA58],
 ])('every file of %s has expected content, and a test that uses it', (folder, constant, samples) => {
   const files = readdirSync(join(FIXTURES, folder)).filter((name) => !['README.md', 'expected.json'].includes(name));
   expect(

@@ -58,6 +58,7 @@ export const SAMPLES_413DDF5 = readSamples('stored-413ddf5');
 export const SAMPLES_D0B6A89 = readSamples('stored-d0b6a89');
 export const SAMPLES_9D60578C = readSamples('stored-9d60578c');
 export const SAMPLES_23BC9617 = readSamples('stored-23bc9617');
+export const SAMPLES_4860AA58 = readSamples('stored-4860aa58');
 
 function readSamples(folder: string) {
   const samples = JSON.parse(readFixture(join(folder, 'expected.json')));
