@@ -1,4 +1,5 @@
 import { getEventListeners } from 'node:events';
+import { clearInterval, setInterval } from 'node:timers';
 import { GraftError } from '../base/errors.js';
 import { MAX_TIMER_MS } from '../base/instants.js';
 import { describe } from '../base/names.js';
@@ -12,6 +13,7 @@ import {
   throwIgnored,
 } from '../base/options.js';
 import type { Clock, Timers } from './clock.js';
+import { deferred } from './deferred.js';
 
 // Timeouts and cancellation. `within` runs on the caller's clock, so it works in simulated time. `TimeLimit`, `pause`
 // and `Attempt` use real timers, and are for I/O.
@@ -115,8 +117,31 @@ function addListener(listeners: (() => void)[], listener: () => void): () => voi
 }
 
 /**
- * Calls `listener` when `signal` aborts. Any number of callers may share one signal: Node warns of a leak at eleven
- * listeners, so all but the first listen to a derived signal. That costs more than the rest of a replicated read.
+ * The one listener that all callers of a signal share. Node.js warns of a leak at eleven listeners, and on Node.js 20 each
+ * signal from `AbortSignal.any` leaves an entry in its source for good.
+ */
+class AbortRelay {
+  readonly #listeners = new Set<{ readonly listener: () => void }>();
+
+  static listen(signal: AbortSignal, listener: () => void): () => void {
+    const present: readonly unknown[] = getEventListeners(signal, 'abort');
+    const relay = present.find((each) => each instanceof AbortRelay) ?? new AbortRelay();
+    const entry = { listener };
+    if (relay.#listeners.size === 0) signal.addEventListener('abort', relay, { once: true });
+    relay.#listeners.add(entry);
+    return () => {
+      relay.#listeners.delete(entry);
+      if (relay.#listeners.size === 0) signal.removeEventListener('abort', relay);
+    };
+  }
+
+  handleEvent(): void {
+    for (const { listener } of this.#listeners) listener();
+  }
+}
+
+/**
+ * Calls `listener` when `signal` aborts. Any number of callers may share one signal.
  * @returns a function that removes the listener.
  */
 export function onAbort(signal: StopSignal | undefined, listener: () => void): () => void {
@@ -124,11 +149,11 @@ export function onAbort(signal: StopSignal | undefined, listener: () => void): (
   if (signal instanceof Cancellation) return addListener(signal[LISTENERS], listener);
   const listeners = signal[LISTENERS];
   if (listeners !== undefined) return addListener(listeners, listener);
-  // `AbortSignal.any` accepts only Node's own signals.
-  const isShared = signal instanceof AbortSignal && getEventListeners(signal, 'abort').length > 0;
-  const own = isShared ? AbortSignal.any([signal]) : signal;
-  own.addEventListener('abort', listener, { once: true });
-  return () => own.removeEventListener('abort', listener);
+  // `getEventListeners` does not accept the signals of other libraries.
+  const isNative: boolean = signal instanceof AbortSignal;
+  if (isNative) return AbortRelay.listen(signal, listener);
+  signal.addEventListener('abort', listener, { once: true });
+  return () => signal.removeEventListener('abort', listener);
 }
 
 /** Settles as `promise` does, but rejects with the reason of `signal` as soon as that aborts. */
@@ -155,6 +180,23 @@ export async function within(timers: Timers, timeoutMs: number, done: Promise<un
       resolve(true);
     });
   });
+}
+
+const CLOCK_CHECK_INTERVAL_MS = 100;
+
+/**
+ * Waits for `done`, unless the clock stops in the meantime. Only a simulated one does, in a test that awaits a call without
+ * advancing it. `done` must not reject.
+ */
+export async function whileClockRuns(nowMs: () => number, done: Promise<void>): Promise<void> {
+  const { promise: stopped, resolve } = deferred();
+  let lastMs = nowMs();
+  const checks = setInterval(() => {
+    if (nowMs() === lastMs) resolve();
+    lastMs = nowMs();
+  }, CLOCK_CHECK_INTERVAL_MS);
+  await Promise.race([done, stopped]);
+  clearInterval(checks);
 }
 
 /** Resolves after `ms` on these timers. */
@@ -257,21 +299,19 @@ export async function sleepUnlessAborted(timers: Timers, ms: number, signal: Abo
 }
 
 /**
- * Aborts when its parent does, until it is detached. `AbortSignal.any` cannot be detached, and would leave an
+ * Aborts when one of its parents does, until it is detached. `AbortSignal.any` cannot be detached, and would leave an
  * entry in the parent for every run of a leadership that lasts for months.
  */
 export class ChildSignal extends AbortController {
-  readonly #parent: AbortSignal | undefined;
-  readonly #follow = (): void => this.abort(this.#parent?.reason);
+  readonly #subscriptions: readonly (() => void)[];
 
-  constructor(parent: AbortSignal | undefined) {
+  constructor(...parents: readonly (AbortSignal | undefined)[]) {
     super();
-    this.#parent = parent;
-    if (parent?.aborted) this.#follow();
-    else parent?.addEventListener('abort', this.#follow);
+    for (const parent of parents) if (parent?.aborted) this.abort(parent.reason);
+    this.#subscriptions = parents.map((parent) => onAbort(parent, () => this.abort(parent?.reason)));
   }
 
   detach(): void {
-    this.#parent?.removeEventListener('abort', this.#follow);
+    for (const stopListening of this.#subscriptions) stopListening();
   }
 }

@@ -287,6 +287,14 @@ export const RULES: readonly Rule[] = [
     },
   },
   {
+    claim: 'the library combines signals with ChildSignal, since AbortSignal.any leaks on Node.js 20',
+    // A command may combine the signals that last as long as its process.
+    binds: (path) => inSource(path) && !inFolder('src/cli')(path),
+    breaches: (file) => mentioning(file, ['AbortSignal.any']),
+    mutants: [{ path: 'src/pool/a.ts', text: 'await pause(100, AbortSignal.any([done, signal]));' }],
+    innocent: { path: 'src/pool/a.ts', text: 'const done = new ChildSignal(signal);' },
+  },
+  {
     claim: `timers are started in ${TIMER_OWNERS.join(' and ')} only`,
     // The driver suite waits for drivers in real time, as whoever runs it does.
     binds: (path) => isLibrary(path) && !TIMER_OWNERS.includes(path),

@@ -4,7 +4,7 @@ import { parseNodeId } from '../../base/names.js';
 import { MAX_RANDOM_ID } from '../../core/pool/ids.js';
 import type { VoterList } from '../../core/pool/messages.js';
 import { ListChange, type ListChangeOptions } from '../../core/pool/reconfiguration/list-change.js';
-import { pause } from '../../runtime/timeouts.js';
+import { ChildSignal, pause } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import { AMONG_VOTERS, openPoolChannel } from '../channel.js';
 import type { QueryOptions } from './pool-client.js';
@@ -24,7 +24,7 @@ export async function changeVoters(
   const listChange = new ListChange({ ...options, proposer: randomInt(1, MAX_RANDOM_ID) });
   let changed: VoterList | undefined;
   let driverError: GraftError | undefined;
-  let wake = new AbortController();
+  let wake = new ChildSignal();
   const onError = (error: GraftError): void => {
     driverError = error;
   };
@@ -51,11 +51,12 @@ export async function changeVoters(
         throw new GraftError('INVALID_CLUSTER', text);
       }
       if (performance.now() >= endMs) throw driverError ?? timeoutError(timeoutMs, listChange.waitsFor);
-      wake = new AbortController();
+      wake = new ChildSignal(signal);
       const request = listChange.poll(performance.now());
       if (request !== undefined) channel.send(AMONG_VOTERS, request);
       const delayMs = Math.min(listChange.nextDeadlineMs, endMs) - performance.now();
-      await pause(Math.max(1, delayMs), AbortSignal.any([wake.signal, signal]));
+      await pause(Math.max(1, delayMs), wake.signal);
+      wake.detach();
     }
     return changed;
   } finally {

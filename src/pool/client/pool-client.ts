@@ -3,7 +3,7 @@ import { GraftError } from '../../base/errors.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
 import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '../../core/pool/ids.js';
 import { bucketNameOf } from '../../core/pool/jetstream/bucket-identity.js';
-import { pause } from '../../runtime/timeouts.js';
+import { ChildSignal, pause } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import type { JetstreamBucketDriver, ObservedBucket } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
@@ -96,14 +96,15 @@ export class VoterClient implements PoolClient {
    */
   async reports({ timeoutMs, signal, member }: QueryOptions, election?: ElectionName): Promise<readonly Report[]> {
     const reports = new VoterReports();
-    const complete = new AbortController();
+    const complete = new ChildSignal(signal);
     this.#onReport = (report) => {
       reports.add(report);
       if (reports.isComplete) complete.abort();
     };
     const subject = this.#pool === undefined ? AMONG_VOTERS : toVoters(this.#pool);
     this.#channel?.send(subject, { kind: 'question', asker: this.#asker, election, member });
-    await pause(timeoutMs, AbortSignal.any([complete.signal, signal]));
+    await pause(timeoutMs, complete.signal);
+    complete.detach();
     signal.throwIfAborted();
     if (reports.all.length > 0) return reports.all;
     throw new GraftError(

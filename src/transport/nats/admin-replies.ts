@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { GraftError } from '../../base/errors.js';
 import { parseJsonObject } from '../../base/json.js';
 import { type ClusterName, parseNodeId } from '../../base/names.js';
-import { pause } from '../../runtime/timeouts.js';
+import { ChildSignal, pause } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import { encodeAdminRequest } from '../control/admin.js';
 import type { AdminRequest } from '../control/inquirer.js';
@@ -96,8 +96,8 @@ export class AdminReplies {
    * since the node may be slow. Responses on the shared subject that keep overtaking the private ones do.
    */
   async #probe(probe: AdminRequest, outer: AbortSignal): Promise<string | undefined> {
-    const ended = new AbortController();
-    const signal = AbortSignal.any([outer, ended.signal]);
+    const ended = new ChildSignal(outer);
+    const { signal } = ended;
     const subject = `graft.${probe.cluster}.*.from.admin`;
     const attempts: Promise<true>[] = [];
     try {
@@ -111,6 +111,7 @@ export class AdminReplies {
       if (outer.aborted || !(error instanceof GraftError) || error.code !== 'NO_ANSWER') throw error;
       return `let this user subscribe to ${subject}`;
     } finally {
+      ended.detach();
       ended.abort();
     }
   }

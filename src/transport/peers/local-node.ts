@@ -5,10 +5,12 @@
 //   open-channels                     who receives the payloads
 //   peer-table, join-targets          where the others are
 //   queues, peer-health, handshake-backoff   the links to them
+
 import type { Server } from 'node:net';
 import type { TlsOptions } from 'node:tls';
 import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId } from '../../base/names.js';
+import { ChildSignal } from '../../runtime/timeouts.js';
 import { AdminServer } from '../control/admin.js';
 import { statusResponse } from '../control/protocol.js';
 import type { PeerChannel, PeerReceiver } from '../peer-channel-driver.js';
@@ -113,13 +115,15 @@ export class LocalNode<Settings extends PeerSettings, Links extends OpenLinks> {
       const text = `this ${this.settings.protocol.driver} serves or served a node: give each node its own driver`;
       throw new GraftError('DRIVER_IN_USE', text);
     }
-    const closed = this.#closed.signal;
-    this.#opening = this.#open(context, signal ? AbortSignal.any([closed, signal]) : closed, prepare);
+    const stop = new ChildSignal(this.#closed.signal, signal);
+    this.#opening = this.#open(context, stop.signal, prepare);
     try {
       await this.#opening;
     } catch (error) {
       this.#opening = undefined;
       throw error;
+    } finally {
+      stop.detach();
     }
   }
 
