@@ -105,6 +105,19 @@ describe('folders of tenants', () => {
     expect([results, foldersIn(folder)]).toEqual([['0'], []]);
   });
 
+  test('a removal is completed beside a similar name although start refuses the tenant, if folders have their ids', async () => {
+    const folder = mkdtempSync(join(root, 'host-'));
+    await crash(folder, ['insert shop-1-12', 'insert shop-11-2', 'remove shop-1-12'], {
+      hasId: true,
+      killAt: 'delete',
+    });
+    const { results } = await run(folder, ['count shop-11-2', 'untilDeleted'], {
+      hasId: true,
+      unknownTenant: 'shop-1-12',
+    });
+    expect([results, foldersIn(folder)]).toEqual([['1'], [expect.stringMatching(/^shop-11-2/)]]);
+  });
+
   test.each([
     ['a second name for a folder', ['count acme', 'count ACME', 'remove ACME']],
     ['a name whose folder contains another', ['insert acme/eu', 'remove acme']],

@@ -3,7 +3,7 @@ import { rmSync, writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { setTimeout } from 'node:timers/promises';
 
-const { library, driver, steps, hasId, killAt } = JSON.parse(process.argv[2]);
+const { library, driver, steps, hasId, killAt, unknownTenant } = JSON.parse(process.argv[2]);
 const load = createRequire(`${library}/package.json`);
 const { Replica, ReplicaHost } = load('graft-election/replica');
 const { SqliteStateMachine } = load('graft-election/sqlite');
@@ -23,6 +23,7 @@ const host = await ReplicaHost.start({
   timings: { electionTimeoutMinMs: 150, electionTimeoutMaxMs: 300, heartbeatIntervalMs: 30 },
   handler: { asyncError: ({ message }) => message.includes('belongs to log') && reach('refused') },
   start(options, name) {
+    if (name === unknownTenant) throw new Error('there is no such tenant');
     const machine = new SqliteStateMachine({
       driver,
       migrations: ['CREATE TABLE orders (item)'],

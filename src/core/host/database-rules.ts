@@ -4,6 +4,8 @@ export interface DatabaseFacts {
   readonly hasIdInPath: boolean | undefined;
   /** Whether `deleteDatabase` takes only the id, which no two copies share. */
   readonly deletesById: boolean;
+  /** Whether any copy of this host has a folder with its id. */
+  readonly hasSeenIdInPath: boolean;
   /** Whether any copy of this host has found another log's database, or has a folder without its id. */
   readonly hasSeenSharing: boolean;
   /** Whether the copy has never run and has a rival. That is all that a crash leaves of its refusal of the rival's database. */
@@ -36,6 +38,14 @@ export class DatabaseRules {
   /** The check calls the application's `open` or `start`, which an ordinary removal should not. */
   maySkipCheck({ hasSeenSharing }: DatabaseFacts, claim: DatabaseClaim): boolean {
     return !hasSeenSharing && claim.isObserved && this.isSoleClaimant(claim);
+  }
+
+  /**
+   * Whether a copy whose `start` has failed is assumed to have its id in its path, like the other copies. An application may
+   * refuse to start a tenant that is gone, whose database would otherwise stay for good if another has a similar name.
+   */
+  mayAssumeIdInPath({ hasSeenIdInPath, hasSeenSharing }: DatabaseFacts, { hasRun }: DatabaseClaim): boolean {
+    return hasSeenIdInPath && !hasSeenSharing && hasRun;
   }
 
   /** An unreadable database may be locked by another copy. It may also be corrupt, and then a refill has to delete it. */

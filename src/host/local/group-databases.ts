@@ -109,7 +109,7 @@ export class GroupDatabases {
     const isObserved = wasOpen || this.#hasSeenIdInPath;
     const claim = (): DatabaseClaim => ({ hasRun: hasRun || wasOpen, hasRival: this.#hasRival(copy), isObserved });
     const isSkipped = this.#rules.maySkipCheck(this.#factsOf(copy), claim());
-    const readBookmark = isSkipped ? undefined : await this.#findReader(copy, id);
+    const readBookmark = isSkipped ? undefined : await this.#findReader(copy, id, claim());
     await this.exclusively(this.#pathOf(copy), async () => {
       const found = readBookmark && (await identify(id, readBookmark));
       // Another process may have the directory by now. The log stays, so the next start repeats the deletion.
@@ -150,7 +150,12 @@ export class GroupDatabases {
 
   #factsOf(copy: DatabaseCopy): DatabaseFacts {
     const hasIdInPath = this.#locations.get(copy)?.hasId;
-    return { hasIdInPath, deletesById: this.#deps.deletesById, hasSeenSharing: this.#hasSeenSharing };
+    return {
+      hasIdInPath,
+      deletesById: this.#deps.deletesById,
+      hasSeenIdInPath: this.#hasSeenIdInPath,
+      hasSeenSharing: this.#hasSeenSharing,
+    };
   }
 
   #locate(copy: DatabaseCopy, location: DatabaseLocation | undefined): void {
@@ -171,8 +176,12 @@ export class GroupDatabases {
     this.#deps.catalogue.control.reporter.log('warn', error.message, { code: error.code });
   }
 
-  /** Returns what reads the bookmark at the copy's path, or undefined if its machine shows that there is no need to. */
-  async #findReader(copy: DatabaseCopy, id: string): Promise<(() => Promise<string | undefined>) | undefined> {
+  /** Returns what reads the bookmark at the copy's path, or undefined if there is no need to. */
+  async #findReader(
+    copy: DatabaseCopy,
+    id: string,
+    claim: DatabaseClaim,
+  ): Promise<(() => Promise<string | undefined>) | undefined> {
     try {
       // `start` is the last resort, since the application may take its call for the start of the live group of this name.
       const machine = copy.lastMachine ? copy.lastMachine.persistent : await copy.findMachine();
@@ -183,7 +192,7 @@ export class GroupDatabases {
       // A closed machine may be unable to open again.
       return () => bookmarkOf(machine, id).catch(async () => bookmarkOf((await copy.findMachine()) ?? machine, id));
     } catch (error) {
-      return () => Promise.reject(error);
+      return this.#rules.mayAssumeIdInPath(this.#factsOf(copy), claim) ? undefined : () => Promise.reject(error);
     }
   }
 

@@ -643,6 +643,71 @@ export const HOST_BUGS: readonly HostBug[] = [
     },
   },
   {
+    name: 'trusts-database-that-was-open',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.otherDatabaseKept,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override maySkipCheck(facts: DatabaseFacts, claim: DatabaseClaim): boolean {
+          return claim.isObserved && !facts.hasSeenIdInPath && !facts.hasSeenSharing;
+        }
+      },
+    },
+  },
+  {
+    name: 'trusts-other-folders',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.otherDatabaseKept,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override maySkipCheck(facts: DatabaseFacts, claim: DatabaseClaim): boolean {
+          return this.mayAssumeIdInPath(facts, claim);
+        }
+      },
+    },
+  },
+  {
+    name: 'assumes-id-without-evidence',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.otherDatabaseKept,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override mayAssumeIdInPath(facts: DatabaseFacts, claim: DatabaseClaim): boolean {
+          return super.mayAssumeIdInPath({ ...facts, hasSeenIdInPath: true }, claim);
+        }
+      },
+    },
+  },
+  {
+    name: 'assumes-id-despite-sharing',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.otherDatabaseKept,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override mayAssumeIdInPath(facts: DatabaseFacts, claim: DatabaseClaim): boolean {
+          return super.mayAssumeIdInPath({ ...facts, hasSeenSharing: false }, claim);
+        }
+      },
+    },
+  },
+  {
+    name: 'assumes-id-of-copy-that-never-ran',
+    rule: 'G24',
+    configuration: 'hosts-shared-paths',
+    breaks: INVARIANTS.otherDatabaseKept,
+    mutation: {
+      DatabaseRules: class extends DatabaseRules {
+        override mayAssumeIdInPath(facts: DatabaseFacts, claim: DatabaseClaim): boolean {
+          return super.mayAssumeIdInPath(facts, { ...claim, hasRun: true });
+        }
+      },
+    },
+  },
+  {
     name: 'keeps-own-database',
     rule: 'G24',
     configuration: 'hosts-shared-paths',

@@ -10,6 +10,7 @@ import { required } from './state.js';
 const PROGRAMS = [true, false].flatMap((isSqlite) => [
   { isSqlite, hasId: false, deletesById: false },
   { isSqlite, hasId: false, deletesById: false, hasHiddenRivals: true },
+  { isSqlite, hasId: false, deletesById: false, hasOtherFolders: true },
   { isSqlite, hasId: false, deletesById: true },
   { isSqlite, hasId: true, deletesById: false },
   { isSqlite, hasId: true, deletesById: true },
@@ -29,6 +30,8 @@ interface State {
   readonly owners: (number | null)[];
   /** A bit for each copy that has stored its bookmark, and still has its log. */
   haveRun: number;
+  /** A bit for each copy that this process has opened, until it tries to delete its database. */
+  wereOpen: number;
   violation?: string;
 }
 
@@ -44,6 +47,8 @@ interface Choice {
  * With `hasHiddenRivals`, the host cannot tell which copies share a path. The model then assumes that none takes over the path of
  * another that has run, which is the limit stated in rule G24. It assumes the same if `deleteDatabase` looks up the name by the
  * id, and also that openings and deletions do not overlap then.
+ * With `hasOtherFolders`, further groups have their ids in their folders. The model then assumes that `start` does not fail for
+ * a copy that has run beside another at its path, unless the host has seen sharing.
  */
 export class DatabasePaths implements Explorable {
   readonly words = 1;
@@ -65,6 +70,7 @@ export class DatabasePaths implements Explorable {
         program: undefined,
         hasSeenSharing: false,
         haveRun: 0,
+        wereOpen: 0,
         copies,
         owners: copies.map(() => null),
       }),
@@ -120,16 +126,24 @@ export class DatabasePaths implements Explorable {
     ];
   }
 
-  #choicesOf({ program, copies, owners, hasSeenSharing, haveRun }: State, number: number): readonly Choice[] {
-    const { isSqlite, hasId, deletesById, hasHiddenRivals } = required(program);
+  #choicesOf({ program, copies, owners, hasSeenSharing, haveRun, wereOpen }: State, number: number): readonly Choice[] {
+    const { isSqlite, hasId, deletesById, hasHiddenRivals, hasOtherFolders } = required(program);
     const path = hasId ? number : 0;
     const others = hasId ? [] : copies.filter((_, other) => other !== number);
     const found = owners[path] === null ? 'empty' : owners[path] === number ? 'own' : 'foreign';
     const bit = 1 << number;
     const hasOtherRun = (haveRun & ~bit) !== 0;
-    const claim = { hasRun: (haveRun & bit) !== 0, hasRival: hasOtherRun && !hasHiddenRivals, isObserved: true };
+    const hasSeenIdInPath = hasOtherFolders || (isSqlite && hasId);
+    const isObserved = hasSeenIdInPath || (wereOpen & bit) !== 0;
+    const claim = { hasRun: (haveRun & bit) !== 0, hasRival: hasOtherRun && !hasHiddenRivals, isObserved };
     const mayHaveRefused = !claim.hasRun && claim.hasRival;
-    const facts = { hasIdInPath: isSqlite ? hasId : undefined, deletesById, hasSeenSharing, mayHaveRefused };
+    const facts = {
+      hasIdInPath: isSqlite ? hasId : undefined,
+      deletesById,
+      hasSeenIdInPath,
+      hasSeenSharing,
+      mayHaveRefused,
+    };
     const mayBeShared = this.#rules.mayBeShared(facts);
     const looksUpName = deletesById && !hasId;
     const isSerial = mayBeShared || looksUpName;
@@ -138,6 +152,8 @@ export class DatabasePaths implements Explorable {
       outcome: PROGRESS,
       run(next) {
         next.copies[number] = { phase, holdsLock: isSerial && (phase === 'filling' || phase === 'approved') };
+        if (phase === 'running') next.wereOpen |= bit;
+        else if (phase !== 'stopped') next.wereOpen &= ~bit;
         effect?.(next);
       },
     });
@@ -166,6 +182,9 @@ export class DatabasePaths implements Explorable {
         });
         const skips = this.#rules.maySkipCheck(facts, claim) ? [step('skips the check', 'approved')] : [];
         const isTakeover = (hasHiddenRivals || looksUpName) && hasOtherRun && found === 'empty';
+        const isBeyondLimit = hasOtherFolders && claim.hasRun && hasOtherRun && !hasSeenSharing;
+        if (!isBeyondLimit && this.#rules.mayAssumeIdInPath(facts, claim))
+          skips.push(step('cannot start, and assumes that its path has its id', 'approved'));
         return [...(isTakeover ? [] : [open]), ...skips, check(found), check('unknown')];
       }
       case 'filling':
@@ -194,6 +213,7 @@ export class DatabasePaths implements Explorable {
 
 function crash(state: State): void {
   state.hasSeenSharing = false;
+  state.wereOpen = 0;
   for (const copy of state.copies)
     if (copy.phase !== 'gone') Object.assign(copy, { phase: 'stopped', holdsLock: false });
 }
