@@ -455,7 +455,9 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   /** @param failure the error that ended the driver or the core. Leadership cannot be transferred then. */
   async #close(failure: GraftError | undefined): Promise<void> {
     await this.leaderTasks.stop(`node ${this.settings.id} is closing`, failure);
-    if (this.fencingToken !== undefined && failure === undefined) await this.stepDown(this.term);
+    // Without a successor, only this leader can complete the pending calls, so it steps down after them.
+    const transfers = this.fencingToken !== undefined && failure === undefined && this.elector.mayHandOver();
+    if (transfers) await this.stepDown(this.term);
     await this.leadershipTransfer.settled();
     const calls = failure === undefined ? this.finishCalls() : undefined;
     if (calls !== undefined) await calls;

@@ -12,7 +12,7 @@ import type { ReplicaMessage } from '../core/replication/messages.js';
 import { CLOSE_TIMEOUT_MS, closeSafely, Shell } from '../node/shell.js';
 import type { NodeStatus } from '../node/status.js';
 import { drawIncarnation } from '../runtime/process-identity.js';
-import { untilAborted, within } from '../runtime/timeouts.js';
+import { untilAborted, whileClockRuns, within } from '../runtime/timeouts.js';
 import { administer, administeredReplica } from './admin.js';
 import type { SizedMap } from './capacity/backpressure.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from './environment.js';
@@ -224,10 +224,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     return super.close();
   }
 
-  /** Commands that the window has held back might have had their outcome by now. */
+  /** Waits for the commands in flight, which would otherwise end as `OUTCOME_UNKNOWN`. */
   protected override finishCalls(): Promise<unknown> | undefined {
     if (this.#failure !== undefined) return undefined;
-    const calls = this.parts.proposals.wasHeldBack ? this.parts.proposals.finish() : undefined;
+    const { proposals } = this.parts;
+    const calls = proposals.isIdle ? undefined : whileClockRuns(() => this.now().nowMs, proposals.finish());
     return this.parts.hasOwnSql ? Promise.resolve(calls).then(() => this.finishApplying()) : calls;
   }
 

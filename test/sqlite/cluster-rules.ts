@@ -48,6 +48,22 @@ function driverOfVersion(folder: string, version: string): string {
 
 export const CLUSTER_RULES: readonly Rule[] = [
   {
+    title: 'a rolling restart completes the writes in flight',
+    mutants: [],
+    async check({ create, start, SqliteStateMachine }) {
+      const open = (id) => start(id, create(id, { migrations: [NUMBERS] }, SqliteStateMachine), { timings: 'relaxed' });
+      const replicas = await Promise.all(IDS.map(open));
+      for (const [round, isLeader] of [false, true].entries()) {
+        await Promise.all(replicas.map((replica) => rows(replica, 'SELECT 1')));
+        const at = replicas.findIndex((replica) => replica.election.isLeader() === isLeader);
+        const writes = [1, 2, 3].map((value) => replicas[at].propose([insert(10 * round + value)]).catch(String));
+        await replicas[at].close();
+        expect(await Promise.all(writes)).toEqual([1, 1, 1]);
+        replicas[at] = await open(IDS[at]);
+      }
+    },
+  },
+  {
     title: "drizzle-kit's migrations keep all rows through a rolling deploy, a failed one and a rollback",
     mutants: [],
     async check({ create, start }) {

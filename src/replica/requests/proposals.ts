@@ -74,7 +74,6 @@ export class Proposals<Result> implements LinkSender {
   #queued: { readonly afterSerial: number; readonly untilMs: number } | undefined;
   /** Set by {@link finish}. */
   #onFinished: (() => void) | undefined;
-  #wasHeldBack = false;
   #isClosed = false;
 
   constructor(deps: ProposalDeps) {
@@ -90,11 +89,6 @@ export class Proposals<Result> implements LinkSender {
       isQueued: (proposal) => this.#isQueued(proposal),
       unsentError: () => deps.backpressure.unsentError(),
     });
-  }
-
-  /** Whether a batch has had to wait since this replica was last idle. */
-  get wasHeldBack(): boolean {
-    return this.#wasHeldBack && !this.isIdle;
   }
 
   get isIdle(): boolean {
@@ -233,7 +227,6 @@ export class Proposals<Result> implements LinkSender {
 
   #openBatch(batches: Batch<Result>[]): Batch<Result> {
     this.#deps.backpressure.batchOffered();
-    if (this.isIdle) this.#wasHeldBack = false;
     const freeBytes = Math.min(MAX_BATCH_BYTES, this.#deps.channel.maxDataBytes);
     const maxCommands = this.#deps.backpressure.window.maxBatchCommands;
     const batch = {
@@ -287,7 +280,6 @@ export class Proposals<Result> implements LinkSender {
 
   #enqueue(batch: Batch<Result>): void {
     if (this.#waiting.commands === 0) this.#mustDrain = false;
-    this.#wasHeldBack = true;
     this.#waiting.add(batch);
     batch.callers.onAbandoned = () => this.#withdraw(batch, undefined);
   }
