@@ -148,6 +148,7 @@ export class Replica<
     this.#shell = shell;
     this.#election = Node.over(shell);
     const database = managedDatabaseOf(machine);
+    database?.checkScripts?.(shell.environment.limits.warnIgnored);
     if (database?.hasMigrations) {
       this.#migrations = new MigrationGate({
         readMissing: () => this.#read(() => database.missingMigrations(), undefined),
@@ -277,8 +278,9 @@ export class Replica<
    * Makes a backup, on any member. It has every write that was acknowledged before this call. `restoreSnapshot` starts a
    * new cluster from it. With a `PersistentStateMachine`, read the stream once, without pauses of a minute, before closing.
    *
-   * @example
-   * await pipeline(await replica.snapshot(), createWriteStream('backup.snapshot'));
+   * Never write it over the previous backup, which a failure would destroy. Write a new file, and sync, verify and rename
+   * that, as the program in docs/operations/backups.md does.
+   *
    * @throws GraftError as {@link read}; `BUSY` while two other backups are being prepared; `STATE_MACHINE_FAILED`. With
    *   `stale`, `NO_LEADER` only if this replica has applied nothing.
    */
@@ -312,8 +314,10 @@ export class Replica<
   }
 
   /**
-   * Transfers leadership if this replica leads, and closes log and driver. Pending calls reject. Idempotent, and never
-   * rejects. A stalled disk is reported (`LOG_WRITE_FAILED`), and abandoned after two seconds.
+   * Transfers leadership if this replica leads, waits for the commands in flight, and closes log and driver. That wait ends
+   * when there is no leader, or after half of `timeoutMs`. Calls that are still pending then reject.
+   *
+   * Idempotent, and never rejects. A stalled disk is reported (`LOG_WRITE_FAILED`), and abandoned after two seconds.
    */
   close(): Promise<void> {
     return this.#shell.close();

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 import { causeText, GraftError } from '../base/errors.js';
+import type { OnIgnored } from '../base/options.js';
 import type { Migration } from '../replica/machine/persistent/managed-database.js';
 import type { Entry } from '../replica/state-machine.js';
-import type { NativeDatabase } from './driver.js';
-import { type ScriptStatement, splitScript } from './sql-text.js';
+import type { NativeDatabase, SqliteDriver } from './driver.js';
+import { describeStatement, type ScriptStatement, splitScript } from './sql-text.js';
 import type { SqliteWriter } from './writer.js';
 
 /** Migration tools wrap their scripts in these. The script as a whole gets their effect. */
@@ -18,6 +19,8 @@ const DEFERS_FOREIGN_KEYS = /^PRAGMA DEFER_FOREIGN_KEYS [=(] "?(ON|1|TRUE|YES) /
 /** The example of release 0.4 accepted these in `schema`. They never affect the content. */
 const TUNING =
   /^PRAGMA (AUTO_VACUUM|BUSY_TIMEOUT|(CACHE|MMAP|PAGE)_SIZE|ENCODING|JOURNAL_SIZE_LIMIT|OPTIMIZE|TEMP_STORE|WAL_AUTOCHECKPOINT) /;
+/** Too short to have swallowed a statement that changes anything, like SQL Server's `BEGIN TRAN`. */
+const HIDES_NOTHING = /^(BEGIN|COMMIT|END) (\S+ ){0,2}$/;
 /** Some tools keep the SQL that undoes a migration in the same file, below such a comment. */
 const DOWN_SECTION = /^[ \t]*--[ \t]*(migrate:down\b|\+(goose|migrate) down\b|down( migration)?\s*$)/im;
 /** Every attempt blocks all replicas, so a migration that has failed is not proposed again for each call. */
@@ -26,12 +29,16 @@ const BACKOFF = { minMs: 10_000, durations: 10 } as const;
 /** The migrations of this instance. */
 export class MigrationList {
   readonly all: readonly Migration[];
+  /** Whether this process has created the database, and only migrations have changed it since. */
+  isDatabaseNew = false;
+  readonly #driver: SqliteDriver;
   /** The last failure of one of them. It is recorded when it is applied, since its proposer may have timed out by then. */
   #failure: { readonly position: number; readonly error: unknown; readonly untilMs: number } | undefined;
   readonly #nowMs: () => number;
 
   /** @throws GraftError `INVALID_OPTION`. */
-  constructor(scripts: readonly string[], nowMs: () => number) {
+  constructor(driver: SqliteDriver, scripts: readonly string[], nowMs: () => number) {
+    this.#driver = driver;
     this.all = scripts.map((sql, position) => ({ position, sql }));
     this.#nowMs = nowMs;
     const at = scripts.findIndex((sql) => DOWN_SECTION.test(sql));
@@ -43,7 +50,30 @@ export class MigrationList {
   missingIn(db: NativeDatabase): readonly Migration[] {
     const [missing, failure] = [missingMigrations(db, this.all), this.#failure];
     if (failure && failure.position === missing[0]?.position && this.#nowMs() < failure.untilMs) throw failure.error;
+    this.#assertNothingSkipped(db, missing);
     return missing;
+  }
+
+  /**
+   * Refuses before the proposal, since all releases must apply a script in the log alike. A new tenant has no data to lose,
+   * and needs the scripts that the other tenants have applied.
+   */
+  #assertNothingSkipped(db: NativeDatabase, missing: readonly Migration[]): void {
+    if (this.isDatabaseNew) return;
+    for (const { position, sql } of missing) {
+      const invalid = invalidSkipped(this.#driver, sql, [IMPLIED]).find(({ outline }) => !HIDES_NOTHING.test(outline));
+      if (invalid === undefined || !hasRows(db)) continue;
+      throw invalidScript(`migrations[${position}] was not applied`, invalid);
+    }
+  }
+
+  /** Only warns, since a database may have run these scripts already, and they must not change then. */
+  checkScripts(schema: string, onIgnored: OnIgnored): void {
+    const check = (name: string, sql: string, skipped: readonly RegExp[]): void => {
+      for (const invalid of invalidSkipped(this.#driver, sql, skipped)) onIgnored(invalidScript(name, invalid));
+    };
+    check('schema', schema, [IMPLIED, TUNING]);
+    for (const { position, sql } of this.all) check(`migrations[${position}]`, sql, [IMPLIED]);
   }
 
   /** Applies a migration from the log, whichever instance has proposed it. If `before` throws, the migration fails. */
@@ -123,6 +153,41 @@ function runScript(writer: SqliteWriter, statements: readonly ScriptStatement[])
     if (DEFERS_FOREIGN_KEYS.test(outline)) writer.db.exec('PRAGMA defer_foreign_keys = ON');
     else if (!IMPLIED.test(outline)) writer.execute({ text }, 'run', []);
   }
+}
+
+/** Statements are skipped by their first words, so a BEGIN that lacks its semicolon takes the next statement with it. */
+function invalidSkipped(driver: SqliteDriver, script: string, skipped: readonly RegExp[]): readonly ScriptStatement[] {
+  // A host checks the scripts for each of its groups, and most need not even be split.
+  if (!/\b(BEGIN|COMMIT|END|PRAGMA)\b/i.test(script)) return [];
+  // A PRAGMA takes effect when it is prepared, so this needs a connection of its own.
+  const scratch = new driver.Database(':memory:');
+  const invalid = splitScript(script).filter(({ text, outline }) => {
+    try {
+      if (skipped.some((pattern) => pattern.test(outline))) scratch.prepare(text);
+      return false;
+    } catch {
+      return true;
+    }
+  });
+  scratch.close();
+  return invalid;
+}
+
+function invalidScript(subject: string, { outline }: ScriptStatement): GraftError {
+  const text = `${describeStatement(outline)} is not valid SQL, and is skipped up to the next semicolon when the script runs`;
+  const advice =
+    'Correct it only for databases that have not run it: docs/operations/sqlite.md#a-script-lacks-a-semicolon';
+  return new GraftError('INVALID_OPTION', `${subject}: ${text}. ${advice}`);
+}
+
+function hasRows(db: NativeDatabase): boolean {
+  const queries = `SELECT format('SELECT 1 FROM "%w"', name) FROM pragma_table_list WHERE schema = 'main'
+    AND type IN ('table', 'virtual') AND name NOT GLOB 'sqlite_*' AND name NOT IN ('graft', 'graft_migrations')`;
+  return db
+    .prepare(queries)
+    .pluck()
+    .all()
+    .some((query) => db.prepare(String(query)).get() !== undefined);
 }
 
 function assertForeignKeys(db: NativeDatabase): void {

@@ -83,10 +83,13 @@ export function assertReplicable(outline: string, place: 'command' | 'read'): vo
   if (refusal !== undefined) throw statementRejected(outline, refusal[1]);
 }
 
-/** The message has only the first words, since the values may be secret. */
+/** Returns only the first words, since the values may be secret. */
+export function describeStatement(outline: string): string {
+  return `the statement ${/^("?[A-Z_]\w{0,63} ){0,3}/.exec(outline)?.[0].replaceAll('"', '')}...`;
+}
+
 export function statementRejected(outline: string, reason: string): GraftError {
-  const words = /^("?[A-Z_]\w{0,63} ){0,3}/.exec(outline)?.[0].replaceAll('"', '');
-  return new GraftError('INVALID_VALUE', `the statement ${words}... was rejected, because ${reason}`);
+  return new GraftError('INVALID_VALUE', `${describeStatement(outline)} was rejected, because ${reason}`);
 }
 
 /** Whether it has a clause that acts on the whole transaction, and so would affect the other commands of a batch. */

@@ -97,8 +97,8 @@ export class SqliteStateMachine<
     checkOptions(options, { prefix: '', names: OPTIONS });
     this.#options = { ...options };
     const nowMs = (): number => (typeof this.#owner === 'object' ? this.#owner.clock.nowMs() : 0);
-    this.#migrations = new MigrationList(options.migrations ?? [], nowMs);
     this.#driver = loadSqliteDriver(options.driver ?? 'better-sqlite3');
+    this.#migrations = new MigrationList(this.#driver, options.migrations ?? [], nowMs);
     this.#guard = new SchemaGuard(this.#driver, options.schema ?? '', this.#migrations.all);
     manageDatabase(this, {
       engine: `SQLite ${this.#driver.sqliteVersion}`,
@@ -109,6 +109,7 @@ export class SqliteStateMachine<
       attach: (owner) => {
         this.#owner = owner;
       },
+      checkScripts: (onIgnored) => this.#migrations.checkScripts(options.schema ?? '', onIgnored),
       missingMigrations: () => this.#migrations.missingIn(this.#writer.db),
       bytes: () => this.#folder?.bytes ?? 0,
       freeBytes: async () => await this.#openFolder.freeBytes(),
@@ -169,6 +170,7 @@ export class SqliteStateMachine<
         const before = (): void => this.#beforeCommand({ position: command.position, sql: command.sql }, entry);
         return this.#migrations.apply(writer, command, entry, before) as Result;
       }
+      this.#migrations.isDatabaseNew = false;
       const list = isDecodedList(command) ? command.statements : undefined;
       const run = (): Result => {
         this.#beforeCommand(list ?? command, entry);
@@ -196,6 +198,7 @@ export class SqliteStateMachine<
   }
 
   restore(chunks: AsyncIterable<Uint8Array>, bookmark: string): Promise<void> {
+    this.#migrations.isDatabaseNew = false;
     return this.#openFolder.restore(chunks, bookmark);
   }
 
@@ -249,6 +252,7 @@ export class SqliteStateMachine<
 
   #initialize(writer: SqliteWriter): void {
     createSchema(writer, this.#options.schema ?? '');
+    this.#migrations.isDatabaseNew = true;
     if (this.#owner === 'simulator') migrateWithoutLog(writer, this.#migrations.all);
   }
 }

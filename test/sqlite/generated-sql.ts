@@ -1,8 +1,9 @@
 // Generated commands on three replicas with restarts, and on plain SQLite. GRAFT_SQLITE_SEEDS sets the number of seeds.
 import { expect } from 'vitest';
+import { managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.js';
 import { seededRng } from '../../src/testing/index.js';
 import { Database } from './example-copy.js';
-import type { Rule } from './machines.js';
+import { migration, type Rule } from './machines.js';
 
 export const SEEDS = Number(process.env['GRAFT_SQLITE_SEEDS'] ?? 2);
 const VALUES = [null, '', 'ada', 'ÄÖ', '{"a":1}', '2024-01-31', -1, 0.1, 1e300, true, {}, [], [1, 2]];
@@ -108,5 +109,73 @@ export const GENERATED_SQL: readonly Rule[] = Array.from({ length: SEEDS }, (_, 
     const failed = outcomes.filter((outcome) => typeof outcome === 'string').length;
     expect(Math.min(failed, outcomes.length - failed)).toBeGreaterThan(100);
     expect(reports.filter((report) => /MACHINE|DIVERGED|DIFFER/.test(report))).toEqual([]);
+  },
+}));
+
+/** Returns a script as migration tools write it, and the same with one token missing or added. */
+function scriptWithTypo(rng) {
+  const below = (limit) => Math.floor(rng.next() * limit);
+  const pick = (list) => list[below(list.length)];
+  const statements = [
+    pick(['PRAGMA foreign_keys = OFF', 'PRAGMA defer_foreign_keys ( 1 )', 'PRAGMA journal_mode = WAL']),
+    'UPDATE orders SET year = year + 1',
+    pick(['BEGIN', 'begin /*all*/ transaction', 'BEGIN IMMEDIATE TRANSACTION "move"']),
+    'INSERT INTO archive SELECT * FROM orders',
+    pick(['COMMIT', 'END TRANSACTION', 'COMMIT TRANSACTION move']),
+    'DELETE FROM orders WHERE year < 3',
+  ];
+  const intended = statements.join(' ; ');
+  const tokens = intended.split(' ');
+  const at = below(tokens.length);
+  if (below(2) === 0) tokens.splice(pick([at, tokens.indexOf(';', at)]), 1);
+  else tokens.splice(at, 0, pick([';', "'", '"', '(', 'GO', 'BEGIN', 'COMMIT', 'END', pick(tokens)]));
+  return { intended, script: tokens.join(' ') };
+}
+
+const ORDERS = 'CREATE TABLE orders (year); CREATE TABLE archive (year); INSERT INTO orders VALUES (1), (2), (3)';
+
+/** Undefined if SQLite rejects the script. */
+function plainTablesAfter(script: string) {
+  const db = new Database(':memory:').exec(ORDERS);
+  try {
+    db.exec(script);
+    return tablesOf((text) => db.prepare(text));
+  } catch {
+    return undefined;
+  } finally {
+    db.close();
+  }
+}
+
+export const GENERATED_SCRIPTS: readonly Rule[] = Array.from({ length: SEEDS }, (_, seed) => ({
+  title: `a script with a missing or extra token runs as on plain SQLite, runs whole, or changes nothing (seed ${seed})`,
+  mutants: seed === 0 ? [['this.#assertNothingSkipped(db, missing);', '']] : [],
+  async check({ create }) {
+    const rng = seededRng(seed);
+    const counts = { applied: 0, refused: 0, failed: 0 };
+    for (let round = 0; round < 100; round++) {
+      const { intended, script } = scriptWithTypo(rng);
+      const machine = create(`script-${round}`, { migrations: [script] });
+      await machine.open();
+      machine.commit('filled', ORDERS.split(';'));
+      let outcome = 'refused';
+      try {
+        managedDatabaseOf(machine).missingMigrations();
+        outcome = machine.commit('migrated', migration(0, script))[0] === undefined ? 'applied' : 'failed';
+      } catch (error) {
+        expect(error.code, script).toBe('INVALID_OPTION');
+      }
+      counts[outcome] += 1;
+      // A COMMIT without its BEGIN is harmless here, although SQLite rejects it.
+      const expected =
+        outcome === 'applied' ? (plainTablesAfter(script) ?? plainTablesAfter(intended)) : plainTablesAfter('');
+      expect(
+        tablesOf((text) => machine.sql(text)),
+        script,
+      ).toEqual(expected);
+      if (outcome === 'refused') expect(plainTablesAfter(script), script).toBeUndefined();
+      await machine.close();
+    }
+    expect(Math.min(...Object.values(counts))).toBeGreaterThan(2);
   },
 }));

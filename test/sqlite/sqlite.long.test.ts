@@ -21,10 +21,11 @@ import { DEPLOY_RULES } from './deploy-rules.js';
 import { Database, packages } from './example-copy.js';
 import { FILE_RULES } from './file-rules.js';
 import { GENERATED_DEPLOYS } from './generated-deploys.js';
-import { GENERATED_SQL } from './generated-sql.js';
+import { GENERATED_SCRIPTS, GENERATED_SQL } from './generated-sql.js';
 import { followRunbook, HOOK_RULES } from './hook-rules.js';
 import { LIST_RULES } from './list-rules.js';
 import { insert, loadMachine, migration, NUMBERS } from './machines.js';
+import { SCRIPT_RULES } from './script-rules.js';
 import './tenant-folders.js';
 
 const pages = [
@@ -44,7 +45,9 @@ describe.each([
   ...LIST_RULES,
   ...DEPLOY_RULES,
   ...HOOK_RULES,
+  ...SCRIPT_RULES,
   ...GENERATED_SQL,
+  ...GENERATED_SCRIPTS,
   ...GENERATED_DEPLOYS,
 ])('the state machine', ({ title, check, mutants }) => {
   test(title, async () => {
