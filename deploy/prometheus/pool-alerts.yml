@@ -158,7 +158,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Members of pool {{ $labels.pool }} report {{ $labels.code }}'
-          description: 'The bucket or the voters were lost, unreachable or too slow for a member, or are not replicated. See docs/reference/errors.md.'
+          description: 'The bucket or the voters were lost, unreachable or too slow for a member, or are not replicated. If that member also reports EVENT_LOOP_BLOCKED, its own event loop is the likely cause. See docs/reference/errors.md.'
 
       # Only the leader of a schedule exports its metrics. The ranges keep these alerts firing through a change of leader.
       - alert: GraftPoolScheduleFailed

@@ -70,6 +70,19 @@ describe('a member', () => {
     expect(leader.pool.isLeader(ELECTION)).toBe(true);
   });
 
+  test('reports the block that costs its lease, but no block after that', async () => {
+    const sim = new PoolSim();
+    const { leader } = await sim.elect('m1', 'm2');
+    for (const _ of ['as the leader', 'as a candidate']) {
+      leader.clock.pause();
+      await sim.clock.advance(3_000);
+      leader.clock.resume();
+      await sim.clock.advance(70_000);
+      expect(leader.pool.isLeader(ELECTION)).toBe(false);
+      expect(leader.errors.map(({ code }) => code)).toEqual(['EVENT_LOOP_BLOCKED']);
+    }
+  });
+
   test('drops and reports messages that are not from a voter', async () => {
     const sim = new PoolSim();
     const { errors } = await sim.join('m1');

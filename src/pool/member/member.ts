@@ -107,6 +107,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
   readonly #flushes = new Map<() => void, () => boolean>();
   #leaders: LeaderSource | undefined;
   #ledCount = 0;
+  #lastLossMs = Number.NEGATIVE_INFINITY;
   #onClosed: () => void = () => undefined;
 
   constructor(settings: PoolSettings, backend: PoolBackend<Event, Message>, listener: MemberListener) {
@@ -253,6 +254,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
         return;
       case 'lost':
         this.#ledCount -= 1;
+        this.#lastLossMs = this.#now().nowMs;
         this.listener.lost(effect.election, effect.term, effect.reason);
         return;
       case 'handOver':
@@ -270,7 +272,8 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
   }
 
   #checkDelay(delayMs: number): void {
-    if (this.#ledCount === 0) return;
+    // A block that outlasts the lease has ended all leadership by the time that it is measured.
+    if (this.#ledCount === 0 && this.#lastLossMs < this.#now().nowMs - delayMs) return;
     const error = describeBlock({ delayMs, leaseMs: this.leaseMs, remedy: this.#backend.blockRemedy });
     if (error !== undefined) this.listener.report(error);
   }
