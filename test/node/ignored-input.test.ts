@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { ClusterClient } from '../../src/client/index.js';
 import { ChanHandler } from '../../src/index.js';
 import { MemoryNetwork, MockRpcDriver, World } from '../../src/testing/index.js';
-import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
+import { NatsInquirer, NatsLink, NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { tolerantOptions } from '../../src/transport/nats/options.js';
 import { recordWarnings } from '../support/warnings.js';
 import { Sim } from './sim.js';
@@ -103,6 +103,16 @@ test.each([
   [
     () => new NatsRpcDriver({ servers: 'n1', url: 'n1' }),
     'url is not an option of a NATS connection: did you mean servers',
+  ],
+  [
+    () => new NatsRpcDriver({ connection: {} }),
+    'connection is not an option of a NATS connection: pass the connection itself',
+  ],
+  [() => new NatsRpcDriver({ nc: {} }), 'nc is not an option of a NATS connection: pass the connection itself'],
+  [() => new NatsInquirer({ nc: {} }), 'nc is not an option of a NATS connection: pass the connection itself'],
+  [
+    () => new NatsLink({ servers: 'n1', nc: {} }),
+    'nc is not an option of a NATS connection: pass the connection itself',
   ],
   [() => new NatsInquirer({ password: 'x' }), 'password is not an option of a NATS connection: did you mean pass'],
   [() => new NatsRpcDriver({ servers: 'tcp://n1:4222' }), 'has the unsupported scheme tcp://: give nats://'],

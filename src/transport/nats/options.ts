@@ -24,6 +24,7 @@ export function checkSource(source: NatsSource): NatsSource {
   }
   if (isNatsConnection(source)) return source;
   withoutMistakenNames(source, throwIgnored);
+  warnOfWrappedConnection(source);
   checkAuthentication(source);
   parseServers(source);
   for (const [option, name] of LOGIN_OPTIONS) {
@@ -32,6 +33,15 @@ export function checkSource(source: NatsSource): NatsSource {
     if (mistake !== undefined) warn(new GraftError('INVALID_OPTION', `the NATS ${name} ${mistake}`));
   }
   return source;
+}
+
+/** The clients would ignore it, and dial the default address. Every entry point of release 1.0 accepts it, so none refuses it. */
+function warnOfWrappedConnection(options: NatsConnectOptions): void {
+  for (const name of ['connection', 'conn', 'nc', 'client']) {
+    if (Reflect.get(options, name) === undefined) continue;
+    const text = `${name} is not an option of a NATS connection: pass the connection itself, without { } around it`;
+    warnIgnored(new GraftError('INVALID_OPTION', text));
+  }
 }
 
 const LOGIN_OPTIONS = [
