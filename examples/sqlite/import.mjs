@@ -1,10 +1,11 @@
 // Turns an SQLite file into a backup, from which a cluster or a group can be restored: `node import.mjs app.db app.snapshot todos`.
 // The last argument is the name of the cluster. The file is not changed, and the backup leaves out its free pages.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdtemp, open, rename, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import Database from 'better-sqlite3';
-import { Replica } from 'graft-election/replica';
+import { Replica, verifySnapshot } from 'graft-election/replica';
 import { SqliteStateMachine } from 'graft-election/sqlite';
 import { MemoryNetwork, MockRpcDriver } from 'graft-election/testing';
 
@@ -12,6 +13,10 @@ const [source, backup, name] = process.argv.slice(2);
 if (name === undefined) {
   console.error('usage: node import.mjs DATABASE BACKUP CLUSTER');
   process.exit(2);
+}
+if (existsSync(backup)) {
+  console.error(`${backup} exists: give the backup a new name`);
+  process.exit(1);
 }
 
 /** Copies the database with its rowids, and adds the table in which a replica keeps its position in the log. */
@@ -41,7 +46,12 @@ try {
     }),
   });
   await replica.election.untilLeader();
-  await writeFile(backup, await replica.snapshot(), { flag: 'wx', mode: 0o600, flush: true });
+  const temporary = join(folder, 'backup');
+  await writeFile(temporary, await replica.snapshot(), { mode: 0o600, flush: true });
+  await verifySnapshot(temporary);
+  await rename(temporary, backup);
+  const parent = await open(dirname(backup));
+  await parent.sync().finally(() => parent.close());
 } finally {
   await replica?.close();
   await rm(folder, { recursive: true });

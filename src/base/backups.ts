@@ -4,7 +4,7 @@ export interface BackupProgress {
   readonly totalBytes: number;
 }
 
-/** The bytes of a backup. Pass it to `pipeline()` or `writeFile()`, or read it with `for await`. */
+/** The bytes of a backup. Read it with `for await`, or write it to a new file as in docs/operations/backups.md. */
 export interface SnapshotStream extends AsyncIterable<Uint8Array> {
   /** The length of the whole stream. */
   readonly bytes: number;
