@@ -32,6 +32,10 @@ const TOOLS = {
     works: () => findFaketime() !== undefined,
     installers: [(folder) => unpackWithApt(['libfaketime'], folder, log)],
   },
+  haproxy: {
+    works: succeed('haproxy -v'),
+    installers: [() => installWithApt('haproxy', log), () => installWithBrew(['haproxy'], log)],
+  },
   kubernetes: {
     works: succeed(
       'etcd --version',
@@ -69,6 +73,10 @@ const TOOLS = {
       (folder) => unpackWithApt(['prometheus', 'promtool'], folder, log),
       () => installWithBrew(['prometheus'], log),
     ],
+  },
+  python: {
+    works: succeed('python3 --version'),
+    installers: [() => installWithApt('python3', log), (folder) => installWithConda(['python'], folder, log)],
   },
   redis: {
     works: succeed('redis-server --version'),

@@ -12,7 +12,7 @@ import {
   type OptionRule,
   throwIgnored,
 } from '../base/options.js';
-import type { Clock, Timers } from './clock.js';
+import { type Clock, systemClock, type Timers } from './clock.js';
 import { deferred } from './deferred.js';
 
 // Timeouts and cancellation. `within` runs on the caller's clock, so it works in simulated time. `TimeLimit`, `pause`
@@ -223,17 +223,8 @@ export class TimeLimit {
 }
 
 /** Resolves after `ms` (at most 24.8 days, the longest timer), or as soon as `signal` aborts. */
-export async function pause(ms: number, signal?: StopSignal): Promise<void> {
-  if (signal?.aborted === true) return;
-  let stopListening = (): void => undefined;
-  await new Promise<void>((resolve) => {
-    const limit = new TimeLimit(Math.min(ms, MAX_TIMER_MS), resolve);
-    stopListening = onAbort(signal, () => {
-      limit.end();
-      resolve();
-    });
-  });
-  stopListening();
+export function pause(ms: number, signal?: StopSignal): Promise<void> {
+  return sleepUnlessAborted(systemClock, Math.min(ms, MAX_TIMER_MS), signal);
 }
 
 export interface AttemptOptions extends Waiting {
@@ -285,16 +276,16 @@ export class Attempt {
 }
 
 /** Resolves after `ms` on these timers, or as soon as `signal` aborts. */
-export async function sleepUnlessAborted(timers: Timers, ms: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return;
+export async function sleepUnlessAborted(timers: Timers, ms: number, signal?: StopSignal): Promise<void> {
+  if (signal?.aborted) return;
   await new Promise<void>((resolve) => {
     const end = (): void => {
       timer.cancel();
-      signal.removeEventListener('abort', end);
+      stopListening();
       resolve();
     };
     const timer = timers.setTimer(ms, end);
-    signal.addEventListener('abort', end);
+    const stopListening = onAbort(signal, end);
   });
 }
 

@@ -229,15 +229,20 @@ class Batch {
   }
 }
 
-function batchRequest(calls: string): KvHttpRequest {
+export function batchRequest(calls: string): KvHttpRequest {
   return { method: 'POST', path: '/txn', body: `{"batch":[${calls}]}` };
 }
 
 /** A request for one call, which the node carries out as it would in any other batch. */
 export function batchOfOne<Result>({ json, read }: BatchCall<Result>): KvOperation<Result> {
+  const { method, path, body } = batchRequest(json);
   return {
-    ...batchRequest(json),
+    method,
+    path,
+    body,
     async read(exchange) {
+      // Behind a balancer, a node of an older release may get what another one has announced.
+      if (exchange.status === 400 && (await exchange.json('BAD_REQUEST'))) throw unbatched('INVALID_OPTION');
       const [result] = await exchange.lines();
       if (result === undefined) throw cutShort();
       await exchange.text();
@@ -250,8 +255,8 @@ function cutShort(): KvFailure {
   return new KvFailure('transient', 'DRIVER_FAILED', 'the response was cut short');
 }
 
-function unbatched(): KvFailure {
-  return new KvFailure('unbatched', 'DRIVER_FAILED', 'the call needs a request of its own', { isDefinite: true });
+function unbatched(code: KvFailure['code'] = 'DRIVER_FAILED'): KvFailure {
+  return new KvFailure('unbatched', code, 'the call needs a request of its own', { isDefinite: true });
 }
 
 /**

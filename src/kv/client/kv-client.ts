@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 // KvClient      checks arguments, and turns each method into requests
-// KvWrites      chooses requests that a gateway does not repeat
+// kv-writes.ts  the request for each write
 // KvEndpoints   chooses the node, and decides what may be retried
 // WriteCopies   gives a write its id, and tracks the copies that were sent
 // KvQueue       decides which calls are in flight
@@ -10,6 +10,8 @@
 // KvExchange    one request and its response
 // KvTransport   connections, on `fetch` or `node:http`
 // KvWatcher     follows and resumes a change stream
+//
+// kv-fallbacks.ts has what only older clusters and restrictive gateways need.
 import { GraftError } from '../../base/errors.js';
 import { isRecord } from '../../base/json.js';
 import { describe } from '../../base/names.js';
@@ -48,10 +50,18 @@ import { batchedGet } from './kv-batches.js';
 import { kvClock } from './kv-clock.js';
 import { KvEndpoints } from './kv-endpoints.js';
 import type { KvExchange } from './kv-exchange.js';
+import { KeyFallbacks, transactionRequest } from './kv-fallbacks.js';
 import { KV_TLS_GROUP, KvTls } from './kv-tls.js';
 import { KvTransport } from './kv-transport.js';
 import { KvWatcher } from './kv-watcher.js';
-import { KvWrites } from './kv-writes.js';
+import {
+  batchedTransaction,
+  batchedWrite,
+  type KeyResult,
+  type KeyWrite,
+  renewal,
+  transactionJson,
+} from './kv-writes.js';
 
 /** The options of {@link KvClient}. */
 export interface KvClientOptions {
@@ -85,7 +95,7 @@ const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, tl
  * crash of a node: it is repeated on another one, and returns its original result.
  *
  * If a write rejects with `OUTCOME_UNKNOWN` or with the reason of its signal, it may have been applied, or may be later.
- * After any other error it was not.
+ * After any other error it was not. If a gateway retries requests, see docs/reference/kv.md#retries-of-a-gateway.
  *
  * @example
  * const kv = new KvClient({ endpoints: ['http://a:7500', 'http://b:7500', 'http://c:7500'], token });
@@ -94,7 +104,7 @@ const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, tl
 export class KvClient implements AsyncDisposable {
   readonly #endpoints: KvEndpoints;
   readonly #updates: KeyUpdates;
-  readonly #writes: KvWrites;
+  readonly #fallbacks: KeyFallbacks;
   /** Keys whose last value was too long for a batch. Trying one again would cost each read a round trip. */
   readonly #keysReadAlone = new Set<string>();
 
@@ -113,7 +123,7 @@ export class KvClient implements AsyncDisposable {
     const tls = options.tls === undefined ? undefined : new KvTls(options.tls);
     const urls = endpoints.map((address, at) => parseEndpoint(`endpoints[${at}]`, address, tls));
     this.#endpoints = new KvEndpoints(urls, new KvTransport(token?.trim(), tls), timeoutMs);
-    this.#writes = new KvWrites(this.#endpoints, this);
+    this.#fallbacks = new KeyFallbacks(this.#endpoints, this);
     this.#updates = new KeyUpdates({ clock: kvClock, rng: { next: Math.random }, timeoutMs });
   }
 
@@ -157,7 +167,7 @@ export class KvClient implements AsyncDisposable {
    */
   async set(key: string, value: string, options: SetOptions = {}): Promise<number> {
     const signal = checkCall('set', options, SET_OPTIONS);
-    return readKvVersion(await this.#writes.change({ key, value: checkText(value), ttlMs: options.ttlMs, signal }));
+    return readKvVersion(await this.#write({ key, value: checkText(value), ttlMs: options.ttlMs, signal }));
   }
 
   /**
@@ -166,7 +176,11 @@ export class KvClient implements AsyncDisposable {
    */
   async delete(key: string, options: Waiting = {}): Promise<boolean> {
     const signal = checkCall('delete', options);
-    return await this.#writes.delete(key, signal);
+    return (await this.#write({ key, signal })) !== undefined;
+  }
+
+  #write(write: KeyWrite): Promise<KeyResult> {
+    return this.#fallbacks.call(batchedWrite(write), write);
   }
 
   /**
@@ -193,7 +207,7 @@ export class KvClient implements AsyncDisposable {
         if (value !== undefined && ttlMs === undefined && now?.expiresAtMs !== undefined)
           throw invalidOption('ttlMs', ttlMs, `give one, since ${describe(key)} expires and would become permanent`);
         const write = value === undefined ? { key } : { key, value: checkText(value), ttlMs };
-        return async () => (await this.#writes.change({ ...write, version: now?.version ?? 0, signal })) !== undefined;
+        return async () => (await this.#write({ ...write, version: now?.version ?? 0, signal })) !== undefined;
       },
     });
   }
@@ -208,7 +222,8 @@ export class KvClient implements AsyncDisposable {
   async renew(key: string, options: RenewOptions): Promise<boolean> {
     const signal = checkCall('renew', options, RENEW_OPTIONS);
     if (isDotSegment(key)) throw invalidOption('the key', key, 'no URL can name it for a renewal, so use set()');
-    return await this.#writes.renew({ key, ttlMs: options.ttlMs, version: options.version, signal });
+    const { ttlMs, version } = options;
+    return (await this.#endpoints.call(renewal({ key, ttlMs, version, signal }))) !== undefined;
   }
 
   /** Makes all writes atomically if all conditions hold, and otherwise none. */
@@ -216,7 +231,9 @@ export class KvClient implements AsyncDisposable {
     const signal = checkCall('transaction', options);
     checkTransactionShape(transaction);
     const { conditions, writes } = parseTransaction(transaction, checkText);
-    return await this.#writes.transact(conditions, writes, signal);
+    const json = transactionJson(conditions, writes);
+    const request = transactionRequest(json);
+    return await this.#endpoints.call({ batched: batchedTransaction(json), unbatched: () => request, signal });
   }
 
   /** Returns a page of keys in the order of `<`. */
@@ -248,7 +265,7 @@ export class KvClient implements AsyncDisposable {
     const after =
       options.after ?? (async (stop: AbortSignal) => (await this.list({ prefix, limit: 1, signal: stop })).version);
     const watcher = new KvWatcher(this.#endpoints, { prefix: percentEncode('prefix', prefix), after, signal });
-    this.#writes.holdUntil(watcher.started);
+    this.#endpoints.holdWritesUntil(watcher.started);
     return watcher;
   }
 

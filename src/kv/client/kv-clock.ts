@@ -3,7 +3,6 @@
 import { performance } from 'node:perf_hooks';
 import * as timers from 'node:timers';
 import type { Clock, Timer } from '../../runtime/clock.js';
-import { onAbort, type StopSignal } from '../../runtime/timeouts.js';
 
 type TimerFunctions = Pick<typeof timers, 'setTimeout' | 'clearTimeout' | 'setImmediate' | 'clearImmediate'>;
 
@@ -25,14 +24,6 @@ export const kvClock: KvClock = {
     return firstOf(callback, (fire) => [immediateOf(REAL, fire), immediateOf(globalThis, fire)]);
   },
 };
-
-/** Resolves after `delayMs`, or as soon as `stop` aborts. */
-export async function retryDelay(delayMs: number, stop: StopSignal): Promise<void> {
-  if (stop.aborted) return;
-  await new Promise<void>((resolve) => {
-    firstOf(resolve, (fire) => [kvClock.setTimer(delayMs, fire), { cancel: onAbort(stop, fire) }]);
-  });
-}
 
 function timerOf({ setTimeout, clearTimeout }: TimerFunctions, delayMs: number, callback: () => void): Timer {
   const timer = setTimeout(callback, delayMs);

@@ -1,12 +1,12 @@
 // The client's part of rule 53, write ids (docs/internals/replication.md): which id each copy of a write has, and when a
 // copy that gets no response is followed by another.
 import { randomBytes } from 'node:crypto';
-import type { GraftErrorCode } from '../../base/errors.js';
-import { onAbort } from '../../runtime/timeouts.js';
+import { GraftError, type GraftErrorCode } from '../../base/errors.js';
+import { onAbort, sleepUnlessAborted } from '../../runtime/timeouts.js';
 import { KvFailure, MAX_TRANSACTION_BYTES } from '../protocol/kv-protocol.js';
 import { formatWriteId } from '../protocol/write-id.js';
 import { type BatchCall, batchOfOne } from './kv-batches.js';
-import { retryDelay } from './kv-clock.js';
+import { kvClock } from './kv-clock.js';
 import type { KvEndpoint } from './kv-endpoint.js';
 import type { KvAttempt, KvOperation } from './kv-exchange.js';
 
@@ -14,8 +14,10 @@ import type { KvAttempt, KvOperation } from './kv-exchange.js';
 const ID_BYTES = 64;
 /** More than this may simply still be crossing a slow link. */
 const MAX_SPECULATIVE_BYTES = 128 * 1_024;
-/** How a node refuses an id: it is too old, ids are off, or the node's release does not know them. */
-const ID_REFUSALS: readonly GraftErrorCode[] = ['VERSION_TOO_OLD', 'UPGRADE_NEEDED', 'INVALID_OPTION'];
+/** How a node refuses every id, so that it has applied no copy: ids are off, or its release does not know them. */
+const IDS_UNSUPPORTED: readonly GraftErrorCode[] = ['UPGRADE_NEEDED', 'INVALID_OPTION'];
+/** The refusals of a node that cannot tell whether an earlier copy was applied. */
+const INCONCLUSIVE: readonly GraftErrorCode[] = ['NO_LEADER', 'NOT_LEADER', 'NO_ANSWER', 'VERSION_TOO_OLD'];
 
 /** The cluster keeps one result for each name, so a name serves one call at a time. */
 export interface Writer {
@@ -34,7 +36,9 @@ export class WriteCopies<Result> {
   readonly #idleWriters: Writer[];
   #takesId: boolean;
   #writer: Writer | undefined;
-  /** The last copy, if it has an id. */
+  /** The copies that may have left this machine. */
+  #sent = 0;
+  /** The copy that has the call's id. */
   #identified: KvOperation<Result> | BatchCall<Result> | undefined;
 
   /** @param idleWriters shared by the calls of a client, which so has as many writers as it had writes in flight. */
@@ -48,38 +52,31 @@ export class WriteCopies<Result> {
   }
 
   /**
-   * While a copy is in doubt, the only request that may follow it. Any other form of the call could become another command:
-   * a delete that is sent as a transaction, for one, does not report whether the key existed.
+   * Once a copy has had an id, the only request that may follow it, even after a refusal: a gateway may have sent that copy
+   * twice, and passed on only the second response.
    */
   repetition(): KvOperation<Result> | undefined {
-    const last = this.inDoubt > 0 ? this.#identified : undefined;
-    return last !== undefined && 'lane' in last ? batchOfOne(last) : last;
+    const first = this.#identified;
+    return first !== undefined && 'lane' in first ? batchOfOne(first) : first;
   }
 
-  /**
-   * Adds a new id to a request, if it can take one. No copy may be in doubt.
-   * @param equivalent the same command in a form that any gateway passes unchanged, in which it is then repeated.
-   */
-  identify(operation: KvOperation<Result>, endpoint: KvEndpoint, equivalent?: BatchCall<Result>): KvOperation<Result> {
-    const { method, path, headers, body, read } = operation;
-    const json = method === 'POST' ? body : equivalent?.json;
+  /** Adds the call's id to its first copy, if that can take one. */
+  identify(operation: KvOperation<Result>, endpoint: KvEndpoint): KvOperation<Result> {
+    const { method, path, body = '' } = operation;
     const id = this.#nextId(endpoint);
-    if (id === undefined || Buffer.byteLength(json ?? '') > MAX_TRANSACTION_BYTES - ID_BYTES) return operation;
-    // A gateway may drop the query, and the id with it. A renewal would then fail, since its lifetime is there too.
-    if ((method === 'PUT' || method === 'DELETE') && !endpoint.isDirect) return operation;
-    const copy =
+    if (id === undefined || Buffer.byteLength(body) > MAX_TRANSACTION_BYTES - ID_BYTES) return operation;
+    this.#identified =
       method === 'POST'
-        ? { method, path, headers, body: withId(body ?? '', id), read }
-        : { method, path: `${path}${path.includes('?') ? '&' : '?'}id=${id}`, headers, body, read };
-    this.#identified = equivalent === undefined ? copy : callWithId(equivalent, id);
-    return copy;
+        ? { ...operation, body: withId(body, id) }
+        : { ...operation, path: `${path}${path.includes('?') ? '&' : '?'}id=${id}` };
+    return this.#identified;
   }
 
   /** As {@link identify}. */
   identifyInBatch(call: BatchCall<Result>, endpoint: KvEndpoint): BatchCall<Result> {
     const id = this.#nextId(endpoint);
     if (id === undefined) return call;
-    this.#identified = callWithId(call, id);
+    this.#identified = { lane: call.lane, json: withId(call.json, id), read: call.read };
     return this.#identified;
   }
 
@@ -87,19 +84,28 @@ export class WriteCopies<Result> {
   async send(send: (attempt: KvAttempt) => Promise<Result>, attempt: KvAttempt): Promise<Result> {
     this.inDoubt += 1;
     this.inFlight += 1;
+    this.#sent += 1;
     try {
       return await send(attempt);
     } catch (cause) {
-      if (cause instanceof KvFailure && cause.isDefinite) this.inDoubt -= 1;
+      if (!(cause instanceof KvFailure)) throw cause;
+      if (this.endsDoubt(cause)) this.inDoubt -= 1;
+      // Nobody has seen the id, and it would be too old if the cluster is down for a restore.
+      if (cause.kind === 'unreachable' && --this.#sent === 0) this.#identified = undefined;
       throw cause;
     } finally {
       this.inFlight -= 1;
     }
   }
 
+  /** A gateway that has lost a node's response tries another node, which may have lost its leader with it. */
+  protected endsDoubt({ isDefinite, code }: KvFailure): boolean {
+    return isDefinite && !(this.hasId && INCONCLUSIVE.includes(code));
+  }
+
   /** Returns whether the failure may be due to the id alone, and the call goes on without one. */
   dropsIdAfter({ code }: KvFailure): boolean {
-    if (!this.hasId || this.inDoubt > 0 || !ID_REFUSALS.includes(code)) return false;
+    if (!this.hasId || this.inDoubt > 0 || !IDS_UNSUPPORTED.includes(code)) return false;
     this.#takesId = false;
     this.#identified = undefined;
     return true;
@@ -118,7 +124,7 @@ export class WriteCopies<Result> {
     });
     while (!stop.aborted) {
       const probes = Promise.all([own, ...all].map((endpoint) => endpoint.health(silenceMs)));
-      const [[health, ...healths]] = await Promise.all([probes, retryDelay(silenceMs, stop)]);
+      const [[health, ...healths]] = await Promise.all([probes, sleepUnlessAborted(kvClock, silenceMs, stop)]);
       if (health === 'down' && healths.some((each) => each !== 'down')) return;
       if (health === 'up' && own.overdueBytes <= MAX_SPECULATIVE_BYTES) return;
     }
@@ -132,7 +138,6 @@ export class WriteCopies<Result> {
   }
 
   #nextId({ fence }: KvEndpoint): string | undefined {
-    this.#identified = undefined;
     this.areIdsOff = this.#takesId && fence === undefined;
     if (!this.#takesId || fence === undefined) return undefined;
     this.#writer ??= this.#idleWriters.pop() ?? { name: randomBytes(12).toString('base64url'), serial: 0 };
@@ -140,8 +145,14 @@ export class WriteCopies<Result> {
   }
 }
 
-function callWithId<Result>({ lane, json, read }: BatchCall<Result>, id: string): BatchCall<Result> {
-  return { lane, json: withId(json, id), read };
+/** Whether a batch has room for the call, its id, and the text around them. */
+export function fitsBatch({ json }: BatchCall<unknown>): boolean {
+  return Buffer.byteLength(json) <= MAX_TRANSACTION_BYTES - 2 * ID_BYTES;
+}
+
+export function writeInDoubt(reason: string, cause?: unknown, advice = ''): GraftError {
+  const text = `the write may have been applied, or may be later (${reason}). Read the key before you repeat it`;
+  return new GraftError('OUTCOME_UNKNOWN', text + advice, { cause });
 }
 
 /** @param json an object with at least one field. */

@@ -2,15 +2,13 @@ import { nextTurn, onAbort } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import { BATCH_HEADER, KvFailure, readKvVersion } from '../protocol/kv-protocol.js';
 import { FENCE_HEADER } from '../protocol/write-id.js';
-import { type BatchCall, batchedGet, KvBatches } from './kv-batches.js';
+import { type BatchCall, batchedGet, batchRequest, KvBatches } from './kv-batches.js';
 import { kvClock } from './kv-clock.js';
 import { type KvAttempt, KvExchange, type KvOperation } from './kv-exchange.js';
-import type { KvTransport } from './kv-transport.js';
+import type { KvHttpRequest, KvTransport } from './kv-transport.js';
 
-/** After this time, a gateway that has not forwarded `/txn` is tried again. */
+/** After this time, the client asks again what a gateway forwards. */
 const RECHECK_MS = 60_000;
-/** A node's `Keep-Alive` header. It is hop-by-hop, so even a gateway that adds no header removes it (RFC 9110, 7.6.1). */
-const NODE_KEEP_ALIVE = 'timeout=30';
 
 const PROBE_KEY = 'graft-probe';
 /** A linearizable read of an arbitrary key. It succeeds only on a node that reaches a leader. */
@@ -20,21 +18,6 @@ const PROBE: KvOperation<unknown> = {
     if (exchange.status !== 200) return await exchange.json('NO_SUCH_KEY');
     readKvVersion(exchange.numberHeader('etag'));
     return await exchange.text();
-  },
-};
-
-/** Where the path `/txn` under an endpoint leads: to transactions, to a key, or to no node. */
-type TxnRoute = 'transactions' | 'key' | 'blocked';
-
-const FIND_TXN_ROUTE: KvOperation<TxnRoute> = {
-  path: '/txn',
-  async read(exchange) {
-    const { status } = exchange;
-    if (status >= 500 || status === 408 || status === 429) await exchange.json();
-    const text = await exchange.text();
-    if (status === 405 && text.includes('"WRONG_METHOD"')) return 'transactions';
-    const isKey = status === 200 ? exchange.numberHeader('etag') !== undefined : text.includes('"NO_SUCH_KEY"');
-    return isKey ? 'key' : 'blocked';
   },
 };
 
@@ -49,17 +32,16 @@ export class KvEndpoint {
   respondedAtMs = -Infinity;
   /** Whether a response has had a header that only gateways add. Some add none. */
   isGateway = false;
-  /** Whether the last response has come straight from a node. */
-  isDirect = false;
   /** The fence for the ids of new writes. Undefined unless the endpoint has announced that it takes them. */
   fence: number | undefined;
   /** The size of the writes with ids whose responses are overdue. */
   overdueBytes = 0;
   readonly #closed: AbortSignal;
   readonly #transport: KvTransport;
-  #txnRoute: TxnRoute | undefined;
+  #txn = { passes: true, recheckAtMs: -Infinity };
+  readonly #query = { passes: false, recheckAtMs: -Infinity };
+  #isPathChecked = false;
   #sharedProbe: Promise<Health> | undefined;
-  #recheckAtMs = -Infinity;
 
   constructor(url: string, transport: KvTransport, closed: AbortSignal) {
     this.#closed = closed;
@@ -75,7 +57,6 @@ export class KvEndpoint {
     try {
       await exchange.send(operation, this.#transport);
       this.isGateway ||= exchange.header('server') + exchange.header('via') !== '';
-      this.isDirect = !this.isGateway && exchange.header('keep-alive') === NODE_KEEP_ALIVE;
       this.batches.isAnnounced = exchange.header(BATCH_HEADER) !== '';
       this.#noteFence(exchange);
       const result = await operation.read(exchange);
@@ -130,36 +111,71 @@ export class KvEndpoint {
     this.fence = exchange.numberHeader(FENCE_HEADER) ?? this.fence;
   }
 
-  /** A final `/kv` is either a gateway's prefix or the node's own route, under which every key would be another one. */
+  /**
+   * A final `/kv` is either a gateway's prefix or the node's own route, under which every key would be another one. Dropping
+   * it would hide what a program has stored through it, and split a lock between old and new clients.
+   */
   async checkPath(attempt: KvAttempt): Promise<void> {
-    if (this.#txnRoute !== undefined || !/[^/]\/kv$/.test(this.url)) return;
+    if (this.#isPathChecked || !/[^/]\/kv$/.test(this.url)) return;
     await this.probe(attempt);
-    await this.takesTransactions(attempt);
+    const hasVersion = (success: KvExchange): boolean => success.numberHeader('etag') !== undefined;
+    const isKey = await this.#ask({ path: '/txn' }, /"NO_SUCH_KEY"/, attempt, hasVersion);
+    this.#isPathChecked = true;
+    if (!isKey) return;
+    const advice = `give ${this.url.slice(0, -'/kv'.length)}, where the keys that were written through this address begin with "kv/"`;
+    this.#noteNoTxn(`the address ends in /kv, which puts "kv/" before every key: ${advice}`, Infinity);
   }
 
   /**
-   * Asks with a read, since a gateway's error page would leave a write in doubt. Call it only if the node has just
-   * responded: a gateway may have no route at all while its nodes are down.
+   * Asks with a request that writes nothing, since a gateway's error page would leave a write in doubt. Call it only if the
+   * node has just responded: a gateway may have no route at all while its nodes are down.
    */
-  async takesTransactions(attempt: KvAttempt): Promise<boolean> {
-    if (performance.now() >= this.#recheckAtMs) {
-      const route = await this.send(FIND_TXN_ROUTE, attempt);
-      // An outage or a retired token may have come between the two requests.
-      if (route === 'blocked') await this.probe(attempt);
-      const problem = this.#problemOf(route);
-      if (problem !== undefined && route !== this.#txnRoute)
-        warn({ code: 'INVALID_OPTION', message: `${this.url}: ${problem}` });
-      this.#txnRoute = route;
-      this.#recheckAtMs = route === 'blocked' ? performance.now() + RECHECK_MS : Infinity;
+  async passesTxn(attempt: KvAttempt): Promise<boolean> {
+    if (performance.now() < this.#txn.recheckAtMs) return this.#txn.passes;
+    const passes = await (this.batches.isAnnounced
+      ? this.#ask(batchRequest(''), /"BAD_REQUEST"/, attempt, (ok) => ok.hasLines)
+      : this.#ask({ path: '/txn' }, /"WRONG_METHOD"/, attempt));
+    if (passes) {
+      this.#txn = { passes, recheckAtMs: Infinity };
+      return true;
     }
-    return this.#txnRoute === 'transactions';
+    // An outage or a retired token may have come between the two requests.
+    await this.probe(attempt);
+    const problem =
+      'its path /txn does not reach the transactions of a node, so writes use PUT and DELETE, which a gateway may repeat';
+    this.#noteNoTxn(`${problem}: check the address, and forward all paths`, RECHECK_MS);
+    return false;
   }
 
-  /** Dropping the `/kv` would hide what a program has stored through it, and split a lock between old and new clients. */
-  #problemOf(route: TxnRoute): string | undefined {
-    if (route === 'transactions') return undefined;
-    if (route === 'blocked' || !this.url.endsWith('/kv'))
-      return 'its path /txn does not reach the transactions of a node, so writes use PUT and DELETE, which a gateway may repeat: check the address, and forward all paths';
-    return `the address ends in /kv, which puts "kv/" before every key: give ${this.url.slice(0, -'/kv'.length)}, where the keys that were written through this address begin with "kv/"`;
+  /** A PUT or a DELETE has its id in the query, which a gateway may drop. A node that gets this query refuses it. */
+  async passesIdOf({ method }: KvHttpRequest, attempt: KvAttempt): Promise<boolean> {
+    // A renewal would fail without its query, which also has its lifetime.
+    if (method === 'POST' || method === 'PATCH') return true;
+    if (performance.now() >= this.#query.recheckAtMs) {
+      this.#query.passes = await this.#ask({ path: `${PROBE.path}?id=probe` }, /"BAD_REQUEST"/, attempt);
+      this.#query.recheckAtMs = performance.now() + RECHECK_MS;
+    }
+    return this.#query.passes;
+  }
+
+  /** Returns whether the response is that error, or a success that `isExpected` accepts. */
+  #ask(
+    request: KvHttpRequest,
+    error: RegExp,
+    attempt: KvAttempt,
+    isExpected?: (success: KvExchange) => boolean,
+  ): Promise<boolean> {
+    const read = async (exchange: KvExchange): Promise<boolean> => {
+      const { status } = exchange;
+      if (status >= 500 || status === 408 || status === 429) await exchange.json();
+      const text = await exchange.text();
+      return status === 200 ? isExpected?.(exchange) === true : error.test(text);
+    };
+    return this.send({ ...request, read }, attempt);
+  }
+
+  #noteNoTxn(problem: string, forMs: number): void {
+    if (this.#txn.passes) warn({ code: 'INVALID_OPTION', message: `${this.url}: ${problem}` });
+    this.#txn = { passes: false, recheckAtMs: performance.now() + forMs };
   }
 }

@@ -1,12 +1,19 @@
 import { BackOff } from '../../base/backoff.js';
 import { GraftError } from '../../base/errors.js';
 import { deferred } from '../../runtime/deferred.js';
-import { Cancellation, forManyCalls, onAbort, untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import {
+  Cancellation,
+  forManyCalls,
+  onAbort,
+  sleepUnlessAborted,
+  untilAborted,
+  type Waiting,
+} from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import { KvFailure, silenceFailure } from '../protocol/kv-protocol.js';
-import type { BatchCall } from './kv-batches.js';
-import { kvClock, retryDelay } from './kv-clock.js';
-import { WriteCopies, type Writer } from './kv-copies.js';
+import { type BatchCall, batchOfOne } from './kv-batches.js';
+import { kvClock } from './kv-clock.js';
+import { fitsBatch, WriteCopies, type Writer, writeInDoubt } from './kv-copies.js';
 import { KvEndpoint } from './kv-endpoint.js';
 import type { KvAttempt, KvOperation } from './kv-exchange.js';
 import { KvQueue, type QueuedKvCall } from './kv-queue.js';
@@ -26,16 +33,19 @@ const WARN_EVERY_MS = 60_000;
 const IDS_ADVICE =
   '. The client repeats such writes safely once all nodes run with --write-ids, and any gateway passes the header graft-fence: see docs/operations/upgrading.md#write-ids';
 
-export interface KvCall<Result> extends KvOperation<Result>, Waiting {
-  /** Sent instead, as part of a batch, while other calls are pending. */
+interface CallOptions<Result> extends Waiting {
+  /** Its form in a batch, which a read takes only while other calls are pending. */
   readonly batched?: BatchCall<Result> | undefined;
-  /** Sent instead to an endpoint that does not forward `/txn`. */
-  readonly withoutTxn?: KvOperation<Result>;
-  /** Sent instead to a node that is reached without a gateway. It is the same command as `batched`. */
-  readonly direct?: KvOperation<Result> | undefined;
   /** Marks a renewal, which is of no use once its key has expired. */
   readonly renewal?: { readonly silenceMs: number; readonly isRepeatable: boolean };
 }
+
+export interface KvWrite<Result> extends CallOptions<Result> {
+  /** Returns its request for an endpoint that cannot take it in a batch. */
+  unbatched(endpoint: KvEndpoint, attempt: KvAttempt): KvOperation<Result> | Promise<KvOperation<Result>>;
+}
+
+type KvCall<Result> = (KvOperation<Result> & CallOptions<Result>) | KvWrite<Result>;
 
 /** The state of one call across its attempts. */
 interface PendingCall<Result> extends QueuedKvCall {
@@ -64,6 +74,7 @@ export class KvEndpoints {
   readonly #batchQueues: Readonly<Record<'reads' | 'writes', KvQueue>>;
   readonly #pending = new Set<Cancellation>();
   readonly #idleWriters: Writer[] = [];
+  #writesReady: Promise<unknown> | undefined;
   #warnedAtMs = -Infinity;
 
   constructor(urls: readonly string[], transport: KvTransport, timeoutMs: number) {
@@ -81,15 +92,21 @@ export class KvEndpoints {
     this.#batchQueues = { reads: new KvQueue(batched), writes: new KvQueue(batched) };
   }
 
-  get hasGateway(): boolean {
-    return [...this.#endpoints.values()].some(({ isGateway }) => isGateway);
+  /** In the order in which they are tried. */
+  get all(): readonly KvEndpoint[] {
+    return [...this.#endpoints.values()];
   }
 
-  /**
-   * @param notBefore the request is not sent before this resolves.
-   * @throws GraftError, whose `cause` is the deciding {@link KvFailure} if there is one; the reason of the signal.
-   */
-  async call<Result>(call: KvCall<Result>, notBefore?: Promise<unknown>): Promise<Result> {
+  /** Makes all later writes wait for `ready`, which must not reject. */
+  holdWritesUntil(ready: Promise<unknown>): void {
+    const all = Promise.all([this.#writesReady, ready]).then(() => {
+      if (this.#writesReady === all) this.#writesReady = undefined;
+    });
+    this.#writesReady = all;
+  }
+
+  /** @throws GraftError, whose `cause` is the deciding {@link KvFailure} if there is one; the reason of the signal. */
+  async call<Result>(call: KvCall<Result>): Promise<Result> {
     const { signal, renewal } = call;
     signal?.throwIfAborted();
     this.closed.throwIfAborted();
@@ -115,8 +132,8 @@ export class KvEndpoints {
       copies: new WriteCopies(this.#idleWriters, { takesId: !renewal?.isRepeatable }),
     };
     try {
-      // This yields even without `notBefore`, so that the first of several calls that are made together does not seem alone.
-      await (notBefore && untilAborted(notBefore, stop));
+      // This always yields, so that the first of several calls that are made together does not seem alone.
+      await ('unbatched' in call && this.#writesReady && untilAborted(this.#writesReady, stop));
       const endpoint = await this.#admit(pending);
       if (endpoint !== undefined && call.batched !== undefined) {
         try {
@@ -191,9 +208,9 @@ export class KvEndpoints {
     }
   }
 
-  #queueOf({ renewal, method }: KvCall<unknown>): KvQueue {
-    if (renewal !== undefined) return this.#queues.renewals;
-    return method === undefined ? this.#queues.reads : this.#queues.writes;
+  #queueOf(call: KvCall<unknown>): KvQueue {
+    if (call.renewal !== undefined) return this.#queues.renewals;
+    return 'unbatched' in call ? this.#queues.writes : this.#queues.reads;
   }
 
   /**
@@ -209,7 +226,7 @@ export class KvEndpoints {
     const { call, stop, failures, copies } = pending;
     const backoff = new BackOff(BACKOFF);
     for (;;) {
-      for (const endpoint of [...this.#endpoints.values()]) {
+      for (const endpoint of this.all) {
         stop.throwIfAborted();
         try {
           return await (call.renewal?.isRepeatable ? this.#hedge(pending, endpoint) : this.#attempt(pending, endpoint));
@@ -222,7 +239,7 @@ export class KvEndpoints {
       if (isRefused && !(copies.hasId && copies.inFlight > 0)) throw notServed(failures, 'the request was refused');
       if (all.some(({ code }) => code === 'NO_ANSWER'))
         pending.silenceMs = Math.min(2 * pending.silenceMs, this.#timeoutMs);
-      await retryDelay(backoff.next(0) * (0.5 + Math.random() / 2), stop);
+      await sleepUnlessAborted(kvClock, backoff.next(0) * (0.5 + Math.random() / 2), stop);
     }
   }
 
@@ -234,11 +251,12 @@ export class KvEndpoints {
   ): void {
     // An attempt that is cancelled because another copy has completed the call says nothing against its node.
     if (!(cause instanceof KvFailure) || !this.#pending.has(stop)) throw cause;
-    if (cause.kind === 'unbatched') return;
     if (copies.dropsIdAfter(cause)) {
       endpoint.forgetFence();
       return;
     }
+    if (cause.kind === 'unbatched') return;
+    if (cause.code === 'VERSION_TOO_OLD' && copies.hasId) endpoint.forgetFence();
     const { url } = endpoint;
     // An attempt that the deadline has cut short says less than the one before it.
     if (!stop.aborted || !failures.has(url) || copies.inDoubt > 0) failures.set(url, cause);
@@ -275,17 +293,17 @@ export class KvEndpoints {
     const attempt = { silenceMs, stop };
     await endpoint.checkPath(attempt);
     const isCold = performance.now() - endpoint.respondedAtMs > HEALTHY_MS;
-    if (call.method === undefined) {
+    if (!('unbatched' in call)) {
       // A stream that times out loses its connection and the handshake with it, whereas a probe keeps it for the retry.
       if (isCold && this.#transport.hasTls && isStream(call)) await endpoint.probe(attempt);
       return await endpoint.send(call, attempt);
     }
     if (isCold || call.renewal?.isRepeatable === false) await endpoint.probe(attempt);
-    const operation = copies.repetition() ?? (await newCopyFor(pending, endpoint, attempt));
+    const operation = await nextCopy(call, copies, endpoint, attempt);
     return await this.#write(pending, endpoint, silenceMs, (write) => endpoint.send(operation, write));
   }
 
-  /** As {@link #attempt}. Gateways do not repeat a batch, so its calls need no other form for them. */
+  /** As {@link #attempt}, for a call that shares its request. */
   async #attemptInBatch<Result>(
     pending: PendingCall<Result>,
     call: BatchCall<Result>,
@@ -315,8 +333,7 @@ export class KvEndpoints {
         }
         if (!copies.hasId) return;
         watch = new Cancellation();
-        const all = [...this.#endpoints.values()];
-        void copies.untilLost(endpoint, all, { silenceMs, stop: watch }).then(() => reject(silenceFailure()));
+        void copies.untilLost(endpoint, this.all, { silenceMs, stop: watch }).then(() => reject(silenceFailure()));
       });
       const end = (): void => {
         overdue.cancel();
@@ -343,19 +360,22 @@ function moveTo<Result>(queue: KvQueue, pending: PendingCall<Result>): Promise<v
   return queue.enter(pending);
 }
 
-async function newCopyFor<Result>(
-  { call, copies }: PendingCall<Result>,
+async function nextCopy<Result>(
+  { batched, unbatched }: KvWrite<Result>,
+  copies: WriteCopies<Result>,
   endpoint: KvEndpoint,
   attempt: KvAttempt,
 ): Promise<KvOperation<Result>> {
-  if (call.direct && endpoint.isDirect) return copies.identify(call.direct, endpoint, call.batched);
-  const operation = call.withoutTxn && !(await endpoint.takesTransactions(attempt)) ? call.withoutTxn : call;
-  return copies.identify(operation, endpoint);
-}
-
-export function writeInDoubt(reason: string, cause?: unknown, advice = ''): GraftError {
-  const text = `the write may have been applied, or may be later (${reason}). Read the key before you repeat it`;
-  return new GraftError('OUTCOME_UNKNOWN', text + advice, { cause });
+  const repetition = copies.repetition();
+  if (repetition !== undefined) {
+    if (await endpoint.passesIdOf(repetition, attempt)) return repetition;
+    throw new KvFailure('refused', 'DRIVER_FAILED', 'its gateway drops the query, and so the id of the write');
+  }
+  if (batched && endpoint.batches.isAnnounced && fitsBatch(batched) && (await endpoint.passesTxn(attempt)))
+    return batchOfOne(copies.identifyInBatch(batched, endpoint));
+  const request = await unbatched(endpoint, attempt);
+  const losesId = endpoint.fence !== undefined && !(await endpoint.passesIdOf(request, attempt));
+  return losesId ? request : copies.identify(request, endpoint);
 }
 
 function reasonsOf(failures: ReadonlyMap<string, KvFailure>): string {

@@ -1,5 +1,5 @@
 import { fieldsOf, type JsonObject, parseJsonObject, tryParseJson } from '../../base/json.js';
-import { type StopSignal, untilAborted } from '../../runtime/timeouts.js';
+import type { StopSignal } from '../../runtime/timeouts.js';
 import { KvFailure, responseFailure, silenceFailure } from '../protocol/kv-protocol.js';
 import { kvClock } from './kv-clock.js';
 import { connectionFailure, type KvHttpRequest, type KvHttpResponse, type KvTransport } from './kv-transport.js';
@@ -28,6 +28,7 @@ export class KvExchange {
   silenceMs: number;
   readonly #stop = new AbortController();
   #response: KvHttpResponse | undefined;
+  #rejectWait: ((failure: KvFailure) => void) | undefined;
   #unread: Uint8Array | undefined;
 
   constructor(endpoint: string, silenceMs: number) {
@@ -37,6 +38,11 @@ export class KvExchange {
 
   get status(): number {
     return this.#response?.status ?? 0;
+  }
+
+  /** Whether it is a success with a line of JSON for each result. */
+  get hasLines(): boolean {
+    return this.status === 200 && this.header('content-type').startsWith('application/x-ndjson');
   }
 
   /** Also reads an ETag, which a compressing gateway changes from `"7"` to `W/"7"` or `"7-gzip"`. */
@@ -82,12 +88,12 @@ export class KvExchange {
 
   /** Closes the connection, unless the response is complete. */
   abort(): void {
+    this.#rejectWait?.(silenceFailure());
     this.#stop.abort();
   }
 
   async #readLines(findEnd: LineSearch): Promise<Buffer> {
-    if (this.status !== 200 || !this.header('content-type').startsWith('application/x-ndjson'))
-      throw responseFailure(this.status, await this.json());
+    if (!this.hasLines) throw responseFailure(this.status, await this.json());
     const bytes = await this.#readThrough(findEnd);
     if (bytes.length === 0 || bytes.at(-1) === LINE_FEED) return bytes;
     throw new KvFailure('transient', 'DRIVER_FAILED', 'the response was cut short');
@@ -107,16 +113,13 @@ export class KvExchange {
     throw responseFailure(this.status);
   }
 
-  async #wait<Result>(pending: Promise<Result>): Promise<Result> {
-    const { signal } = this.#stop;
+  /** Does not rely on the signal, which a mock of `fetch` or an abandoned read may ignore. */
+  #wait<Result>(pending: Promise<Result>): Promise<Result> {
     const limit = kvClock.setTimer(this.silenceMs, () => this.abort());
-    try {
-      return await untilAborted(pending, signal);
-    } catch (error) {
-      if (!signal.aborted) throw connectionFailure(error);
-      throw silenceFailure();
-    } finally {
-      limit.cancel();
-    }
+    return new Promise<Result>((resolve, reject) => {
+      this.#rejectWait = reject;
+      if (this.#stop.signal.aborted) this.abort();
+      pending.then(resolve, (error) => reject(connectionFailure(error)));
+    }).finally(limit.cancel);
   }
 }

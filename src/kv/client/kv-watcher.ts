@@ -1,8 +1,8 @@
 import { GraftError } from '../../base/errors.js';
 import type { MapChanges, MapWatcher } from '../../runtime/map-calls.js';
-import { onAbort, untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import { onAbort, sleepUnlessAborted, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { KvFailure, readCommitLine } from '../protocol/kv-protocol.js';
-import { retryDelay } from './kv-clock.js';
+import { kvClock } from './kv-clock.js';
 import type { KvEndpoints } from './kv-endpoints.js';
 import type { KvExchange } from './kv-exchange.js';
 
@@ -116,7 +116,7 @@ export class KvWatcher implements MapWatcher<string> {
   /** Outlasts any outage, and gives up only if the nodes refuse. */
   async #reconnect(): Promise<MapChanges<string>> {
     for (;;) {
-      await retryDelay(RECONNECT_MS, this.#stop.signal);
+      await sleepUnlessAborted(kvClock, RECONNECT_MS, this.#stop.signal);
       try {
         return await this.#connect();
       } catch (error) {

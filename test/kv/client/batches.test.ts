@@ -47,7 +47,8 @@ test('calls have the same results and commits in a batch as alone', async () => 
     for (const call of group) expected.push(...(await outcomes([call(single)])));
     expect(await outcomes(group.map((call) => call(shared.kv)))).toEqual(expected);
   }
-  expect([writesIn(shared.batches).length, shared.sizes().at(-1)]).toEqual([6, 4]);
+  const together = shared.batches.filter(({ calls }) => calls.length > 1);
+  expect([writesIn(together).length, shared.sizes().at(-1)]).toEqual([6, 4]);
   const commits = [shared.kv, single].map((kv) => kv.watch({ after: 2 }));
   for (let at = 0; at < 3; at++) expect(await commits[0].next()).toEqual(await commits[1].next());
 });

@@ -6,6 +6,7 @@ import { HttpNetwork } from '../../verification/chaos/http-network.js';
 import { NatsNetwork } from '../../verification/chaos/nats-network.js';
 import type { Network } from '../../verification/chaos/network.js';
 import { currentProgram, type KvNode, leaderOf, startCluster, untilServing, untilWriteIds, WAIT } from './cluster.js';
+import { startHaproxy } from './haproxy.js';
 import { startNginx } from './nginx.js';
 import { type Interceptor, recordWrites } from './sent-writes.js';
 import { startWorkload } from './workload.js';
@@ -55,8 +56,8 @@ export type Failure = readonly [fault: keyof typeof FAULTS, role: 'leader' | 'fo
 
 export interface Deployment {
   readonly peers: 'HTTP' | 'NATS';
-  /** With nginx, two clients use it, beside those that connect directly. */
-  readonly clients: 'HTTP' | 'TLS' | 'nginx';
+  /** With a gateway, two clients use it, beside those that connect directly. */
+  readonly clients: 'HTTP' | 'TLS' | 'nginx' | 'HAProxy';
 }
 
 /** Checks that each failure makes a client repeat a write, that no call fails, and that the history is linearizable. */
@@ -69,7 +70,8 @@ export async function expectExactlyOnce({ peers, clients }: Deployment, failures
   await untilWriteIds(nodes);
   const nginx = clients === 'nginx' ? await startNginx(await freePort(), nodes, NGINX_DIRECTIVES) : undefined;
   const { copies, interceptNext } = recordWrites();
-  const gateways = nginx ? [nginx, nginx] : [];
+  const proxy = clients === 'HAProxy' ? await startHaproxy(await freePort(), nodes) : nginx;
+  const gateways = proxy ? [proxy, proxy] : [];
   const workload = await startWorkload(nodes, { gateways, tls, timeoutMs: WAIT.timeout });
   await workload.progress();
 

@@ -77,16 +77,16 @@ describe.each(['this release', 'release 0.4'])('with a node of %s', (name) => {
       expect(await kv.renew('jobs/7', { ttlMs: 600_000 })).toBe(true);
 
       const writes = [
-        // This fits no transaction, and a PUT through a gateway has no id.
-        { write: () => kv.set('n', values['ä +%?#']), hasId: false },
+        // This fits no transaction, so it is a PUT with the id in its query.
+        { write: () => kv.set('n', values['ä +%?#']), result: expect.any(Number) },
         { write: () => kv.set('n', 'x'), result: expect.any(Number) },
         { write: () => kv.update('n', append), result: 'xx' },
         { write: () => kv.delete('n'), result: true },
       ];
-      for (const { write, result, hasId = name === 'this release' } of writes) {
+      for (const { write, result } of writes) {
         await kv.get('n');
         loseNextResponse(link);
-        if (hasId) expect(await write()).toEqual(result);
+        if (name === 'this release') expect(await write()).toEqual(result);
         else expect(await failureOf(write())).toMatch(/^OUTCOME_UNKNOWN/);
         expect(link.fault, 'a response was lost').toBe(relay);
       }

@@ -6,28 +6,36 @@ import { inspect } from 'node:util';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { recordWarnings } from '../../support/warnings.js';
 import { serve } from '../server/served-map.js';
-import { clientOf, type Fault, failureOf, gateway, movableClock, rejects, relay } from './gateway.js';
+import { clientOf, type Fault, failureOf, gateway, methodOf, movableClock, rejects, relay } from './gateway.js';
 
 const LONG = { timeoutMs: 600_000 };
 const ESCAPED = '\u0001'.repeat(50_000);
 const notFound: Fault = (response) => response.writeHead(404).end('not found');
+const withoutBatches: Fault = async (response, forward) => {
+  const answer = await forward();
+  delete answer.headers['graft-batch'];
+  return relay(response, async () => answer);
+};
 
-describe('a gateway that loses a response, and repeats the request', () => {
+describe.each([
+  ['passes', relay],
+  ['turns off', withoutBatches],
+])('a gateway that %s batches, loses a response, and repeats the request', (_batches, pass) => {
   /** Another client writes between the two copies. Returns the outcome, and the value at the end. */
   async function outcomeOf(write, { repeats = /PUT|DELETE/, hasTransactions = true } = {}) {
     const { port, open, apply, machine } = await serve();
     apply({ key: 'k', value: 'first' });
     const node = await gateway(port, async (response) => {
       const { method, url, headers } = response.setHeader('server', 'gateway').req;
-      if (method === 'POST' && !hasTransactions) return rejects(501, 'UPGRADE_NEEDED')(response);
+      if (methodOf(response.req) === 'POST' && !hasTransactions) return rejects(501, 'UPGRADE_NEEDED')(response);
       const body = await buffer(response.req);
       const forward = () => open(`${method} ${url}`, body, headers);
       const first = await forward();
-      if (method === 'GET' || first.statusCode !== 200) return relay(response, async () => first);
+      if (methodOf(response.req) === 'GET' || first.statusCode !== 200) return pass(response, async () => first);
       first.resume();
       apply({ key: 'k', value: 'newer' });
-      node.fault = relay;
-      return repeats.test(method) ? relay(response, forward) : response.writeHead(502).end();
+      node.fault = pass;
+      return repeats.test(method) ? pass(response, forward) : response.writeHead(502).end();
     });
     return [(await failureOf(write(clientOf([node])))).slice(0, 15), machine.get('k')?.value.slice(0, 9)];
   }
@@ -60,15 +68,15 @@ test('a map without transactions takes writes, and is asked again after a minute
 });
 
 test.each([true, false])(
-  'a delete of a key that keeps changing ends, and knows that it existed: %s',
+  'without batches, a delete of a key that keeps changing ends, and knows that it existed: %s',
   async (exists) => {
     const { port, apply, machine } = await serve();
     let attempts = 0;
     const interfere: Fault = (response, forward) => {
-      apply({ key: 'k', value: ++attempts < 5 || exists ? 'v' : undefined });
-      return relay(response, forward);
+      if (response.req.method === 'POST') apply({ key: 'k', value: ++attempts < 5 || exists ? 'v' : undefined });
+      return withoutBatches(response, forward);
     };
-    expect([await clientOf([await gateway(port, interfere, /^POST/)]).delete('k'), machine.size]).toEqual([exists, 0]);
+    expect([await clientOf([await gateway(port, interfere)]).delete('k'), machine.size]).toEqual([exists, 0]);
   },
 );
 

@@ -63,9 +63,10 @@ test('histories of batching clients are linearizable through an upgrade by kills
 test.each([
   ['0.4', 'd0b6a89'],
   ['0.6', '23bc9617'],
+  ['1.0', '4860aa58'],
 ])('a client of release %s shares a counter and a lock with this one', async (_, commit) => {
   const { KvClient } = await import(join(await builtRelease(commit), 'dist/client/index.js'));
-  const { server } = await serve();
+  const { server } = await serve({ machineVersion: 4 });
   await using old = new KvClient({ endpoints: [server.url] });
   const clients = [old, clientOf([server])];
   const watcher = old.watch({ after: 0 });
@@ -93,8 +94,11 @@ test('a program with idle TLS connections and an abandoned read exits without cl
   expect([await service.end(), service.output]).toEqual([0, '[]\n']);
 });
 
-test('the client sends batches to a node of release 0.6', async () => {
-  const nodes = await startCluster(programOf('23bc9617'), ['a']);
+test.each([
+  ['0.6', '23bc9617'],
+  ['1.0', '4860aa58'],
+])('the client sends batches to a node of release %s', async (_, commit) => {
+  const nodes = await startCluster(programOf(commit), ['a']);
   const batches = recordBatches();
   const { progress, check } = await startWorkload(nodes);
   await vi.waitUntil(() => batches.some(({ status, calls }) => status === 200 && calls.length > 1), WAIT);

@@ -2,8 +2,11 @@
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { builtRelease } from '../../../scripts/build/built-release.mjs';
+import { freePort } from '../../../scripts/harness/ports.mjs';
 import { currentProgram, type KvNode, leaderOf, programOf, startCluster, untilWriteIds, WAIT } from './cluster.js';
 import { type Deployment, expectExactlyOnce, type Failure } from './faulty-cluster.js';
+import { gateway, rejects, relay } from './gateway.js';
+import { startHaproxy } from './haproxy.js';
 import { recordWrites } from './sent-writes.js';
 import { expectIdsOff, expectIdsOn, expectNoRollback, RELEASE_0_6, restart } from './upgrade.js';
 import { startWorkload } from './workload.js';
@@ -20,10 +23,29 @@ test.each<Deployment>([
   { peers: 'NATS', clients: 'HTTP' },
   { peers: 'HTTP', clients: 'TLS' },
   { peers: 'HTTP', clients: 'nginx' },
+  { peers: 'HTTP', clients: 'HAProxy' },
 ])(
   'no call fails through kills, freezes and partitions, with peers over $peers and clients over $clients',
   (deployment) => expectExactlyOnce(deployment, FAILURES),
 );
+
+test('no write is applied twice when HAProxy repeats it by itself, and passes on a refusal', async () => {
+  const nodes = await startCluster(await currentProgram(), ['a']);
+  await untilWriteIds(nodes);
+  let requests = 0;
+  // Every few requests, a response is lost, and the next request is refused with a status that HAProxy does not retry.
+  const fault = (response, forward) => {
+    const step = ++requests % 5;
+    if (step === 1) return forward().then(() => response.destroy());
+    return (step === 2 ? rejects(429, 'BUSY') : relay)(response, forward);
+  };
+  const link = await gateway(Number(new URL(nodes[0].url).port), fault, /^(?!GET)/);
+  const haproxy = await startHaproxy(await freePort(), [link, link]);
+  const { failures, progress, check } = await startWorkload(nodes, { gateways: [haproxy], timeoutMs: WAIT.timeout });
+  while (requests < 300) await progress();
+  await check();
+  expect(failures).toEqual([]);
+});
 
 /** A leader raises the machine version in the rounds that compare checksums. Waits for a new round, and returns its leader. */
 async function untilCompared(nodes: readonly KvNode[]): Promise<string> {

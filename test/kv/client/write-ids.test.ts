@@ -6,7 +6,7 @@ import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
 import { MAX_TRANSACTION_BYTES } from '../../../src/kv/protocol/kv-protocol.js';
 import { Receipts } from '../../../src/replica/map/receipts.js';
 import { serve, until } from '../server/served-map.js';
-import { clientOf, failureOf, frozen, gateway, rejects, relay } from './gateway.js';
+import { clientOf, failureOf, frozen, gateway, methodOf, rejects, relay } from './gateway.js';
 import { recordBatches, untilBatching } from './sent-batches.js';
 
 afterEach(() => {
@@ -18,11 +18,17 @@ const WRITES = /^(?!GET)/;
 const ESCAPED = '\0'.repeat(100_000);
 const LARGE = 'x'.repeat(128 * 1_024);
 
-/** Keeps the node's own headers, so that the client takes the endpoint for a node. */
+/** Keeps the node's own headers, so that nothing shows that there is a proxy. */
 const transparent = async (response, forward) => {
   const answer = await forward();
   answer.pipe(response.writeHead(answer.statusCode, answer.headers));
 };
+
+function dropQueries({ server }) {
+  server.prependListener('request', (request) => {
+    [request.url] = request.url.split('?');
+  });
+}
 
 /** A map with the key `k`, and a client with two endpoints, of which the second is a gateway. */
 async function setUp(route = 'gateway', machineVersion = 4) {
@@ -56,7 +62,7 @@ describe.each(['node', 'gateway', 'batch'])('a response is lost, by way of a %s'
     ['set', (kv) => kv.set('k', '2'), 2],
     ['set with a lifetime', (kv) => kv.set('k', '2', { ttlMs: 60_000 }), 2],
     ['large set', (kv) => kv.set('k', LARGE), 2],
-    ...(route === 'gateway' ? [] : [['set that fits no transaction', (kv) => kv.set('k', ESCAPED), 2]]),
+    ['set that fits no transaction', (kv) => kv.set('k', ESCAPED), 2],
     ['delete', (kv) => kv.delete('k'), true],
     ['update', (kv) => kv.update('k', (now) => `${now}+`), '1+'],
     ['renewal', (kv) => kv.renew('k', { ttlMs: 60_000 }), true],
@@ -105,9 +111,7 @@ describe('a gateway forwards only /kv, and drops the query', () => {
     };
     const notFound = (response) => response.writeHead(404).end();
     const front = await gateway(first.server.address().port, notFound, /^\w+ (?!\/kv)/);
-    front.server.prependListener('request', (request) => {
-      [request.url] = request.url.split('?');
-    });
+    dropQueries(front);
     return [await failureOf(make(clientOf([front]))), machine.get('k')?.value];
   }
 
@@ -122,12 +126,96 @@ describe('a gateway forwards only /kv, and drops the query', () => {
   });
 
   test('mutant: if the write relies on an id in its query, it overwrites the later write', async () => {
-    const { identify } = WriteCopies.prototype;
-    vi.spyOn(WriteCopies.prototype, 'identify').mockImplementation(function (operation, { fence }) {
-      return identify.call(this, operation, { fence, isDirect: true });
-    });
+    vi.spyOn(KvEndpoint.prototype, 'passesIdOf').mockResolvedValue(true);
     expect(await afterLostResponse((kv) => kv.set('k', '2'))).toEqual(['no error', '2']);
   });
+});
+
+describe('a gateway repeats an applied write by itself, and passes on the refusal of its second copy', () => {
+  async function afterRefusal(route, refusal, { isForGood = false } = {}) {
+    const { first, second, machine, call } = await setUp(route);
+    const pass = first.fault;
+    first.fault = async (response, forward) => {
+      const answer = await forward();
+      if (machine.get('k').value === '1') return pass(response, async () => answer);
+      for (const each of [first, second]) each.fault = isForGood ? rejects(401, 'WRONG_TOKEN') : pass;
+      rejects(...refusal)(response);
+    };
+    const failure = await failureOf(call((kv) => kv.update('k', (now) => `${now}+`)));
+    return [failure.split(' the ')[0], machine.get('k').value];
+  }
+
+  test.each([
+    ['node', [429, 'BUSY']],
+    ['node', [503, 'NODE_CLOSED']],
+    ['gateway', [503, 'NO_LEADER']],
+  ])('by way of a %s, the call keeps its id after %j', async (route, refusal) => {
+    expect(await afterRefusal(route, refusal)).toEqual(['no error', '1+']);
+  });
+
+  test('mutant: with a new id, the update is applied twice', async () => {
+    vi.spyOn(WriteCopies.prototype, 'repetition').mockReturnValue(undefined);
+    expect(await afterRefusal('node', [429, 'BUSY'])).toEqual(['no error', '1++']);
+  });
+
+  test.each([
+    [503, 'NODE_CLOSED'],
+    [503, 'NO_LEADER'],
+    [410, 'VERSION_TOO_OLD'],
+  ])('a call that gets no result after %i %s does not claim that nothing was written', async (...refusal) => {
+    expect(await afterRefusal('node', refusal, { isForGood: true })).toEqual(['OUTCOME_UNKNOWN', '1+']);
+  });
+
+  test('mutant: if every refusal ends the doubt, the call denies a write that was applied', async () => {
+    vi.spyOn(WriteCopies.prototype, 'endsDoubt').mockReturnValue(true);
+    expect(await afterRefusal('node', [503, 'NO_LEADER'], { isForGood: true })).toEqual(['DRIVER_FAILED', '1+']);
+  });
+});
+
+describe('an invisible proxy drops the query, and loses a response', () => {
+  test.each([
+    ['a set is repeated safely', '2', /^no error/],
+    ['a set that fits no transaction is not repeated', ESCAPED, /^OUTCOME_UNKNOWN/],
+  ])('%s', async (_, value, outcome) => {
+    const { first, kv, loseResponse, machine } = await setUp('node');
+    dropQueries(first);
+    loseResponse();
+    expect([await failureOf(kv.set('k', value)), machine.get('k').value]).toEqual([
+      expect.stringMatching(outcome),
+      'later',
+    ]);
+  });
+});
+
+test('an id in the query is not repeated through another endpoint that drops it', async () => {
+  const { first, second, kv, loseResponse, machine, apply, writesTo } = await setUp('node');
+  dropQueries(second);
+  loseResponse(() => {
+    first.fault = relay;
+    apply({ key: 'k', value: 'later' });
+  });
+  expect([await kv.set('k', ESCAPED), machine.get('k').value, writesTo(second)]).toEqual([2, 'later', []]);
+});
+
+test('a lone write is one batch with its id in the body, also after a call was aborted', async () => {
+  const [{ kv }, batches] = [await setUp('node'), recordBatches()];
+  await kv.get('k');
+  await kv.set('k', 'never', { signal: AbortSignal.abort() }).catch(() => undefined);
+  await kv.set('k', LARGE);
+  await kv.update('k', () => '2');
+  await kv.delete('k');
+  expect(batches.map(({ calls }) => calls.flatMap(Object.keys).join())).toEqual([
+    'id,write',
+    'id,transaction',
+    'id,write',
+  ]);
+});
+
+test('an invisible proxy that refuses POST still takes sets and deletes', async () => {
+  const { first, kv } = await setUp('node');
+  first.fault = (response, forward) =>
+    response.req.method === 'POST' ? response.writeHead(403).end() : transparent(response, forward);
+  expect([await kv.set('k', '2'), await kv.delete('k')]).toEqual([2, true]);
 });
 
 describe('the cluster refuses an id after a recovery', () => {
@@ -142,40 +230,53 @@ describe('the cluster refuses an id after a recovery', () => {
     return [await failureOf(world.kv.update('k', (now) => `${now}+`)), await world.kv.get('k')];
   }
 
-  async function withoutDoubt() {
-    const world = await setUp();
-    const { propose } = world.replica;
-    vi.spyOn(world.replica, 'propose').mockImplementation((command) => {
-      recover(world);
-      return propose(command);
-    });
-    return { ...world, failure: await failureOf(world.kv.set('k', '2')) };
-  }
-
   test('a write with a copy in doubt stays unknown', async () => {
     expect(await withCopyInDoubt()).toEqual([expect.stringMatching(/^OUTCOME_UNKNOWN .*too old.*repeat it$/), '1+']);
   });
 
-  test('mutant: if the refusal ends all doubt, the update is applied twice', async () => {
+  test('mutant: if the call goes on without its id, the update is applied twice', async () => {
     const { dropsIdAfter } = WriteCopies.prototype;
-    vi.spyOn(WriteCopies.prototype, 'dropsIdAfter').mockImplementation(function (failure) {
-      if (failure.isDefinite) this.inDoubt = 0;
-      return dropsIdAfter.call(this, failure);
+    vi.spyOn(WriteCopies.prototype, 'dropsIdAfter').mockImplementation(function ({ code }) {
+      if (code !== 'VERSION_TOO_OLD') return false;
+      this.inDoubt = 0;
+      return dropsIdAfter.call(this, { code: 'UPGRADE_NEEDED' });
     });
     expect(await withCopyInDoubt()).toEqual(['no error', '1++']);
   });
 
-  test('any other write goes on without an id, and the next one has an id again', async () => {
-    const { failure, kv, replica } = await withoutDoubt();
-    await kv.set('k', '3');
-    const hadIds = replica.propose.mock.calls.map(([{ id }]) => id !== undefined);
-    expect([failure, hadIds]).toEqual(['no error', [true, false, true, false]]);
+  test('any other write is unknown too, since a gateway may have sent it before, and the next one succeeds', async () => {
+    const world = await setUp();
+    const { propose } = world.replica;
+    vi.spyOn(world.replica, 'propose').mockImplementationOnce((command) => {
+      recover(world);
+      return propose(command);
+    });
+    expect(await failureOf(world.kv.set('k', '2'))).toMatch(/^OUTCOME_UNKNOWN .*too old/);
+    expect(await world.kv.update('k', (now) => `${now}+`)).toBe('1+');
   });
 
-  test('mutant: if it insists on an id, it fails', async () => {
-    vi.spyOn(WriteCopies.prototype, 'dropsIdAfter').mockReturnValue(false);
-    expect((await withoutDoubt()).failure).toMatch(/^VERSION_TOO_OLD/);
+  test('a write that could not connect before the recovery succeeds', async () => {
+    const world = await setUp();
+    await world.kv.set('k', '2');
+    vi.spyOn(globalThis, 'fetch').mockImplementationOnce(() => {
+      recover(world);
+      throw new TypeError('fetch failed', { cause: Object.assign(new Error('refused'), { syscall: 'connect' }) });
+    });
+    expect(await failureOf(world.kv.set('k', '3'))).toBe('no error');
   });
+});
+
+test('a write that a full map refuses keeps its error', async () => {
+  const { server } = await serve({ machineVersion: 4, maxBytes: 10 });
+  expect(await failureOf(clientOf([server]).set('k', LARGE))).toMatch(/^MAP_FULL/);
+});
+
+test('a transaction that just fits a request with its id is repeated', async () => {
+  const { kv, loseResponse } = await setUp('node');
+  const writes = ['a', 'k'].map((key) => ({ key, value: 'x'.repeat(131_000) }));
+  writes[0].key += 'a'.repeat(MAX_TRANSACTION_BYTES - 64 - JSON.stringify({ conditions: [], writes }).length);
+  loseResponse();
+  expect(await kv.transaction({ writes })).toEqual({ succeeded: true, version: 2 });
 });
 
 test('while ids are off, nothing is repeated, and the error says how to turn them on', async () => {
@@ -214,7 +315,7 @@ describe('a copy gets no response', () => {
     await world.kv.set('k', '2');
     let deliver: (() => void) | undefined;
     world.first.fault = (response, forward) => {
-      if (response.req.method === 'GET' || deliver !== undefined) return relay(response, forward);
+      if (methodOf(response.req) === 'GET' || deliver !== undefined) return relay(response, forward);
       deliver = () => relay(response, forward);
     };
     const result = world.kv.set('k', value);
@@ -233,7 +334,7 @@ describe('a copy gets no response', () => {
     const { first, second, result, deliver, writesTo } = await withHeldCopy('3');
     for (const endpoint of [first, second])
       endpoint.fault = (response, forward) =>
-        (response.req.method === 'GET' ? relay : rejects(status, code))(response, forward);
+        (methodOf(response.req) === 'GET' ? relay : rejects(status, code))(response, forward);
     await Promise.race([result, until(() => writesTo(second).length >= 3)]);
     deliver();
     expect(await result).toBe(3);
@@ -254,7 +355,7 @@ describe('a copy gets no response', () => {
     await until(() => mock.contexts.filter(({ url }) => url === second.url).length === 2);
     expect(writesTo(second)).toEqual([]);
     first.fault = (response) => response.destroy();
-    second.fault = (response, forward) => (response.req.method === 'GET' ? relay : frozen)(response, forward);
+    second.fault = (response, forward) => (methodOf(response.req) === 'GET' ? relay : frozen)(response, forward);
     await until(() => writesTo(second).length > 0);
     deliver();
     expect(await result).toBe(3);
