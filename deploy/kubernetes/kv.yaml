@@ -29,6 +29,9 @@ spec:
   ports:
     - name: peers
       port: 7400
+    # For KvClient, which takes the address of each pod.
+    - name: kv
+      port: 7500
     - name: http
       port: 8080
 ---

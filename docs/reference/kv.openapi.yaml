@@ -371,7 +371,10 @@ components:
         A script can take a new writer for each write. A busy client should reuse its writers, since the cluster remembers about 28,000.
 
         ```sh
-        fence=$(curl -sI 127.0.0.1:7500/kv/owner | grep -i '^graft-fence:' | tr -dc 0-9)
+        for port in 7500 7501 7502; do
+          fence=$(curl -sI -m 5 "127.0.0.1:$port/kv/owner" | grep -i '^graft-fence:' | tr -dc 0-9)
+          [ -n "$fence" ] && break
+        done
         id=$fence.$(od -An -N16 -tx1 /dev/urandom | tr -dc 0-9a-f).1
         for port in 7500 7501 7502; do
           curl -fsS -m 5 -X PUT -d me -H 'If-None-Match: *' "127.0.0.1:$port/kv/owner?id=$id" && break
@@ -384,7 +387,8 @@ components:
         | 410 `VERSION_TOO_OLD` | the writer has gone on to a higher serial, or the cluster no longer knows the writes since the fence |
         | 501 `UPGRADE_NEEDED` | ids are off; see `graft kv --write-ids` |
 
-        **An error says nothing about earlier copies.** If one of them got no response, it may have been applied.
+        **An error says nothing about earlier copies.** If one of them got no response, it may have been applied. Keep the id after a 429 or 503
+        too, since a gateway may have sent a copy of its own.
     KeyVersion:
       type: object
       required: [key, version]

@@ -1,12 +1,12 @@
 // docs/guide/kv.md: its first section is typed into real shells, and nothing is lost in the ways that it invites to try.
-import { exec } from 'node:child_process';
+import { exec, execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { ReservedPorts } from '../../scripts/harness/ports.mjs';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { freePort, ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { graftHere } from '../cli/graft-here.js';
 import { gateway } from '../kv/client/gateway.js';
 import { serve } from '../kv/server/served-map.js';
@@ -143,12 +143,42 @@ test('the commands of the security page serve and read a key over HTTPS', { time
   expect([await client.end(), client.output]).toEqual([0, 'blue']);
 });
 
-test('the OpenAPI example of a write id takes the key, although the first response is lost', async () => {
-  const { port, state } = await serve({ machineVersion: 4 });
-  const lossy = await gateway(port, (response, forward) => forward().then(() => response.destroy()), /^PUT/);
+/** Of the three nodes in `code`, the first is down, and the second loses the response to each write that it applies. */
+async function onFailingNodes(code: string, afterLoss?: (node) => void) {
+  const node = await serve({ machineVersion: 4 });
+  const lose = async (response, forward) => {
+    await forward();
+    afterLoss?.(node);
+    response.destroy();
+  };
+  const lossy = await gateway(node.port, lose, /^(PUT|POST)/);
+  const ports = [await freePort(), new URL(lossy.url).port, node.port];
+  return { ...node, code: code.replace(/750([012])/g, (_, at) => ports[at]) };
+}
+
+const SHELL = { env: { PATH: process.env['PATH'] } };
+
+test('the OpenAPI example of a write id takes the key, although a node is down and a response is lost', async () => {
   const api = readFileSync(new URL('../../docs/reference/kv.openapi.yaml', import.meta.url), 'utf8');
-  const [, script] = /```sh\n([^`]+)/.exec(api);
-  const local = script.replace(/750[012]/g, (shown) => (shown === '7500' ? new URL(lossy.url).port : `${port}`));
-  const { stdout } = await promisify(exec)(local, { env: { PATH: process.env['PATH'] } });
+  const { code, state } = await onFailingNodes(/```sh\n([^`]+)/.exec(api)[1]);
+  const { stdout } = await promisify(exec)(code, SHELL);
   expect([stdout, state.index]).toEqual(['{"key":"owner","version":1}\n', 2]);
+});
+
+describe("the guide's Python client loses a response, and another client writes before it tries again", () => {
+  async function outcomeOf(edit = (code: string) => code) {
+    const { path, text } = await readPage('docs/guide/kv.md');
+    const shown = codeBlocks(path, text).find(({ language }) => language === 'python').code;
+    const { code, machine } = await onFailingNodes(edit(shown), ({ apply }) => apply({ key: 'jobs/7', value: 'done' }));
+    const { stdout } = await promisify(execFile)('python3', ['-c', code], SHELL);
+    return [stdout.trim(), machine.get('jobs/7').value];
+  }
+
+  test('it gets its original result, and leaves the later write alone', async () => {
+    expect(await outcomeOf()).toEqual(["{'version': 1}", 'done']);
+  });
+
+  test('mutant: without the id, it overwrites the later write', async () => {
+    expect(await outcomeOf((code) => code.replace('"id": write_id, ', ''))).toEqual(["{'version': 3}", 'queued']);
+  });
 });
