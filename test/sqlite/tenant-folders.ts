@@ -118,6 +118,18 @@ describe('folders of tenants', () => {
     expect([results, foldersIn(folder)]).toEqual([['1'], [expect.stringMatching(/^shop-11-2/)]]);
   });
 
+  test('a folder that a second name has taken over is kept before that starts, although another has its id', async () => {
+    const [folder, options] = [storedHost(), { hasId: 'newer', killAt: 'delete' }];
+    rmSync(join(folder, 'tenants/acme'), { recursive: true });
+    await run(folder, ['insert newer', 'insert ACME'], { ...options, unknownTenant: 'acme' });
+    await run(folder, ['count newer', 'remove acme', 'untilKept'], {
+      ...options,
+      unknownTenant: 'acme',
+      slowTenant: 'ACME',
+    });
+    expect((await run(folder, ['count ACME'], options)).results).toEqual(['1']);
+  });
+
   test.each([
     ['a second name for a folder', ['count acme', 'count ACME', 'remove ACME']],
     ['a name whose folder contains another', ['insert acme/eu', 'remove acme']],

@@ -4,8 +4,6 @@ export interface DatabaseFacts {
   readonly hasIdInPath: boolean | undefined;
   /** Whether `deleteDatabase` takes only the id, which no two copies share. */
   readonly deletesById: boolean;
-  /** Whether any copy of this host has a folder with its id. */
-  readonly hasSeenIdInPath: boolean;
   /** Whether any copy of this host has found another log's database, or has a folder without its id. */
   readonly hasSeenSharing: boolean;
   /** Whether the copy has never run and has a rival. That is all that a crash leaves of its refusal of the rival's database. */
@@ -18,6 +16,8 @@ export interface DatabaseClaim {
   readonly hasRun: boolean;
   /** Whether another copy with a similar name or an overlapping folder may have a database. */
   readonly hasRival: boolean;
+  /** Whether each rival only has a similar name, and is known to have its id in its folder. */
+  readonly rivalsHaveIds: boolean;
   /** Whether this process has opened the database and not yet tried to delete it, or has seen a folder with its id. */
   readonly isObserved: boolean;
 }
@@ -41,11 +41,11 @@ export class DatabaseRules {
   }
 
   /**
-   * Whether a copy whose `start` has failed is assumed to have its id in its path, like the other copies. An application may
-   * refuse to start a tenant that is gone, whose database would otherwise stay for good if another has a similar name.
+   * An application may refuse to start a tenant that is gone, so that its path is unknown. A rival whose folder has the
+   * rival's own id is not at that path. The folders of unrelated groups prove nothing, since older ones may lack their ids.
    */
-  mayAssumeIdInPath({ hasSeenIdInPath, hasSeenSharing }: DatabaseFacts, { hasRun }: DatabaseClaim): boolean {
-    return hasSeenIdInPath && !hasSeenSharing && hasRun;
+  mayDeleteWithoutPath({ hasRun, rivalsHaveIds }: DatabaseClaim): boolean {
+    return hasRun && rivalsHaveIds;
   }
 
   /** An unreadable database may be locked by another copy. It may also be corrupt, and then a refill has to delete it. */

@@ -4,7 +4,6 @@ import type { ReplicaLimits } from '../../replica/limits/limits.js';
 import { TransferPermits } from '../../replica/limits/transfer-permits.js';
 import type { Clock } from '../../runtime/clock.js';
 import { Permits } from '../../runtime/concurrency.js';
-import { warnIgnoredOnce } from '../../runtime/warnings.js';
 import { CacheSweeper } from './cache-sweeper.js';
 import { HostHeaps } from './host-heaps.js';
 import { TimeSlice } from './time-slice.js';
@@ -30,7 +29,6 @@ export class HostLimits implements ReplicaLimits {
   readonly caches: CacheSweeper;
   readonly heaps: HostHeaps;
   readonly databases = new DatabaseSpace();
-  readonly warnIgnored = warnIgnoredOnce();
 
   constructor(clock: Clock) {
     this.caches = new CacheSweeper(clock);

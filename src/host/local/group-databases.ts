@@ -107,9 +107,14 @@ export class GroupDatabases {
   async #checkAndDelete(copy: DatabaseCopy, id: string, hasRun: boolean): Promise<void> {
     const wasOpen = this.#opened.delete(copy);
     const isObserved = wasOpen || this.#hasSeenIdInPath;
-    const claim = (): DatabaseClaim => ({ hasRun: hasRun || wasOpen, hasRival: this.#hasRival(copy), isObserved });
+    const claim = (): DatabaseClaim => ({
+      hasRun: hasRun || wasOpen,
+      hasRival: this.#hasRival(copy),
+      rivalsHaveIds: !this.#hasRival(copy, { trustsIds: true }),
+      isObserved,
+    });
     const isSkipped = this.#rules.maySkipCheck(this.#factsOf(copy), claim());
-    const readBookmark = isSkipped ? undefined : await this.#findReader(copy, id, claim());
+    const readBookmark = isSkipped ? undefined : await this.#findReader(copy, id, claim);
     await this.exclusively(this.#pathOf(copy), async () => {
       const found = readBookmark && (await identify(id, readBookmark));
       // Another process may have the directory by now. The log stays, so the next start repeats the deletion.
@@ -135,12 +140,13 @@ export class GroupDatabases {
     return this.#locations.get(copy)?.path.toLowerCase().concat(sep);
   }
 
-  #hasRival(copy: DatabaseCopy): boolean {
+  #hasRival(copy: DatabaseCopy, { trustsIds = false } = {}): boolean {
     const [name, prefix, path] = [foldName(copy.name), `${copy.name}/`, this.#pathOf(copy)];
     return [...this.#copies.values()].some((other) => {
       const otherName = this.#holders.get(other);
       if (other === copy || otherName === undefined) return false;
-      return otherName === name || other.name.startsWith(prefix) || (path && this.#pathOf(other)?.startsWith(path));
+      const isSimilar = otherName === name && !(trustsIds && this.#locations.get(other)?.hasId);
+      return isSimilar || other.name.startsWith(prefix) || (path && this.#pathOf(other)?.startsWith(path));
     });
   }
 
@@ -150,12 +156,7 @@ export class GroupDatabases {
 
   #factsOf(copy: DatabaseCopy): DatabaseFacts {
     const hasIdInPath = this.#locations.get(copy)?.hasId;
-    return {
-      hasIdInPath,
-      deletesById: this.#deps.deletesById,
-      hasSeenIdInPath: this.#hasSeenIdInPath,
-      hasSeenSharing: this.#hasSeenSharing,
-    };
+    return { hasIdInPath, deletesById: this.#deps.deletesById, hasSeenSharing: this.#hasSeenSharing };
   }
 
   #locate(copy: DatabaseCopy, location: DatabaseLocation | undefined): void {
@@ -180,7 +181,7 @@ export class GroupDatabases {
   async #findReader(
     copy: DatabaseCopy,
     id: string,
-    claim: DatabaseClaim,
+    claim: () => DatabaseClaim,
   ): Promise<(() => Promise<string | undefined>) | undefined> {
     try {
       // `start` is the last resort, since the application may take its call for the start of the live group of this name.
@@ -192,7 +193,7 @@ export class GroupDatabases {
       // A closed machine may be unable to open again.
       return () => bookmarkOf(machine, id).catch(async () => bookmarkOf((await copy.findMachine()) ?? machine, id));
     } catch (error) {
-      return this.#rules.mayAssumeIdInPath(this.#factsOf(copy), claim) ? undefined : () => Promise.reject(error);
+      return this.#rules.mayDeleteWithoutPath(claim()) ? undefined : () => Promise.reject(error);
     }
   }
 

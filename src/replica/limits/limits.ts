@@ -1,10 +1,8 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
-import type { OnIgnored } from '../../base/options.js';
 import type { Clock } from '../../runtime/clock.js';
 import { Permits } from '../../runtime/concurrency.js';
 import { nextTurn } from '../../runtime/timeouts.js';
-import { warnIgnoredOnce } from '../../runtime/warnings.js';
 import { ApplyLoad } from './apply-load.js';
 import { DatabaseSpace } from './database-space.js';
 import { TransferPermits } from './transfer-permits.js';
@@ -59,8 +57,6 @@ export interface ReplicaLimits {
   readonly caches: CacheBudget;
   readonly heaps: Heaps;
   readonly databases: DatabaseSpace;
-  /** Emits each warning once, since thousands of groups may have the same options. */
-  readonly warnIgnored: OnIgnored;
 }
 
 /** The memory that a replica can give back. No method throws or rejects. */
@@ -139,7 +135,6 @@ export function ownLimits(clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>): Re
     caches: { applied: () => undefined, forget: () => undefined },
     heaps: { ownLevel: HEAP_SHORTAGE.none, shortageOf: () => undefined },
     databases: new DatabaseSpace(),
-    warnIgnored: warnIgnoredOnce(),
     taking: new Permits(Number.POSITIVE_INFINITY),
     sending: new TransferPermits(Number.POSITIVE_INFINITY),
   };

@@ -663,46 +663,33 @@ export const HOST_BUGS: readonly HostBug[] = [
     mutation: {
       DatabaseRules: class extends DatabaseRules {
         override maySkipCheck(facts: DatabaseFacts, claim: DatabaseClaim): boolean {
-          return this.mayAssumeIdInPath(facts, claim);
+          return facts.hasSeenIdInPath && !facts.hasSeenSharing && claim.hasRun;
         }
       },
     },
   },
   {
-    name: 'assumes-id-without-evidence',
+    name: 'deletes-beside-unlocated-rival',
     rule: 'G24',
     configuration: 'hosts-shared-paths',
     breaks: INVARIANTS.otherDatabaseKept,
     mutation: {
       DatabaseRules: class extends DatabaseRules {
-        override mayAssumeIdInPath(facts: DatabaseFacts, claim: DatabaseClaim): boolean {
-          return super.mayAssumeIdInPath({ ...facts, hasSeenIdInPath: true }, claim);
+        override mayDeleteWithoutPath({ hasRun }: DatabaseClaim): boolean {
+          return hasRun;
         }
       },
     },
   },
   {
-    name: 'assumes-id-despite-sharing',
+    name: 'deletes-unlocated-copy-that-never-ran',
     rule: 'G24',
     configuration: 'hosts-shared-paths',
     breaks: INVARIANTS.otherDatabaseKept,
     mutation: {
       DatabaseRules: class extends DatabaseRules {
-        override mayAssumeIdInPath(facts: DatabaseFacts, claim: DatabaseClaim): boolean {
-          return super.mayAssumeIdInPath({ ...facts, hasSeenSharing: false }, claim);
-        }
-      },
-    },
-  },
-  {
-    name: 'assumes-id-of-copy-that-never-ran',
-    rule: 'G24',
-    configuration: 'hosts-shared-paths',
-    breaks: INVARIANTS.otherDatabaseKept,
-    mutation: {
-      DatabaseRules: class extends DatabaseRules {
-        override mayAssumeIdInPath(facts: DatabaseFacts, claim: DatabaseClaim): boolean {
-          return super.mayAssumeIdInPath(facts, { ...claim, hasRun: true });
+        override mayDeleteWithoutPath({ rivalsHaveIds }: DatabaseClaim): boolean {
+          return rivalsHaveIds;
         }
       },
     },

@@ -47,8 +47,7 @@ interface Choice {
  * With `hasHiddenRivals`, the host cannot tell which copies share a path. The model then assumes that none takes over the path of
  * another that has run, which is the limit stated in rule G24. It assumes the same if `deleteDatabase` looks up the name by the
  * id, and also that openings and deletions do not overlap then.
- * With `hasOtherFolders`, further groups have their ids in their folders. The model then assumes that `start` does not fail for
- * a copy that has run beside another at its path, unless the host has seen sharing.
+ * With `hasOtherFolders`, further groups have their ids in their folders.
  */
 export class DatabasePaths implements Explorable {
   readonly words = 1;
@@ -135,8 +134,11 @@ export class DatabasePaths implements Explorable {
     const hasOtherRun = (haveRun & ~bit) !== 0;
     const hasSeenIdInPath = hasOtherFolders || (isSqlite && hasId);
     const isObserved = hasSeenIdInPath || (wereOpen & bit) !== 0;
-    const claim = { hasRun: (haveRun & bit) !== 0, hasRival: hasOtherRun && !hasHiddenRivals, isObserved };
+    const hasRival = hasOtherRun && !hasHiddenRivals;
+    const rivalsHaveIds = !hasRival || (isSqlite && hasId);
+    const claim = { hasRun: (haveRun & bit) !== 0, hasRival, rivalsHaveIds, isObserved };
     const mayHaveRefused = !claim.hasRun && claim.hasRival;
+    // Only mutants read `hasSeenIdInPath`.
     const facts = {
       hasIdInPath: isSqlite ? hasId : undefined,
       deletesById,
@@ -182,9 +184,8 @@ export class DatabasePaths implements Explorable {
         });
         const skips = this.#rules.maySkipCheck(facts, claim) ? [step('skips the check', 'approved')] : [];
         const isTakeover = (hasHiddenRivals || looksUpName) && hasOtherRun && found === 'empty';
-        const isBeyondLimit = hasOtherFolders && claim.hasRun && hasOtherRun && !hasSeenSharing;
-        if (!isBeyondLimit && this.#rules.mayAssumeIdInPath(facts, claim))
-          skips.push(step('cannot start, and assumes that its path has its id', 'approved'));
+        if (this.#rules.mayDeleteWithoutPath(claim))
+          skips.push(step('cannot start, and calls deleteDatabase', 'approved'));
         return [...(isTakeover ? [] : [open]), ...skips, check(found), check('unknown')];
       }
       case 'filling':
