@@ -1,5 +1,5 @@
-import { getEventListeners } from 'node:events';
-import { clearInterval, setInterval } from 'node:timers';
+import { addAbortListener } from 'node:events';
+import * as nodeTimers from 'node:timers';
 import { GraftError } from '../base/errors.js';
 import { MAX_TIMER_MS } from '../base/instants.js';
 import { describe } from '../base/names.js';
@@ -74,6 +74,7 @@ function isOnlySignal(options: Waiting | null): boolean {
 }
 
 const LISTENERS = Symbol('listeners');
+const RELAY = Symbol('relay');
 
 type ReusedSignal = AbortSignal & { readonly [LISTENERS]?: (() => void)[] };
 
@@ -123,21 +124,23 @@ function addListener(listeners: (() => void)[], listener: () => void): () => voi
 class AbortRelay {
   readonly #listeners = new Set<{ readonly listener: () => void }>();
 
-  static listen(signal: AbortSignal, listener: () => void): () => void {
-    const present: readonly unknown[] = getEventListeners(signal, 'abort');
-    const relay = present.find((each) => each instanceof AbortRelay) ?? new AbortRelay();
-    const entry = { listener };
-    if (relay.#listeners.size === 0) signal.addEventListener('abort', relay, { once: true });
+  static listen(signal: AbortSignal & { readonly [RELAY]?: AbortRelay }, listener: () => void): () => void {
+    const [relay, entry] = [signal[RELAY] ?? new AbortRelay(), { listener }];
+    if (relay.#listeners.size === 0) {
+      Reflect.defineProperty(signal, RELAY, { value: relay });
+      addAbortListener(signal, relay.#onAbort);
+    }
     relay.#listeners.add(entry);
     return () => {
       relay.#listeners.delete(entry);
-      if (relay.#listeners.size === 0) signal.removeEventListener('abort', relay);
+      if (relay.#listeners.size === 0) signal.removeEventListener('abort', relay.#onAbort);
     };
   }
 
-  handleEvent(): void {
+  readonly #onAbort = (): void => {
     for (const { listener } of this.#listeners) listener();
-  }
+    this.#listeners.clear();
+  };
 }
 
 /**
@@ -149,11 +152,7 @@ export function onAbort(signal: StopSignal | undefined, listener: () => void): (
   if (signal instanceof Cancellation) return addListener(signal[LISTENERS], listener);
   const listeners = signal[LISTENERS];
   if (listeners !== undefined) return addListener(listeners, listener);
-  // `getEventListeners` does not accept the signals of other libraries.
-  const isNative: boolean = signal instanceof AbortSignal;
-  if (isNative) return AbortRelay.listen(signal, listener);
-  signal.addEventListener('abort', listener, { once: true });
-  return () => signal.removeEventListener('abort', listener);
+  return signal.aborted ? () => undefined : AbortRelay.listen(signal, listener);
 }
 
 /** Settles as `promise` does, but rejects with the reason of `signal` as soon as that aborts. */
@@ -183,6 +182,8 @@ export async function within(timers: Timers, timeoutMs: number, done: Promise<un
 }
 
 const CLOCK_CHECK_INTERVAL_MS = 100;
+// Copied now, because the fake timers of Sinon and node:test also replace the exports of the module.
+const { setInterval, clearInterval } = nodeTimers;
 
 /**
  * Waits for `done`, unless the clock stops in the meantime. Only a simulated one does, in a test that awaits a call without

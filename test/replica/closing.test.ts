@@ -1,5 +1,7 @@
 // A planned shutdown leaves no write in doubt, and does not wait for outcomes that cannot come.
-import { describe, expect, test } from 'vitest';
+import { syncBuiltinESMExports } from 'node:module';
+import timers from 'node:timers';
+import { describe, expect, test, vi } from 'vitest';
 import { Replica } from '../../src/host/index.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
@@ -108,7 +110,15 @@ describe('close() stops waiting for writes', () => {
     expect(closeMs).toBeLessThanOrEqual(2 * ELECTION_TIMEOUT_MAX_MS);
   });
 
-  test('if nobody advances the simulated clock', async () => {
+  test('if nobody advances the simulated clock, even if node:timers is mocked', { timeout: 30_000 }, async ({
+    onTestFinished,
+  }) => {
+    const mock = vi.spyOn(timers, 'setInterval').mockImplementation(() => undefined);
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      mock.mockRestore();
+      syncBuiltinESMExports();
+    });
     const { replica } = await startCluster('follower');
     const outcome = replica.propose('order').catch(({ code }) => code);
     await replica.close();

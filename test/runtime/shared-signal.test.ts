@@ -37,3 +37,24 @@ test('child signals share that listener, and follow any parent until they are de
   expect([detached.signal.aborted, child.signal.reason, listenerCount(first.signal)]).toEqual([false, 'over', 0]);
   expect(new ChildSignal(first.signal, second.signal).signal.reason).toBe('over');
 });
+
+test("a user's listener that stops the event does not keep a call from aborting", () => {
+  const [controller, listener] = [new AbortController(), vi.fn()];
+  controller.signal.addEventListener('abort', (event) => event.stopImmediatePropagation());
+  onAbort(controller.signal, listener);
+  controller.abort();
+  expect(listener).toHaveBeenCalledOnce();
+});
+
+test('the global AbortSignal may be that of another library, as under jsdom', ({ onTestFinished }) => {
+  class ForeignSignal {
+    aborted = false;
+    addEventListener = vi.fn();
+  }
+  vi.stubGlobal('AbortSignal', ForeignSignal);
+  onTestFinished(() => vi.unstubAllGlobals());
+  const [signal, listener] = [new ForeignSignal(), vi.fn()];
+  onAbort(signal, listener);
+  signal.addEventListener.mock.calls[0][1]();
+  expect(listener).toHaveBeenCalledOnce();
+});
