@@ -148,7 +148,7 @@ export class Replica<
     this.#shell = shell;
     this.#election = Node.over(shell);
     const database = managedDatabaseOf(machine);
-    database?.checkScripts?.(shell.environment.limits.warnIgnored);
+    database?.checkScripts?.(shell.environment.limits.checkedScripts);
     if (database?.hasMigrations) {
       this.#migrations = new MigrationGate({
         readMissing: () => this.#read(() => database.missingMigrations(), undefined),

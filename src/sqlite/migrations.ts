@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { causeText, GraftError } from '../base/errors.js';
-import type { OnIgnored } from '../base/options.js';
 import type { Migration } from '../replica/machine/persistent/managed-database.js';
 import type { Entry } from '../replica/state-machine.js';
+import { warn } from '../runtime/warnings.js';
 import type { NativeDatabase, SqliteDriver } from './driver.js';
 import { describeStatement, type ScriptStatement, splitScript } from './sql-text.js';
 import type { SqliteWriter } from './writer.js';
@@ -19,8 +19,13 @@ const DEFERS_FOREIGN_KEYS = /^PRAGMA DEFER_FOREIGN_KEYS [=(] "?(ON|1|TRUE|YES) /
 /** The example of release 0.4 accepted these in `schema`. They never affect the content. */
 const TUNING =
   /^PRAGMA (AUTO_VACUUM|BUSY_TIMEOUT|(CACHE|MMAP|PAGE)_SIZE|ENCODING|JOURNAL_SIZE_LIMIT|OPTIMIZE|TEMP_STORE|WAL_AUTOCHECKPOINT) /;
-/** Too short to have swallowed a statement that changes anything, like SQL Server's `BEGIN TRAN`. */
-const HIDES_NOTHING = /^(BEGIN|COMMIT|END) (\S+ ){0,2}$/;
+/** What must not be skipped: a change, quotes that may hide one, or a pragma without which a DELETE would cascade. */
+const HARMFUL_TO_SKIP: readonly RegExp[] = [
+  / (INSERT|REPLACE|UPDATE|DELETE|CREATE|DROP|ALTER|ROLLBACK|USER_VERSION|APPLICATION_ID) |['"]/,
+  /^PRAGMA FOREIGN_KEYS [^=(]| PRAGMA FOREIGN_KEYS (?![=(] (ON|1|TRUE|YES) )/,
+];
+/** Each group of a host may have scripts of its own. */
+const MAX_CHECKED_SCRIPTS = 4_096;
 /** Some tools keep the SQL that undoes a migration in the same file, below such a comment. */
 const DOWN_SECTION = /^[ \t]*--[ \t]*(migrate:down\b|\+(goose|migrate) down\b|down( migration)?\s*$)/im;
 /** Every attempt blocks all replicas, so a migration that has failed is not proposed again for each call. */
@@ -61,16 +66,21 @@ export class MigrationList {
   #assertNothingSkipped(db: NativeDatabase, missing: readonly Migration[]): void {
     if (this.isDatabaseNew) return;
     for (const { position, sql } of missing) {
-      const invalid = invalidSkipped(this.#driver, sql, [IMPLIED]).find(({ outline }) => !HIDES_NOTHING.test(outline));
+      const invalid = invalidSkipped(this.#driver, sql, [IMPLIED]).find(({ outline }) =>
+        HARMFUL_TO_SKIP.some((pattern) => pattern.test(outline)),
+      );
       if (invalid === undefined || !hasRows(db)) continue;
       throw invalidScript(`migrations[${position}] was not applied`, invalid);
     }
   }
 
   /** Only warns, since a database may have run these scripts already, and they must not change then. */
-  checkScripts(schema: string, onIgnored: OnIgnored): void {
+  checkScripts(schema: string, checked: Set<string>): void {
     const check = (name: string, sql: string, skipped: readonly RegExp[]): void => {
-      for (const invalid of invalidSkipped(this.#driver, sql, skipped)) onIgnored(invalidScript(name, invalid));
+      if (checked.has(sql)) return;
+      if (checked.size >= MAX_CHECKED_SCRIPTS) checked.clear();
+      checked.add(sql);
+      for (const invalid of invalidSkipped(this.#driver, sql, skipped)) warn(invalidScript(name, invalid));
     };
     check('schema', schema, [IMPLIED, TUNING]);
     for (const { position, sql } of this.all) check(`migrations[${position}]`, sql, [IMPLIED]);
@@ -157,8 +167,6 @@ function runScript(writer: SqliteWriter, statements: readonly ScriptStatement[])
 
 /** Statements are skipped by their first words, so a BEGIN that lacks its semicolon takes the next statement with it. */
 function invalidSkipped(driver: SqliteDriver, script: string, skipped: readonly RegExp[]): readonly ScriptStatement[] {
-  // A host checks the scripts for each of its groups, and most need not even be split.
-  if (!/\b(BEGIN|COMMIT|END|PRAGMA)\b/i.test(script)) return [];
   // A PRAGMA takes effect when it is prepared, so this needs a connection of its own.
   const scratch = new driver.Database(':memory:');
   const invalid = splitScript(script).filter(({ text, outline }) => {
@@ -183,11 +191,13 @@ function invalidScript(subject: string, { outline }: ScriptStatement): GraftErro
 function hasRows(db: NativeDatabase): boolean {
   const queries = `SELECT format('SELECT 1 FROM "%w"', name) FROM pragma_table_list WHERE schema = 'main'
     AND type IN ('table', 'virtual') AND name NOT GLOB 'sqlite_*' AND name NOT IN ('graft', 'graft_migrations')`;
-  return db
-    .prepare(queries)
-    .pluck()
-    .all()
-    .some((query) => db.prepare(String(query)).get() !== undefined);
+  try {
+    const texts = db.prepare(queries).pluck().all();
+    return texts.some((text) => db.prepare(String(text)).get() !== undefined);
+  } catch {
+    // A full-text index without content cannot be scanned.
+    return true;
+  }
 }
 
 function assertForeignKeys(db: NativeDatabase): void {

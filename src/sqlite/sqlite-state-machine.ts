@@ -109,7 +109,7 @@ export class SqliteStateMachine<
       attach: (owner) => {
         this.#owner = owner;
       },
-      checkScripts: (onIgnored) => this.#migrations.checkScripts(options.schema ?? '', onIgnored),
+      checkScripts: (checked) => this.#migrations.checkScripts(options.schema ?? '', checked),
       missingMigrations: () => this.#migrations.missingIn(this.#writer.db),
       bytes: () => this.#folder?.bytes ?? 0,
       freeBytes: async () => await this.#openFolder.freeBytes(),

@@ -59,8 +59,25 @@ export const SCRIPT_RULES: readonly Rule[] = [
       // Another instance is migrating this new database, or has been interrupted.
       expect(await missingAfter([TABLES, BROKEN], [created])).toEqual([1, [1]]);
       expect(await missingAfter([NUMBERS, BROKEN], [migration(0, NUMBERS)], { restarts: true })).toEqual([1, []]);
-      expect(await missingAfter([TABLES, archiving('BEGIN TRAN;')], [created, written])).toEqual([1, [1, 2]]);
-      await expect(missingAfter([TABLES, BROKEN], [created, written])).rejects.toThrow('semicolon');
+      const onData = (begin) => missingAfter([TABLES, archiving(begin)], [created, written]);
+      for (const begin of [
+        'BEGIN TRAN;',
+        'PRAGMA foreign_keys=OFF BEGIN TRANSACTION;',
+        'COMMIT PRAGMA foreign_keys=ON;',
+      ])
+        expect(await onData(begin), begin).toEqual([1, [1, 2]]);
+      // Without the pragma, a DELETE would cascade.
+      for (const begin of [
+        'BEGIN',
+        'BEGIN PRAGMA foreign_keys=OFF;',
+        'PRAGMA foreign_keys OFF;',
+        "BEGIN '; DROP TABLE x';",
+      ])
+        await expect(onData(begin), begin).rejects.toThrow('semicolon');
+      const unreadable = `${NUMBERS}; CREATE VIRTUAL TABLE words USING fts5(text, content='', columnsize=0)`;
+      await expect(missingAfter([unreadable, BROKEN], [migration(0, unreadable)], { restarts: true })).rejects.toThrow(
+        'semicolon',
+      );
     },
   },
   {

@@ -29,6 +29,7 @@ export class HostLimits implements ReplicaLimits {
   readonly caches: CacheSweeper;
   readonly heaps: HostHeaps;
   readonly databases = new DatabaseSpace();
+  readonly checkedScripts = new Set<string>();
 
   constructor(clock: Clock) {
     this.caches = new CacheSweeper(clock);

@@ -57,6 +57,8 @@ export interface ReplicaLimits {
   readonly caches: CacheBudget;
   readonly heaps: Heaps;
   readonly databases: DatabaseSpace;
+  /** The SQL scripts that need no further check or warning. Thousands of groups may have the same ones. */
+  readonly checkedScripts: Set<string>;
 }
 
 /** The memory that a replica can give back. No method throws or rejects. */
@@ -135,6 +137,7 @@ export function ownLimits(clock: Pick<Clock, 'nowMs' | 'afterPendingInput'>): Re
     caches: { applied: () => undefined, forget: () => undefined },
     heaps: { ownLevel: HEAP_SHORTAGE.none, shortageOf: () => undefined },
     databases: new DatabaseSpace(),
+    checkedScripts: new Set(),
     taking: new Permits(Number.POSITIVE_INFINITY),
     sending: new TransferPermits(Number.POSITIVE_INFINITY),
   };

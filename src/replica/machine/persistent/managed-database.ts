@@ -1,5 +1,4 @@
 import { GraftError } from '../../../base/errors.js';
-import type { OnIgnored } from '../../../base/options.js';
 import type { Clock } from '../../../runtime/clock.js';
 import type { SizedDatabase } from '../../limits/database-space.js';
 import { type CommandCodec, toBytes } from '../../state-machine.js';
@@ -73,8 +72,8 @@ export interface ManagedDatabase extends SizedDatabase {
   locate?(id: string): DatabaseLocation;
   /** Called before `open`. The simulator's log has only the user's commands, so its databases are created migrated. */
   attach(owner: DatabaseOwner | 'simulator'): void;
-  /** Reports invalid SQL that is skipped when the scripts run. */
-  checkScripts?(onIgnored: OnIgnored): void;
+  /** Warns of invalid SQL that is skipped when a script runs, unless the script is in `checked`, to which it is added. */
+  checkScripts?(checked: Set<string>): void;
   /** @throws GraftError `INVALID_OPTION` if the database has had other migrations, or one has just failed or could lose data. */
   missingMigrations(): readonly Migration[];
 }
