@@ -105,17 +105,10 @@ describe('folders of tenants', () => {
     expect([results, foldersIn(folder)]).toEqual([['0'], []]);
   });
 
-  test('a removal is completed beside a similar name although start refuses the tenant, if folders have their ids', async () => {
-    const folder = mkdtempSync(join(root, 'host-'));
-    await crash(folder, ['insert shop-1-12', 'insert shop-11-2', 'remove shop-1-12'], {
-      hasId: true,
-      killAt: 'delete',
-    });
-    const { results } = await run(folder, ['count shop-11-2', 'untilDeleted'], {
-      hasId: true,
-      unknownTenant: 'shop-1-12',
-    });
-    expect([results, foldersIn(folder)]).toEqual([['1'], [expect.stringMatching(/^shop-11-2/)]]);
+  test('a folder is kept if start refuses its tenant, since that of a similar name may be inside it', async () => {
+    const [folder, options] = [storedHost(), { hasId: 'ACME', idSeparator: '/', unknownTenant: 'acme' }];
+    await run(folder, ['insert ACME', 'remove acme', 'untilKept'], options);
+    expect([isOriginal(folder), (await run(folder, ['count ACME'], options)).results]).toEqual([true, ['1']]);
   });
 
   test('a folder that a second name has taken over is kept before that starts, although another has its id', async () => {

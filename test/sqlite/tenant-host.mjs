@@ -3,13 +3,22 @@ import { rmSync, writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { setTimeout } from 'node:timers/promises';
 
-const { library, driver, steps, hasId, killAt, unknownTenant, slowTenant } = JSON.parse(process.argv[2]);
+const {
+  library,
+  driver,
+  steps,
+  hasId,
+  idSeparator = '.',
+  killAt,
+  unknownTenant,
+  slowTenant,
+} = JSON.parse(process.argv[2]);
 const load = createRequire(`${library}/package.json`);
 const { Replica, ReplicaHost } = load('graft-election/replica');
 const { SqliteStateMachine } = load('graft-election/sqlite');
 const { MemoryNetwork, MockRpcDriver } = load('graft-election/testing');
 
-const pathOf = (id, name) => `tenants/${name.toLowerCase()}${hasId === true || hasId === name ? `.${id}` : ''}`;
+const pathOf = (id, name) => `tenants/${name.toLowerCase()}${hasId === true || hasId === name ? idSeparator + id : ''}`;
 const reach = (point) => point === killAt && process.kill(process.pid, 'SIGKILL');
 let deletions = 0;
 const kept = new Promise((resolve) => {

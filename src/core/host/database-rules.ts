@@ -16,8 +16,6 @@ export interface DatabaseClaim {
   readonly hasRun: boolean;
   /** Whether another copy with a similar name or an overlapping folder may have a database. */
   readonly hasRival: boolean;
-  /** Whether each rival only has a similar name, and is known to have its id in its folder. */
-  readonly rivalsHaveIds: boolean;
   /** Whether this process has opened the database and not yet tried to delete it, or has seen a folder with its id. */
   readonly isObserved: boolean;
 }
@@ -38,14 +36,6 @@ export class DatabaseRules {
   /** The check calls the application's `open` or `start`, which an ordinary removal should not. */
   maySkipCheck({ hasSeenSharing }: DatabaseFacts, claim: DatabaseClaim): boolean {
     return !hasSeenSharing && claim.isObserved && this.isSoleClaimant(claim);
-  }
-
-  /**
-   * An application may refuse to start a tenant that is gone, so that its path is unknown. A rival whose folder has the
-   * rival's own id is not at that path. The folders of unrelated groups prove nothing, since older ones may lack their ids.
-   */
-  mayDeleteWithoutPath({ hasRun, rivalsHaveIds }: DatabaseClaim): boolean {
-    return hasRun && rivalsHaveIds;
   }
 
   /** An unreadable database may be locked by another copy. It may also be corrupt, and then a refill has to delete it. */

@@ -107,14 +107,9 @@ export class GroupDatabases {
   async #checkAndDelete(copy: DatabaseCopy, id: string, hasRun: boolean): Promise<void> {
     const wasOpen = this.#opened.delete(copy);
     const isObserved = wasOpen || this.#hasSeenIdInPath;
-    const claim = (): DatabaseClaim => ({
-      hasRun: hasRun || wasOpen,
-      hasRival: this.#hasRival(copy),
-      rivalsHaveIds: !this.#hasRival(copy, { trustsIds: true }),
-      isObserved,
-    });
+    const claim = (): DatabaseClaim => ({ hasRun: hasRun || wasOpen, hasRival: this.#hasRival(copy), isObserved });
     const isSkipped = this.#rules.maySkipCheck(this.#factsOf(copy), claim());
-    const readBookmark = isSkipped ? undefined : await this.#findReader(copy, id, claim);
+    const readBookmark = isSkipped ? undefined : await this.#findReader(copy, id);
     await this.exclusively(this.#pathOf(copy), async () => {
       const found = readBookmark && (await identify(id, readBookmark));
       // Another process may have the directory by now. The log stays, so the next start repeats the deletion.
@@ -140,13 +135,12 @@ export class GroupDatabases {
     return this.#locations.get(copy)?.path.toLowerCase().concat(sep);
   }
 
-  #hasRival(copy: DatabaseCopy, { trustsIds = false } = {}): boolean {
+  #hasRival(copy: DatabaseCopy): boolean {
     const [name, prefix, path] = [foldName(copy.name), `${copy.name}/`, this.#pathOf(copy)];
     return [...this.#copies.values()].some((other) => {
       const otherName = this.#holders.get(other);
       if (other === copy || otherName === undefined) return false;
-      const isSimilar = otherName === name && !(trustsIds && this.#locations.get(other)?.hasId);
-      return isSimilar || other.name.startsWith(prefix) || (path && this.#pathOf(other)?.startsWith(path));
+      return otherName === name || other.name.startsWith(prefix) || (path && this.#pathOf(other)?.startsWith(path));
     });
   }
 
@@ -177,12 +171,8 @@ export class GroupDatabases {
     this.#deps.catalogue.control.reporter.log('warn', error.message, { code: error.code });
   }
 
-  /** Returns what reads the bookmark at the copy's path, or undefined if there is no need to. */
-  async #findReader(
-    copy: DatabaseCopy,
-    id: string,
-    claim: () => DatabaseClaim,
-  ): Promise<(() => Promise<string | undefined>) | undefined> {
+  /** Returns what reads the bookmark at the copy's path, or undefined if its machine shows that there is no need to. */
+  async #findReader(copy: DatabaseCopy, id: string): Promise<(() => Promise<string | undefined>) | undefined> {
     try {
       // `start` is the last resort, since the application may take its call for the start of the live group of this name.
       const machine = copy.lastMachine ? copy.lastMachine.persistent : await copy.findMachine();
@@ -193,7 +183,7 @@ export class GroupDatabases {
       // A closed machine may be unable to open again.
       return () => bookmarkOf(machine, id).catch(async () => bookmarkOf((await copy.findMachine()) ?? machine, id));
     } catch (error) {
-      return this.#rules.mayDeleteWithoutPath(claim()) ? undefined : () => Promise.reject(error);
+      return () => Promise.reject(error);
     }
   }
 

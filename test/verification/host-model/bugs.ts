@@ -669,32 +669,6 @@ export const HOST_BUGS: readonly HostBug[] = [
     },
   },
   {
-    name: 'deletes-beside-unlocated-rival',
-    rule: 'G24',
-    configuration: 'hosts-shared-paths',
-    breaks: INVARIANTS.otherDatabaseKept,
-    mutation: {
-      DatabaseRules: class extends DatabaseRules {
-        override mayDeleteWithoutPath({ hasRun }: DatabaseClaim): boolean {
-          return hasRun;
-        }
-      },
-    },
-  },
-  {
-    name: 'deletes-unlocated-copy-that-never-ran',
-    rule: 'G24',
-    configuration: 'hosts-shared-paths',
-    breaks: INVARIANTS.otherDatabaseKept,
-    mutation: {
-      DatabaseRules: class extends DatabaseRules {
-        override mayDeleteWithoutPath({ rivalsHaveIds }: DatabaseClaim): boolean {
-          return rivalsHaveIds;
-        }
-      },
-    },
-  },
-  {
     name: 'keeps-own-database',
     rule: 'G24',
     configuration: 'hosts-shared-paths',

@@ -135,8 +135,7 @@ export class DatabasePaths implements Explorable {
     const hasSeenIdInPath = hasOtherFolders || (isSqlite && hasId);
     const isObserved = hasSeenIdInPath || (wereOpen & bit) !== 0;
     const hasRival = hasOtherRun && !hasHiddenRivals;
-    const rivalsHaveIds = !hasRival || (isSqlite && hasId);
-    const claim = { hasRun: (haveRun & bit) !== 0, hasRival, rivalsHaveIds, isObserved };
+    const claim = { hasRun: (haveRun & bit) !== 0, hasRival, isObserved };
     const mayHaveRefused = !claim.hasRun && claim.hasRival;
     // Only mutants read `hasSeenIdInPath`.
     const facts = {
@@ -184,8 +183,6 @@ export class DatabasePaths implements Explorable {
         });
         const skips = this.#rules.maySkipCheck(facts, claim) ? [step('skips the check', 'approved')] : [];
         const isTakeover = (hasHiddenRivals || looksUpName) && hasOtherRun && found === 'empty';
-        if (this.#rules.mayDeleteWithoutPath(claim))
-          skips.push(step('cannot start, and calls deleteDatabase', 'approved'));
         return [...(isTakeover ? [] : [open]), ...skips, check(found), check('unknown')];
       }
       case 'filling':
