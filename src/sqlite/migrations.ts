@@ -19,11 +19,9 @@ const DEFERS_FOREIGN_KEYS = /^PRAGMA DEFER_FOREIGN_KEYS [=(] "?(ON|1|TRUE|YES) /
 /** The example of release 0.4 accepted these in `schema`. They never affect the content. */
 const TUNING =
   /^PRAGMA (AUTO_VACUUM|BUSY_TIMEOUT|(CACHE|MMAP|PAGE)_SIZE|ENCODING|JOURNAL_SIZE_LIMIT|OPTIMIZE|TEMP_STORE|WAL_AUTOCHECKPOINT) /;
-/** What must not be skipped: a change, quotes that may hide one, or a pragma without which a DELETE would cascade. */
-const HARMFUL_TO_SKIP: readonly RegExp[] = [
-  / (INSERT|REPLACE|UPDATE|DELETE|CREATE|DROP|ALTER|ROLLBACK|USER_VERSION|APPLICATION_ID) |['"]/,
-  /^PRAGMA FOREIGN_KEYS [^=(]| PRAGMA FOREIGN_KEYS (?![=(] (ON|1|TRUE|YES) )/,
-];
+/** Invalid SQL that hides nothing when it is skipped, like `BEGIN TRAN`. Release 1.0 ran such scripts as they were meant. */
+const HARMLESS_TO_SKIP =
+  /^(PRAGMA FOREIGN_KEYS = \w+ )?((BEGIN|COMMIT|END|TRAN|TRANSACTION|WORK) )+(PRAGMA FOREIGN_KEYS = ON )?$/;
 /** Each group of a host may have scripts of its own. */
 const MAX_CHECKED_SCRIPTS = 4_096;
 /** Some tools keep the SQL that undoes a migration in the same file, below such a comment. */
@@ -66,8 +64,8 @@ export class MigrationList {
   #assertNothingSkipped(db: NativeDatabase, missing: readonly Migration[]): void {
     if (this.isDatabaseNew) return;
     for (const { position, sql } of missing) {
-      const invalid = invalidSkipped(this.#driver, sql, [IMPLIED]).find(({ outline }) =>
-        HARMFUL_TO_SKIP.some((pattern) => pattern.test(outline)),
+      const invalid = invalidSkipped(this.#driver, sql, [IMPLIED]).find(
+        ({ outline }) => !HARMLESS_TO_SKIP.test(outline),
       );
       if (invalid === undefined || !hasRows(db)) continue;
       throw invalidScript(`migrations[${position}] was not applied`, invalid);

@@ -72,6 +72,8 @@ export const SCRIPT_RULES: readonly Rule[] = [
         'BEGIN PRAGMA foreign_keys=OFF;',
         'PRAGMA foreign_keys OFF;',
         "BEGIN '; DROP TABLE x';",
+        'BEGIN TRANSACTION SELECT * INTO old FROM numbers;',
+        'BEGIN TRANSACTION INSRT INTO archive SELECT * FROM numbers;',
       ])
         await expect(onData(begin), begin).rejects.toThrow('semicolon');
       const unreadable = `${NUMBERS}; CREATE VIRTUAL TABLE words USING fts5(text, content='', columnsize=0)`;
