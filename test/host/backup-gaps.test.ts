@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
+import { BackupDirectory } from '../../src/host/backup/backup-directory.js';
 import { ReplicatedMap } from '../../src/host/index.js';
 import { scratchDirectory } from '../storage/scratch.js';
 import { Hosts } from './hosts.js';
@@ -144,4 +145,22 @@ describe('the saved groups are kept', () => {
     expect(missing.at(-1)).toMatchObject({ name: 'g9', code: 'NODE_CLOSED' });
     expect([...restored, ...namesOf(missing)].sort()).toEqual(names);
   });
+});
+
+test('a group that is removed during a backup is not missing', async () => {
+  const hosts = await Hosts.start({ copies: 3 });
+  await hosts.create(10);
+  const directory = await scratchDirectory();
+  let removal: Promise<unknown> | undefined;
+  // The first groups have their snapshots by then, and the backup reaches the last one only after its removal.
+  const { add } = BackupDirectory.prototype;
+  const spy = vi.spyOn(BackupDirectory.prototype, 'add').mockImplementation(async function (...args) {
+    removal ??= hosts.host('b').remove('g9');
+    await removal;
+    return await add.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const backup = await settle(hosts, hosts.host('a').backup(directory));
+  expect([backup.groups.length, backup.missing]).toEqual([9, []]);
+  expect(await manifestOf(directory)).toEqual({ version: 1, ...backup });
 });

@@ -109,7 +109,7 @@ export class GroupBackups<Group> {
     const names = this.#knownNames();
     await this.#untilConnected(names, signal);
     const pending: PendingBackup = { directory, options: { stale, signal }, saved: [], missing: [], incomplete: [] };
-    const { saved, missing, incomplete } = pending;
+    const { saved, incomplete } = pending;
     let handled = 0;
     await directory.create();
     try {
@@ -124,6 +124,9 @@ export class GroupBackups<Group> {
       await directory.discard();
       throw error;
     }
+    // A group that was removed meanwhile is no gap. A stale catalogue may just not know its name.
+    const { listings, awaited } = this.#host.catalogue.machine;
+    const missing = pending.missing.filter(({ name }) => stale === true || listings.has(name) || awaited.has(name));
     // A host may close because its log is corrupt, so what it has saved until then may be the last good copy.
     const isCutShort = !this.#host.isOpen && missing.length > 0;
     const staleness = stale === true && { isStale: stale, incomplete: incomplete.sort(byName) };

@@ -7,7 +7,7 @@ const BY_ORIGIN = {
     commonjs esnext node16 nodenext onlyBuiltDependencies prepare`,
   'operating systems and supervisors': `--init -i CAP_DAC_OVERRIDE CAP_FOWNER ENOTEMPTY F_FULLFSYNC ReadWritePaths TMPDIR fdatasync maxslewrate mv
     nohup`,
-  HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT Via non_idempotent proxy_pass',
+  HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT Via proxy_pass',
   TLS: 'CERT_HAS_EXPIRED INVALID_PURPOSE clientAuth serverAuth socket.authorizationError tlsClientError',
   gRPC: 'NOT_SERVING ServerCredentials.createSsl() Watch forceShutdown tryShutdown',
   NATS: `allow_responses credsAuthenticator() domain max_bytes max_subscriptions response_type sync_interval tls_first
