@@ -317,7 +317,7 @@ export class Replica<
    * Transfers leadership if this replica leads, waits for the commands in flight, and closes log and driver. That wait ends
    * when there is no leader, or after half of `timeoutMs`. Calls that are still pending then reject.
    *
-   * Idempotent, and never rejects. A stalled disk is reported (`LOG_WRITE_FAILED`), and abandoned after two seconds.
+   * Idempotent, and never rejects. A stalled disk is reported (`LOG_WRITE_FAILED`), and abandoned two seconds later.
    */
   close(): Promise<void> {
     return this.#shell.close();

@@ -109,6 +109,10 @@ test.each([
     'connection is not an option of a NATS connection: pass the connection itself',
   ],
   [() => new NatsRpcDriver({ nc: {} }), 'nc is not an option of a NATS connection: pass the connection itself'],
+  [
+    () => new NatsRpcDriver({ nats: new Proxy({}, { has: () => true, get: () => hook }) }),
+    'nats is not an option of a NATS connection: pass the connection itself',
+  ],
   [() => new NatsInquirer({ nc: {} }), 'nc is not an option of a NATS connection: pass the connection itself'],
   [
     () => new NatsLink({ servers: 'n1', nc: {} }),

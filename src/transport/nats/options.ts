@@ -37,8 +37,10 @@ export function checkSource(source: NatsSource): NatsSource {
 
 /** The clients would ignore it, and dial the default address. Every entry point of release 1.0 accepts it, so none refuses it. */
 function warnOfWrappedConnection(options: NatsConnectOptions): void {
-  for (const name of ['connection', 'conn', 'nc', 'client']) {
-    if (Reflect.get(options, name) === undefined) continue;
+  for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(options))) {
+    // The name also gives away the promise of a connection.
+    const isNamedSo = value !== undefined && ['connection', 'nc'].includes(name);
+    if (!isNamedSo && !isNatsConnection(Object(value))) continue;
     const text = `${name} is not an option of a NATS connection: pass the connection itself, without { } around it`;
     warnIgnored(new GraftError('INVALID_OPTION', text));
   }
