@@ -54,14 +54,7 @@ import { KeyFallbacks, transactionRequest } from './kv-fallbacks.js';
 import { KV_TLS_GROUP, KvTls } from './kv-tls.js';
 import { KvTransport } from './kv-transport.js';
 import { KvWatcher } from './kv-watcher.js';
-import {
-  batchedTransaction,
-  batchedWrite,
-  type KeyResult,
-  type KeyWrite,
-  renewal,
-  transactionJson,
-} from './kv-writes.js';
+import { batchedTransaction, renewal, transactionJson } from './kv-writes.js';
 
 /** The options of {@link KvClient}. */
 export interface KvClientOptions {
@@ -104,7 +97,7 @@ const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, tl
 export class KvClient implements AsyncDisposable {
   readonly #endpoints: KvEndpoints;
   readonly #updates: KeyUpdates;
-  readonly #fallbacks: KeyFallbacks;
+  readonly #keys: KeyFallbacks;
   /** Keys whose last value was too long for a batch. Trying one again would cost each read a round trip. */
   readonly #keysReadAlone = new Set<string>();
 
@@ -123,7 +116,7 @@ export class KvClient implements AsyncDisposable {
     const tls = options.tls === undefined ? undefined : new KvTls(options.tls);
     const urls = endpoints.map((address, at) => parseEndpoint(`endpoints[${at}]`, address, tls));
     this.#endpoints = new KvEndpoints(urls, new KvTransport(token?.trim(), tls), timeoutMs);
-    this.#fallbacks = new KeyFallbacks(this.#endpoints, this);
+    this.#keys = new KeyFallbacks(this.#endpoints, this);
     this.#updates = new KeyUpdates({ clock: kvClock, rng: { next: Math.random }, timeoutMs });
   }
 
@@ -167,7 +160,7 @@ export class KvClient implements AsyncDisposable {
    */
   async set(key: string, value: string, options: SetOptions = {}): Promise<number> {
     const signal = checkCall('set', options, SET_OPTIONS);
-    return readKvVersion(await this.#write({ key, value: checkText(value), ttlMs: options.ttlMs, signal }));
+    return readKvVersion(await this.#keys.write({ key, value: checkText(value), ttlMs: options.ttlMs, signal }));
   }
 
   /**
@@ -176,11 +169,7 @@ export class KvClient implements AsyncDisposable {
    */
   async delete(key: string, options: Waiting = {}): Promise<boolean> {
     const signal = checkCall('delete', options);
-    return (await this.#write({ key, signal })) !== undefined;
-  }
-
-  #write(write: KeyWrite): Promise<KeyResult> {
-    return this.#fallbacks.call(batchedWrite(write), write);
+    return (await this.#keys.write({ key, signal })) !== undefined;
   }
 
   /**
@@ -207,7 +196,7 @@ export class KvClient implements AsyncDisposable {
         if (value !== undefined && ttlMs === undefined && now?.expiresAtMs !== undefined)
           throw invalidOption('ttlMs', ttlMs, `give one, since ${describe(key)} expires and would become permanent`);
         const write = value === undefined ? { key } : { key, value: checkText(value), ttlMs };
-        return async () => (await this.#write({ ...write, version: now?.version ?? 0, signal })) !== undefined;
+        return async () => (await this.#keys.write({ ...write, version: now?.version ?? 0, signal })) !== undefined;
       },
     });
   }

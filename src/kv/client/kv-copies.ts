@@ -10,7 +10,7 @@ import { kvClock } from './kv-clock.js';
 import type { KvEndpoint } from './kv-endpoint.js';
 import type { KvAttempt, KvOperation } from './kv-exchange.js';
 
-/** The most that an id of this client adds to a JSON body. */
+/** The most that an id of this client adds to a JSON body, with the text of a batch around it. */
 const ID_BYTES = 64;
 /** More than this may simply still be crossing a slow link. */
 const MAX_SPECULATIVE_BYTES = 128 * 1_024;
@@ -39,7 +39,7 @@ export class WriteCopies<Result> {
   /** The copies that may have left this machine. */
   #sent = 0;
   /** The copy that has the call's id. */
-  #identified: KvOperation<Result> | BatchCall<Result> | undefined;
+  #identified: KvOperation<Result> | undefined;
 
   /** @param idleWriters shared by the calls of a client, which so has as many writers as it had writes in flight. */
   constructor(idleWriters: Writer[], { takesId }: { readonly takesId: boolean }) {
@@ -56,8 +56,7 @@ export class WriteCopies<Result> {
    * twice, and passed on only the second response.
    */
   repetition(): KvOperation<Result> | undefined {
-    const first = this.#identified;
-    return first !== undefined && 'lane' in first ? batchOfOne(first) : first;
+    return this.#identified;
   }
 
   /** Adds the call's id to its first copy, if that can take one. */
@@ -76,8 +75,9 @@ export class WriteCopies<Result> {
   identifyInBatch(call: BatchCall<Result>, endpoint: KvEndpoint): BatchCall<Result> {
     const id = this.#nextId(endpoint);
     if (id === undefined) return call;
-    this.#identified = { lane: call.lane, json: withId(call.json, id), read: call.read };
-    return this.#identified;
+    const copy = { lane: call.lane, json: withId(call.json, id), read: call.read };
+    this.#identified = batchOfOne(copy);
+    return copy;
   }
 
   /** Counts a copy. Its refusal says nothing about the other copies, so it ends only its own doubt. */
@@ -147,7 +147,7 @@ export class WriteCopies<Result> {
 
 /** Whether a batch has room for the call, its id, and the text around them. */
 export function fitsBatch({ json }: BatchCall<unknown>): boolean {
-  return Buffer.byteLength(json) <= MAX_TRANSACTION_BYTES - 2 * ID_BYTES;
+  return Buffer.byteLength(json) <= MAX_TRANSACTION_BYTES - ID_BYTES;
 }
 
 export function writeInDoubt(reason: string, cause?: unknown, advice = ''): GraftError {

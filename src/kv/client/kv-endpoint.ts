@@ -11,6 +11,7 @@ import type { KvHttpRequest, KvTransport } from './kv-transport.js';
 const RECHECK_MS = 60_000;
 
 const PROBE_KEY = 'graft-probe';
+export const BATCHED_PROBE = batchedGet(PROBE_KEY);
 /** A linearizable read of an arbitrary key. It succeeds only on a node that reaches a leader. */
 const PROBE: KvOperation<unknown> = {
   path: `/kv/${PROBE_KEY}`,
@@ -79,10 +80,6 @@ export class KvEndpoint {
     return result;
   }
 
-  async probeInBatch(attempt: KvAttempt): Promise<void> {
-    await this.sendInBatch(batchedGet(PROBE_KEY), attempt);
-  }
-
   async probe(attempt: KvAttempt): Promise<void> {
     await this.send(PROBE, attempt);
   }
@@ -98,12 +95,6 @@ export class KvEndpoint {
         this.#sharedProbe = undefined;
       });
     return this.#sharedProbe;
-  }
-
-  /** Makes the next write begin with a probe, which brings a new fence if the endpoint still takes ids. */
-  forgetFence(): void {
-    this.fence = undefined;
-    this.respondedAtMs = -Infinity;
   }
 
   /** A gateway's error page has no fence, nor has the error of a node that is starting. Neither means that ids are off. */
@@ -132,9 +123,16 @@ export class KvEndpoint {
    */
   async passesTxn(attempt: KvAttempt): Promise<boolean> {
     if (performance.now() < this.#txn.recheckAtMs) return this.#txn.passes;
-    const passes = await (this.batches.isAnnounced
-      ? this.#ask(batchRequest(''), /"BAD_REQUEST"/, attempt, (ok) => ok.hasLines)
-      : this.#ask({ path: '/txn' }, /"WRONG_METHOD"/, attempt));
+    const ask = (): Promise<boolean> =>
+      this.batches.isAnnounced
+        ? this.#ask(batchRequest(''), /"BAD_REQUEST"/, attempt, (ok) => ok.hasLines)
+        : this.#ask({ path: '/txn' }, /"WRONG_METHOD"/, attempt);
+    const passes = await ask().catch(async (cause: unknown) => {
+      // HAProxy responds with 503 to a path without a route. Release 1.0 writes through it, since it adds no header.
+      if (this.isGateway) throw cause;
+      await this.probe(attempt);
+      return await ask().catch(() => false);
+    });
     if (passes) {
       this.#txn = { passes, recheckAtMs: Infinity };
       return true;

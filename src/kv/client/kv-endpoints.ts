@@ -14,7 +14,7 @@ import { KvFailure, silenceFailure } from '../protocol/kv-protocol.js';
 import { type BatchCall, batchOfOne } from './kv-batches.js';
 import { kvClock } from './kv-clock.js';
 import { fitsBatch, WriteCopies, type Writer, writeInDoubt } from './kv-copies.js';
-import { KvEndpoint } from './kv-endpoint.js';
+import { BATCHED_PROBE, KvEndpoint } from './kv-endpoint.js';
 import type { KvAttempt, KvOperation } from './kv-exchange.js';
 import { KvQueue, type QueuedKvCall } from './kv-queue.js';
 import { isStream, type KvTransport } from './kv-transport.js';
@@ -252,11 +252,11 @@ export class KvEndpoints {
     // An attempt that is cancelled because another copy has completed the call says nothing against its node.
     if (!(cause instanceof KvFailure) || !this.#pending.has(stop)) throw cause;
     if (copies.dropsIdAfter(cause)) {
-      endpoint.forgetFence();
+      // The next write begins with a probe, which brings a new fence if the endpoint still takes ids.
+      [endpoint.fence, endpoint.respondedAtMs] = [undefined, -Infinity];
       return;
     }
     if (cause.kind === 'unbatched') return;
-    if (cause.code === 'VERSION_TOO_OLD' && copies.hasId) endpoint.forgetFence();
     const { url } = endpoint;
     // An attempt that the deadline has cut short says less than the one before it.
     if (!stop.aborted || !failures.has(url) || copies.inDoubt > 0) failures.set(url, cause);
@@ -310,7 +310,7 @@ export class KvEndpoints {
     endpoint: KvEndpoint,
   ): Promise<Result> {
     if (call.lane === 'reads') return await endpoint.sendInBatch(call, pending);
-    if (performance.now() - endpoint.respondedAtMs > HEALTHY_MS) await endpoint.probeInBatch(pending);
+    if (performance.now() - endpoint.respondedAtMs > HEALTHY_MS) await endpoint.sendInBatch(BATCHED_PROBE, pending);
     const copy = pending.copies.identifyInBatch(call, endpoint);
     return await this.#write(pending, endpoint, pending.silenceMs, (write) => endpoint.sendInBatch(copy, write));
   }

@@ -14,12 +14,11 @@ import {
   readKvVersion,
   responseFailure,
 } from '../protocol/kv-protocol.js';
-import type { BatchCall } from './kv-batches.js';
 import { writeInDoubt } from './kv-copies.js';
 import type { KvEndpoints, KvWrite } from './kv-endpoints.js';
 import type { KvOperation } from './kv-exchange.js';
 import { nextCommit } from './kv-watcher.js';
-import { type KeyResult, type KeyWrite, keyRequest, transactionJson, writeByPath } from './kv-writes.js';
+import { batchedWrite, type KeyResult, type KeyWrite, keyRequest, transactionJson, writeByPath } from './kv-writes.js';
 
 /** A node reports `UPGRADE_NEEDED` after waiting 3 s for the missing members. */
 const UPGRADE_RESPONSE_MS = 5_000;
@@ -37,21 +36,21 @@ export class KeyFallbacks {
   readonly #endpoints: KvEndpoints;
   readonly #reader: VersionReader;
   #upgradeNeededAtMs = -Infinity;
-  #hasTransacted = false;
+  #hasWritten = false;
 
   constructor(endpoints: KvEndpoints, reader: VersionReader) {
     this.#endpoints = endpoints;
     this.#reader = reader;
   }
 
-  /** Passes `batched` to {@link KvEndpoints.call}, and does more only if that cannot be sent. */
-  async call(batched: BatchCall<KeyResult>, write: KeyWrite): Promise<KeyResult> {
+  /** Passes its form in a batch to {@link KvEndpoints.call}, and does more only if that cannot be sent. */
+  async write(write: KeyWrite): Promise<KeyResult> {
     const { key, value, signal } = write;
     // A transaction reports only through its conditions whether the key was there.
     const isPlainDelete = value === undefined && write.version === undefined;
     let version = isPlainDelete ? 0 : write.version;
     for (let attempt = 1; ; attempt++) {
-      const result = await this.#writeKey(batched, write, version);
+      const result = await this.#writeKey(write, version);
       if (typeof result !== 'object') return result;
       if (!isPlainDelete) return result.succeeded ? result.version : undefined;
       if (result.succeeded) {
@@ -66,12 +65,9 @@ export class KeyFallbacks {
   }
 
   /** @param version the condition if the write becomes a transaction. */
-  async #writeKey(
-    batched: BatchCall<KeyResult>,
-    write: KeyWrite,
-    version: number | undefined,
-  ): Promise<KeyResult | TransactionResult> {
+  async #writeKey(write: KeyWrite, version: number | undefined): Promise<KeyResult | TransactionResult> {
     const { key, signal } = write;
+    const batched = batchedWrite(write);
     const [startMs, hasPath] = [performance.now(), !isDotSegment(key)];
     if (hasPath && startMs - this.#upgradeNeededAtMs < RECHECK_MS && !this.#hasIds)
       return await this.#writeByPath(write);
@@ -81,7 +77,7 @@ export class KeyFallbacks {
     };
     try {
       const result = await this.#endpoints.call({ batched, unbatched, signal });
-      this.#hasTransacted ||= typeof result === 'object' || write.version !== undefined;
+      this.#hasWritten = true;
       return result;
     } catch (error) {
       if (!hasPath) throw error;
@@ -99,7 +95,7 @@ export class KeyFallbacks {
 
   /** A caller with a short timeout never sees that error, and could otherwise write nothing while a member is down. */
   #mayHaveMissedUpgradeNeeded(startMs: number): boolean {
-    return !this.#hasTransacted && !this.#hasGateway && performance.now() - startMs < UPGRADE_RESPONSE_MS;
+    return !this.#hasWritten && !this.#hasGateway && performance.now() - startMs < UPGRADE_RESPONSE_MS;
   }
 
   /** Behind a gateway it always has a condition, which a second copy fails. That looks like any other conflict. */

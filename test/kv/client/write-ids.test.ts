@@ -211,11 +211,46 @@ test('a lone write is one batch with its id in the body, also after a call was a
   ]);
 });
 
-test('an invisible proxy that refuses POST still takes sets and deletes', async () => {
-  const { first, kv } = await setUp('node');
+test.each([403, 503])('an invisible proxy that refuses POST with %i still takes sets and deletes', async (status) => {
+  const { first } = await setUp('node');
+  const kv = clientOf([first], { timeoutMs: 30_000 });
   first.fault = (response, forward) =>
-    response.req.method === 'POST' ? response.writeHead(403).end() : transparent(response, forward);
+    response.req.method === 'POST' ? response.writeHead(status).end() : transparent(response, forward);
   expect([await kv.set('k', '2'), await kv.delete('k')]).toEqual([2, true]);
+});
+
+test('one failure of the check of /txn does not turn writes into PUTs', async () => {
+  const { first, kv, writesTo } = await setUp('node');
+  first.fault = (response, forward) => {
+    if (response.req.method !== 'POST') return transparent(response, forward);
+    first.fault = transparent;
+    return response.writeHead(503).end();
+  };
+  await kv.set('k', '2');
+  expect(writesTo(first)).toEqual(['POST /txn']);
+});
+
+test('without ids, a write that is aborted in flight does not turn later ones into PUTs, which a proxy may repeat', async () => {
+  const { first, writesTo } = await setUp('node', 3);
+  const kv = clientOf([first]);
+  await kv.set('k', '2');
+  const stop = new AbortController();
+  first.fault = (response, forward) =>
+    methodOf(response.req) === 'GET' ? transparent(response, forward) : stop.abort();
+  await expect(kv.set('k', '3', { signal: stop.signal })).rejects.toThrow('aborted');
+  first.fault = transparent;
+  await kv.update('k', (now) => `${now}+`);
+  expect(new Set(writesTo(first))).toEqual(new Set(['POST /txn']));
+});
+
+test('the largest set that has an id as a transaction also has one in a batch', async () => {
+  const { kv, loseResponse } = await setUp('node');
+  const room =
+    MAX_TRANSACTION_BYTES - 64 - JSON.stringify({ conditions: [], writes: [{ key: 'k', value: '' }] }).length;
+  const batches = recordBatches();
+  loseResponse();
+  expect(await kv.set('k', '\0'.repeat(Math.floor(room / 6)))).toBe(2);
+  expect(batches.flatMap(({ calls }) => calls.flatMap(Object.keys))).toEqual(['id', 'write', 'id', 'write']);
 });
 
 describe('the cluster refuses an id after a recovery', () => {
