@@ -19,7 +19,7 @@ Runs the benchmarks NAME, or all, prints a table for each and writes all figures
   --seed N          where everything random comes from (default 1)
   --json FILE       where the figures go (default .cache/bench/latest.json)
   --compare FILE    the JSON of an earlier run, to compare with
-  --beside FOLDER   the dist/ of another build, for the benchmarks "pairs" and "kv"
+  --beside FOLDER   the dist/ of another build, for the benchmarks "pairs", "kv" and "routine"
   --help
 
 For the benchmark "pairs":
@@ -27,6 +27,9 @@ For the benchmark "pairs":
 
 For the benchmark "kv":
   --case NAME       only this case; may be repeated: node, kill, rates, watchers, crowd, locks
+
+For the benchmark "routine":
+  --case NAME       only this case; may be repeated: election, pool, map, sqlite, tenants, kv, run
 
 For the benchmark "groups":
   --case NAME       only this case; may be repeated: create, idle, restart, busy, read, cold, new, kill, down, spread
@@ -82,7 +85,9 @@ async function caseOptions({ case: cases, groups, 'without-peers': withoutPeers,
   const { GROUP_CASES } = await import('./groups.mjs');
   const { KV_CASES } = await import('./kv.mjs');
   const { PAIR_CASES } = await import('./pairs.mjs');
-  const known = chosen.flatMap(({ name }) => ({ groups: GROUP_CASES, kv: KV_CASES, pairs: PAIR_CASES })[name] ?? []);
+  const { ROUTINE_CASES } = await import('./routine.mjs');
+  const casesOf = { groups: GROUP_CASES, kv: KV_CASES, pairs: PAIR_CASES, routine: ROUTINE_CASES };
+  const known = chosen.flatMap(({ name }) => casesOf[name] ?? []);
   const unknown = cases?.find((name) => known.length > 0 && !known.includes(name));
   if (unknown !== undefined) throw new TypeError(`--case is ${unknown}: give one of ${known.join(', ')}`);
   const count = groups === undefined ? undefined : Number(groups);

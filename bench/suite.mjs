@@ -15,6 +15,7 @@ import { coldStart, handover, rollingRestart } from './planned.mjs';
 import { pool } from './pool.mjs';
 import { poolCrowd } from './pool-crowd.mjs';
 import { replicaPairs, replicaRestart, replicas } from './replicas.mjs';
+import { routine } from './routine.mjs';
 import { shards } from './shards.mjs';
 import { size } from './size.mjs';
 import { sqlite } from './sqlite.mjs';
@@ -55,4 +56,5 @@ export const BENCHMARKS = [
   pairs,
   idle,
   blocks,
+  routine,
 ];
