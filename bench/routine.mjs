@@ -10,16 +10,18 @@ const RUN_SECONDS = 165;
 const STEP_PAUSE_MS = 3_000;
 /** The figures of one run. The aims for growth allow for V8's own data, an open request, and one more segment of a log. */
 const FIGURES = {
-  calls: { name: 'calls' },
-  jobs: { name: 'jobs' },
+  calls: { name: 'calls', atLeast: 1 },
+  jobs: { name: 'jobs', atLeast: 1 },
   restarts: { name: 'restarts' },
   unknown: { name: 'unknown outcomes', atMost: 0 },
   failed: { name: 'other failures', atMost: 0 },
   wrongJobs: { name: 'missed or repeated jobs', atMost: 0 },
   warnings: { name: 'warnings', atMost: 0 },
   heapKib: { name: 'growth of the heap', unit: 'KiB', atMost: 512 },
+  buffersKib: { name: 'growth of buffers', unit: 'KiB', atMost: 4_608 },
   descriptors: { name: 'growth of descriptors', atMost: 2 },
   diskKib: { name: 'growth of the disk', unit: 'KiB', atMost: 4_608 },
+  files: { name: 'growth of files', atMost: 2 },
 };
 
 /** Operates each product as the manual says, without any fault. That should cost nothing. */
@@ -65,11 +67,11 @@ async function operate(build, { deploy, transport, seconds, tiny, progress }) {
 }
 
 function rowsOf(title, figures, other) {
-  return Object.entries(FIGURES).map(([key, { name, unit = '', atMost }]) => ({
+  return Object.entries(FIGURES).map(([key, { name, unit = '', ...aim }]) => ({
     figure: `${title}: ${name}`,
     value: figures[key],
     unit,
-    aim: atMost === undefined ? undefined : { atMost },
+    aim: Object.keys(aim).length === 0 ? undefined : aim,
     beside: other && { name: 'the other build', value: other[key] },
   }));
 }

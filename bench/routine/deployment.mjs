@@ -18,16 +18,20 @@ export const GRAFT = 'node_modules/graft-election/dist/cli/main.js';
 const PACKAGES = ['nats', 'undici', '@grpc/grpc-js', 'prom-client', 'protobufjs', 'eventemitter3'];
 /** The lines on standard error that are no warnings: those of the commands' logs, and the ordinary events of `graft run`. */
 const INFORMATION = /"level":"(debug|info)"|"what":"(leader|due|started|terminated|ended|closing|closed)"/;
+const TIMEOUT_MS = 60_000;
 const DISK_SAMPLE_INTERVAL_MS = 1_000;
 const SCRAPE_INTERVAL_MS = 500;
 
 export class Deployment {
   tally = new Tally();
+  /** Whether the job `report` should run once a second. */
+  hasSchedule = false;
   /** @type {Service[]} */
   services = [];
   directory = fs.mkdtempSync(join(tmpdir(), 'graft-routine-'));
   #loops = [];
   #running;
+  #startMs;
   #isFinished = false;
   #nats;
   #store;
@@ -97,7 +101,7 @@ export class Deployment {
   graft(...args) {
     // An operator's commands would run on another machine.
     const words = ['-n', '19', process.execPath, GRAFT, ...args];
-    return promisify(execFile)('nice', words, { cwd: this.directory, env: this.env }).then(
+    return promisify(execFile)('nice', words, { cwd: this.directory, env: this.env, timeout: TIMEOUT_MS }).then(
       ({ stdout, stderr }) => ({ code: 0, stdout, stderr }),
       (error) => error,
     );
@@ -107,6 +111,7 @@ export class Deployment {
   async command(...args) {
     const { code, stdout, stderr } = await this.graft(...args);
     if (code !== 0) this.tally.failure(`graft ${args[0]}`, `exit code ${code}`, stdout + stderr);
+    else if (/warning/i.test(stderr)) this.tally.warning(`graft ${args[0]}`, stderr);
   }
 
   /** A rollout waits for this before it restarts the next process. */
@@ -130,6 +135,7 @@ export class Deployment {
   }
 
   startMeasuring() {
+    this.#startMs = Date.now();
     for (const service of this.services) {
       service.isMeasured = true;
       if (service.isPermanent) this.repeat('a sample', DISK_SAMPLE_INTERVAL_MS, async () => service.sampleDisk());
@@ -146,6 +152,9 @@ export class Deployment {
   async finish() {
     this.#isFinished = true;
     await this.#running;
+    // The last runs may not have ended yet.
+    const [first, last] = [Math.ceil(this.#startMs / 1_000), Math.floor(Date.now() / 1_000) - 3];
+    if (this.hasSchedule) this.tally.expectJobs('report', { first, last });
     return this.tally.summary();
   }
 
@@ -183,7 +192,7 @@ class Service {
         if (!this.#isReady) printed.push(line);
         if (this.isMeasured && !INFORMATION.test(line)) tally.warning(this.name, line);
       },
-      timeoutMs: 60_000,
+      timeoutMs: TIMEOUT_MS,
     });
     this.#child = child;
     const isReady = async () => child.hasEnded || !this.ready || (await fetchText(this.port, this.ready)).ok;
@@ -214,13 +223,13 @@ class Service {
   }
 
   async sampleProcess() {
-    this.#deployment.tally.sample(this.name, await this.#child.ask('sample'));
+    this.#deployment.tally.sample(this.name, await this.#child.waitFor('a sample', this.#child.ask('sample')));
   }
 
   sampleDisk() {
     const paths = fs.readdirSync(this.dataDir, { recursive: true }).map((name) => join(this.dataDir, name));
     const bytes = paths.reduce((sum, path) => sum + (fs.lstatSync(path, { throwIfNoEntry: false })?.size ?? 0), 0);
-    this.#deployment.tally.sample(this.name, { diskKib: bytes / 1_024 });
+    this.#deployment.tally.sample(this.name, { diskKib: bytes / 1_024, files: paths.length });
   }
 
   async kill() {
@@ -231,7 +240,7 @@ class Service {
   #onOutput(line) {
     const { tally } = this.#deployment;
     const [, kind, first, rest] = /^routine (\w+) (\S+) ?(.*)/.exec(line) ?? [];
-    if (kind === 'job') tally.job(first, Date.parse(rest) / 1_000);
+    if (kind === 'job') tally.job(first, first === 'report' ? Date.parse(rest) / 1_000 : Number(rest));
     if (!this.isMeasured) return;
     if (kind === 'calls') tally.calls += Number(first);
     if (kind === 'failed') tally.failure(this.name, first, rest);

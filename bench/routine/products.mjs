@@ -24,11 +24,13 @@ export const PRODUCTS = {
 };
 
 async function deployElection(deployment) {
+  deployment.hasSchedule = true;
   const services = await startExample(deployment, 'service.mjs', { workload: 'onNode(node)' });
   return await clusterSteps(deployment, services);
 }
 
 async function deployPool(deployment) {
+  deployment.hasSchedule = true;
   const hasVoters = deployment.transport === 'voters';
   const flags = ['--pool', 'orders', ...(hasVoters ? [] : ['--jetstream'])];
   const voters = await deployment.start('voter', hasVoters ? IDS : [], ({ id, port, dataDir }) => ({
@@ -89,6 +91,7 @@ async function deployKv(deployment) {
 }
 
 async function deployRun(deployment) {
+  deployment.hasSchedule = true;
   await choosePeers(deployment);
   // The job finishes although a handover sends it SIGTERM, so it is never rightly repeated.
   const job = ['sh', '-c', 'trap "" TERM; sleep 0.3; echo routine job report "$GRAFT_SCHEDULED_AT"'];
@@ -177,8 +180,9 @@ async function startDashboard(deployment, flags) {
     ready: '/',
   }));
   deployment.repeat('a page', 100, async () => {
-    const { body } = await fetch(`${urlOf(dashboard.port)}/events`);
+    const { ok, status, body } = await fetch(`${urlOf(dashboard.port)}/events`);
     await sleep(1_000);
     await body.cancel();
+    if (!ok) throw new Error(`status ${status}`);
   });
 }

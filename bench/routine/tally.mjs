@@ -1,6 +1,7 @@
 import { median } from '../statistics.mjs';
 
 const MAX_NOTES = 10;
+const GROWTH = { heapKib: ofMedian, descriptors: ofMedian, buffersKib: ofPeak, diskKib: ofPeak, files: ofPeak };
 
 /** What the processes of one run have reported. */
 export class Tally {
@@ -11,6 +12,8 @@ export class Tally {
   #problems = new Map();
   /** The numbers of the jobs of each series, which should be consecutive. */
   #jobs = new Map();
+  /** How many of those numbers only mark where a series should begin or end. */
+  #bounds = 0;
   /** The samples of each process that is never restarted. */
   #samples = new Map();
 
@@ -26,7 +29,14 @@ export class Tally {
     append(this.#jobs, series, number);
   }
 
-  /** @param {{ heapKib?: number, descriptors?: number, diskKib?: number }} sample */
+  /** Without this, a schedule that stops for good would leave no gap. */
+  expectJobs(series, { first, last }) {
+    const numbers = this.#jobs.get(series) ?? [];
+    this.#jobs.set(series, [first - 1, ...numbers.filter((number) => number >= first && number <= last), last + 1]);
+    this.#bounds += 2;
+  }
+
+  /** @param sample has some of the keys of `GROWTH`. */
   sample(process, sample) {
     append(this.#samples, process, sample);
   }
@@ -37,11 +47,11 @@ export class Tally {
       calls: this.calls,
       restarts: this.restarts,
       ...this.#counts,
-      jobs: series.flat().length,
+      jobs: series.flat().length - this.#bounds,
       wrongJobs: series.reduce((sum, numbers) => sum + countMissedOrRepeated(numbers), 0),
     };
     const notes = [...this.#problems.values()].slice(0, MAX_NOTES).map(({ count, text }) => `${count} x ${text}`);
-    for (const [key, growth] of Object.entries({ heapKib: ofMedian, descriptors: ofMedian, diskKib: ofPeak })) {
+    for (const [key, growth] of Object.entries(GROWTH)) {
       const valuesOf = (samples) => samples.flatMap((sample) => sample[key] ?? []);
       const growths = [...this.#samples].map(([name, samples]) => [name, growth(valuesOf(samples))]);
       figures[key] = Math.max(0, ...growths.map(([, value]) => value));

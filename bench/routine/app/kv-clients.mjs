@@ -9,7 +9,10 @@ const VALUE = 'x'.repeat(64 * 1_024);
 
 keepCalling({ loops: 2, pauseMs: 100 }, (serial) => kv.set(`files/${serial % 10}`, VALUE, { signal }));
 keepCalling({ loops: 200, pauseMs: 400 }, () => kv.get('visits', { signal }));
-keepCalling({ pauseMs: 200 }, () => kv.update('visits', (count = '0') => `${Number(count) + 1}`, { signal }));
+keepCalling({ pauseMs: 200 }, async () => {
+  const count = await kv.update('visits', (before = '0') => `${Number(before) + 1}`, { signal });
+  console.log(`routine job visits ${count}`);
+});
 keepCalling({ pauseMs: 500 }, async (serial) => {
   const visitor = new KvClient({ endpoints: [...endpoints.slice(serial % endpoints.length), ...endpoints] });
   try {

@@ -9,7 +9,8 @@ if (isMainThread && process.channel !== undefined) {
     // Machine code grows for as long as V8 optimizes further functions.
     const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('code'));
     const bytes = spaces.reduce((sum, { space_used_size }) => sum + space_used_size, 0);
-    process.send({ heapKib: bytes / 1_024, descriptors: readdirSync('/dev/fd').length });
+    const buffersKib = process.memoryUsage().arrayBuffers / 1_024;
+    process.send({ heapKib: bytes / 1_024, buffersKib, descriptors: readdirSync('/dev/fd').length });
   });
   // The process has to end by itself after SIGTERM.
   process.channel.unref();
