@@ -128,9 +128,8 @@ export class KvEndpoint {
         ? this.#ask(batchRequest(''), /"BAD_REQUEST"/, attempt, (ok) => ok.hasLines)
         : this.#ask({ path: '/txn' }, /"WRONG_METHOD"/, attempt);
     const passes = await ask().catch(async (cause: unknown) => {
-      // HAProxy responds with 503 to a path without a route. Release 1.0 writes through it, since it adds no header.
-      if (this.isGateway) throw cause;
-      await this.probe(attempt);
+      // HAProxy responds with 503 to a path without a route. So it does in an outage, but a PUT with an id is safe either way.
+      if (this.fence === undefined || !(await this.passesIdOf({ method: 'PUT' }, attempt))) throw cause;
       return await ask().catch(() => false);
     });
     if (passes) {
@@ -146,7 +145,7 @@ export class KvEndpoint {
   }
 
   /** A PUT or a DELETE has its id in the query, which a gateway may drop. A node that gets this query refuses it. */
-  async passesIdOf({ method }: KvHttpRequest, attempt: KvAttempt): Promise<boolean> {
+  async passesIdOf({ method }: Pick<KvHttpRequest, 'method'>, attempt: KvAttempt): Promise<boolean> {
     // A renewal would fail without its query, which also has its lifetime.
     if (method === 'POST' || method === 'PATCH') return true;
     if (performance.now() >= this.#query.recheckAtMs) {

@@ -230,6 +230,19 @@ test('one failure of the check of /txn does not turn writes into PUTs', async ()
   expect(writesTo(first)).toEqual(['POST /txn']);
 });
 
+test.each([
+  ['ids are off', 3],
+  ['the proxy drops the query', 4],
+])('failures of that check lead to no PUT if %s, since the proxy may repeat it', async (_, machineVersion) => {
+  const { first, writesTo } = await setUp('node', machineVersion);
+  if (machineVersion === 4) dropQueries(first);
+  let checks = 0;
+  first.fault = (response, forward) =>
+    response.req.method === 'POST' && ++checks <= 2 ? response.writeHead(503).end() : transparent(response, forward);
+  await clientOf([first]).update('k', (now) => `${now}+`);
+  expect(writesTo(first)).toEqual(['POST /txn']);
+});
+
 test('without ids, a write that is aborted in flight does not turn later ones into PUTs, which a proxy may repeat', async () => {
   const { first, writesTo } = await setUp('node', 3);
   const kv = clientOf([first]);
