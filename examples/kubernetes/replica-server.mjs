@@ -42,7 +42,7 @@ export function createReplicaServer({ election, registry, routes, checkReady }) 
   });
 }
 
-/** Finishes the open requests. Call it before closing the replica, which would fail even those whose writes commit. */
+/** Finishes the open requests. Call it before closing the replica, which refuses their further calls. */
 export async function drain(server) {
   // Clients keep using their open connections after the Service has stopped routing to this pod.
   server.prependListener('request', (_request, response) => response.setHeader('connection', 'close'));

@@ -21,7 +21,7 @@ const TUNING =
   /^PRAGMA (AUTO_VACUUM|BUSY_TIMEOUT|(CACHE|MMAP|PAGE)_SIZE|ENCODING|JOURNAL_SIZE_LIMIT|OPTIMIZE|TEMP_STORE|WAL_AUTOCHECKPOINT) /;
 /** Invalid SQL that hides nothing when it is skipped, like `BEGIN TRAN`. Release 1.0 ran such scripts as they were meant. */
 const HARMLESS_TO_SKIP =
-  /^(PRAGMA FOREIGN_KEYS = \w+ )?((BEGIN|COMMIT|END|TRAN|TRANSACTION|WORK) )+(PRAGMA FOREIGN_KEYS = ON )?$/;
+  /^(PRAGMA FOREIGN_KEYS = \w+ )?((BEGIN|COMMIT|END|TRAN(SACTION)?|WORK|IMMEDIATE|EXCLUSIVE|GO) )+(PRAGMA FOREIGN_KEYS = (ON|1) )?$/;
 /** Each group of a host may have scripts of its own. */
 const MAX_CHECKED_SCRIPTS = 4_096;
 /** Some tools keep the SQL that undoes a migration in the same file, below such a comment. */

@@ -62,6 +62,7 @@ export const SCRIPT_RULES: readonly Rule[] = [
       const onData = (begin) => missingAfter([TABLES, archiving(begin)], [created, written]);
       for (const begin of [
         'BEGIN TRAN;',
+        'COMMIT GO;',
         'PRAGMA foreign_keys=OFF BEGIN TRANSACTION;',
         'COMMIT PRAGMA foreign_keys=ON;',
       ])

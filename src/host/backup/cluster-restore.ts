@@ -116,7 +116,7 @@ export class ClusterRestore<Group> {
   /** Another backup may have the `missing` groups. Programs of release 0.3, which have no `copies`, may rely on creating them. */
   #namesIn({ groups, missing }: HostBackup): readonly string[] {
     const usesCopies = [this.#host.settings, this.#options, ...groups].some(({ copies }) => copies !== undefined);
-    // Up to release 1.0, a group that was removed during the backup is listed with that code.
+    // That code means that the group was removed during the backup.
     const lacking = usesCopies ? missing.filter(({ code }) => code !== 'UNKNOWN_GROUP') : [];
     return [...groups, ...lacking].map(({ name }) => name);
   }
