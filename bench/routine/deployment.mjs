@@ -17,7 +17,8 @@ import { Tally } from './tally.mjs';
 export const GRAFT = 'node_modules/graft-election/dist/cli/main.js';
 const PACKAGES = ['nats', 'undici', '@grpc/grpc-js', 'prom-client', 'protobufjs', 'eventemitter3'];
 /** The lines on standard error that are no warnings: those of the commands' logs, and the ordinary events of `graft run`. */
-const INFORMATION = /"level":"(debug|info)"|"what":"(leader|due|started|terminated|ended|closing|closed)"/;
+const INFORMATION =
+  /"level":"(debug|info)"|"what":"(joined|leader|due|started|terminated|ended|closing|closed)"|runs next at/;
 const TIMEOUT_MS = 60_000;
 const DISK_SAMPLE_INTERVAL_MS = 1_000;
 const SCRAPE_INTERVAL_MS = 500;
