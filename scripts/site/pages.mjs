@@ -19,6 +19,7 @@ export const LANGUAGES = {
   '.mjs': 'js',
   '.mts': 'ts',
   '.proto': 'proto',
+  '.py': 'python',
   '.service': 'ini',
   '.sh': 'sh',
   '.sql': 'sql',
