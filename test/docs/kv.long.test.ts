@@ -168,7 +168,7 @@ test('the OpenAPI example of a write id takes the key, although a node is down a
 describe("the guide's Python client loses a response, and another client writes before it tries again", () => {
   async function outcomeOf(edit = (code: string) => code) {
     const { path, text } = await readPage('docs/guide/kv.md');
-    const shown = codeBlocks(path, text).find(({ language }) => language === 'python').code;
+    const shown = codeBlocks(path, text).find(({ mark }) => mark === 'runs: in Python').code;
     const { code, machine } = await onFailingNodes(edit(shown), ({ apply }) => apply({ key: 'jobs/7', value: 'done' }));
     const { stdout } = await promisify(execFile)('python3', ['-c', code], SHELL);
     return [stdout.trim(), machine.get('jobs/7').value];

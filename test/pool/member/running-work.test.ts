@@ -7,8 +7,14 @@ import { SimulatedClock } from '../../../src/testing/clock/simulated-clock.js';
 
 const MANY = 100_000;
 
-/** Aborts as soon as it has a listener. So many real signals would take seconds. */
-const lost = { addEventListener: (_name: string, listener: () => void) => listener(), removeEventListener() {} };
+/** Adds a run, and aborts its signal. So many real signals would take seconds. */
+function addLost(running: RunningWork, election: string) {
+  const listeners = [];
+  const addEventListener = (_name: string, listener: () => void) => listeners.push(listener);
+  const finish = running.add(election, { aborted: false, addEventListener, removeEventListener() {} });
+  listeners.pop()();
+  return finish;
+}
 
 function liveHeapBytes(): number {
   setFlagsFromString('--expose-gc');
@@ -19,7 +25,7 @@ function liveHeapBytes(): number {
 test('further hung runs of one election take no memory', () => {
   const running = new RunningWork(new SimulatedClock(), () => undefined);
   const before = liveHeapBytes();
-  for (let run = 0; run < MANY; run++) running.add('job', lost);
+  for (let run = 0; run < MANY; run++) addLost(running, 'job');
   // Less than the smallest object for each run.
   expect((liveHeapBytes() - before) / MANY).toBeLessThan(16);
   expect(running.unfinished()).toMatchObject([{ election: 'job', isFailing: true }]);
@@ -28,8 +34,8 @@ test('further hung runs of one election take no memory', () => {
 test('beyond 100,000 elections a hung run counts toward the oldest, and a drain still waits for it', async () => {
   const clock = new SimulatedClock();
   const running = new RunningWork(clock, () => undefined);
-  const finishes = Array.from({ length: MANY }, (_, index) => running.add(`job${index}`, lost));
-  const finishSurplus = running.add('surplus', lost);
+  const finishes = Array.from({ length: MANY }, (_, index) => addLost(running, `job${index}`));
+  const finishSurplus = addLost(running, 'surplus');
   running.setDraining(true);
   let isDrained = false;
   const draining = running.untilDrained().then(() => {

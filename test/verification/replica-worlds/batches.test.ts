@@ -128,15 +128,16 @@ test('a caller does not wait for a slow state machine to apply a thousand later 
 });
 
 test('a replica that closes in the middle of an entry, with a snapshot due, reports nothing', async () => {
-  const { world, follower } = await start();
+  const { world, leader, follower } = await start();
   const closed = new Promise((resolve) => {
     slowDown(follower, () => {
       vi.spyOn(ReplicaLog.prototype, 'diskBytes', 'get').mockReturnValue(Number.MAX_SAFE_INTEGER);
       resolve(follower.replica.close());
     });
   });
-  await expect(world.settled(proposeTogether(follower, 128))).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
-  await world.settled(closed);
+  // The follower would wait for commands of its own.
+  await world.settled(Promise.all([proposeTogether(leader, 128), closed]));
+  expect(follower.tally.commands).toBeLessThan(128);
   expect(follower.errors).toEqual([]);
 });
 

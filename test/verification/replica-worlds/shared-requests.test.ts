@@ -204,11 +204,11 @@ test('a follower that closes sends the command that waits for its disk', async (
   const closed = follower.replica.close();
   resume();
   await world.settled(Promise.all([first, closed]));
-  expect(await outcome).toBe('OUTCOME_UNKNOWN');
-  await world.until(() => leader.tally.commands === 4);
+  expect(await outcome).toBe(4);
+  expect(leader.tally.commands).toBe(4);
 });
 
-test('a replica that closes rejects the commands and reads that wait for the end of the turn', async () => {
+test('a replica that closes finishes the calls that it has sent, and those that wait for the end of the turn', async () => {
   const { world, follower } = await start();
   const { replica } = follower;
   const call = () => [replica.propose('x'), replica.read(() => 0)].map((each) => each.catch(({ code }) => code));
@@ -216,8 +216,8 @@ test('a replica that closes rejects the commands and reads that wait for the end
   await new Promise((resolve) => setImmediate(resolve));
   const waiting = call();
   await world.settled(replica.close());
-  expect(await Promise.all(sentCalls)).toEqual(['OUTCOME_UNKNOWN', 'NO_ANSWER']);
-  expect(await Promise.all(waiting)).toEqual(['NODE_CLOSED', 'NODE_CLOSED']);
+  expect(await Promise.all(sentCalls)).toEqual([2, 0]);
+  expect(await Promise.all(waiting)).toEqual([3, 0]);
 });
 
 test('while a read is pending, those of one turn share a request, and a signal rejects only its own', async () => {
