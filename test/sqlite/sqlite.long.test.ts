@@ -87,10 +87,10 @@ test("the guide's first program runs on three processes", async () => {
   expect(await a.end('SIGTERM'), a.output).toBe(0);
 });
 
-test("the guide's lists check before they write", async () => {
+test("the guide's lists check before they write, and its deposit is safe to repeat", async () => {
   await using example = loadMachine();
   await using project = await UserProject.create();
-  const { migrations, order, transfer } = load(await project.program('shop', shown('runs: shop')));
+  const { migrations, order, transfer, deposit } = load(await project.program('shop', shown('runs: shop')));
   const shop = await example.start('a', example.create('a', { migrations }, example.SqliteStateMachine), ALONE);
   await shop.propose([["INSERT INTO stock VALUES ('tea', 1)"], ["INSERT INTO accounts VALUES ('ada', 5), ('bob', 0)"]]);
   expect((await Promise.all([order(shop, 'tea'), order(shop, 'tea')])).map(String)).toEqual(['1,1', '0,0']);
@@ -99,6 +99,9 @@ test("the guide's lists check before they write", async () => {
   await expect(transfer(shop, '2', 'eve', 'bob', 1)).rejects.toThrow('FOREIGN KEY');
   await expect(transfer(shop, '2', 'ada', 'bob', 3)).rejects.toThrow('CHECK');
   expect(await shop.read((db) => db.sql('SELECT balance FROM accounts').pluck().all())).toEqual([2, 3]);
+  expect(await deposit(shop, '3', 'ada', 4)).toEqual([1, 1]);
+  expect(await deposit(shop, '3', 'ada', 4)).toEqual([0, 0]);
+  expect(await shop.read((db) => db.sql('SELECT balance FROM accounts').pluck().all())).toEqual([6, 3]);
 });
 
 test("the guide's drizzle example compiles, and gives three replicas the same ids, blobs and big integers", async () => {
