@@ -47,7 +47,7 @@ export function recoverySteps(recovery: Recovery, directory: string): readonly s
     ...(others.length === 0
       ? ['3. Start any further nodes with empty directories and --join, and without --voters.']
       : [`${moveAway} Start them without --voters or GRAFT_VOTERS:`, ...joins]),
-    '4. Run graft status until it lists all nodes and exits with 0.',
+    '4. Run graft status until it lists all nodes, and either exits with 0 or reports only problems of your jobs.',
     "Fill in the words in capitals, and keep each node's other flags, such as --serve, --server, --peers and credentials.",
     '',
     'If the data is from your own program, start that program instead of graft kv:',
