@@ -1,10 +1,11 @@
-// The manual describes the current release. Only the pages about upgrades and formats name earlier ones.
+// The manual describes the current release. Only the pages about upgrades, formats and measurements name earlier ones.
 import { expect, test } from 'vitest';
 import { readPages } from './pages.js';
 
 const ALLOWED = [
   'CHANGELOG.md',
   'docs/changelog-older-releases.md',
+  'docs/internals/benchmarks.md',
   'docs/internals/formats.md',
   'docs/operations/upgrading.md',
   'docs/operations/upgrading-older-releases.md',
@@ -21,7 +22,7 @@ function earlierReleasesIn(text: string): readonly string[] {
   return text.match(RELEASE) ?? [];
 }
 
-test('earlier releases are named only in the upgrade guide, the changelog and the formats', async () => {
+test('earlier releases are named only in the upgrade guide, the changelog, the formats and the benchmarks', async () => {
   const pages = (await readPages()).filter(({ path }) => !ALLOWED.includes(path));
   expect(pages.flatMap(({ path, text }) => earlierReleasesIn(text).map((each) => `${path}: ${each}`))).toEqual([]);
 });
