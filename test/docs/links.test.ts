@@ -12,15 +12,16 @@ function linksIn({ text }: Page): readonly string[] {
   return [...prose.matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link).filter((link) => !/^[a-z]+:/.test(link));
 }
 
-/** The anchors that GitHub gives to a page's headings. */
+/** The anchors that GitHub gives to a page's headings, and explicit ones, which keep old links working. */
 function anchorsIn({ text }: Page): readonly string[] {
   const prose = text.replace(/^```.*?^```$/gms, '');
-  return [...prose.matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
+  const headings = [...prose.matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
     heading
       .toLowerCase()
       .replace(/[^\p{L}\p{N}\s_-]/gu, '')
       .replaceAll(' ', '-'),
   );
+  return [...headings, ...(prose.match(/(?<=<a id=")[^"]+/g) ?? [])];
 }
 
 function targetOf(link: string, page: Page): string {

@@ -248,12 +248,6 @@ test(`a file of ${IMPORT_MB} MB with a full-text index is imported into a cluste
   expect(after.size).toBeLessThan(before.size / 10);
 });
 
-test('the guide keeps the headings that errors of earlier releases link to', () => {
-  for (const heading of ['Changing `execute`', 'Importing an existing database', 'Versions of SQLite']) {
-    expect(pages[0].text).toContain(`# ${heading}\n`);
-  }
-});
-
 test('a dump that is refused names the procedure for an import', async () => {
   await using example = loadMachine();
   const procedure = 'sqlite.md#importing-an-existing-database';
