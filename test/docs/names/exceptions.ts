@@ -1,14 +1,14 @@
 // The names in the pages that no vocabulary has. An entry that no page needs fails the test.
 const BY_ORIGIN = {
-  JavaScript: 'Omit Pick await false implements import instanceof keyof null stack switch true using yield',
+  JavaScript: 'Omit Pick await false implements import instanceof keyof null switch true using yield',
   'Node.js': `AbortError AsyncLocalStorage ERR_MODULE_NOT_FOUND ExperimentalWarning UV_THREADPOOL_SIZE execFileSync fetch process.env
-    process.on process.on() requestCert signal.throwIfAborted()`,
+    process.on() requestCert signal.throwIfAborted()`,
   'npm, TypeScript and bundlers': `--allow-git --external --format -g EALLOWGIT ERR_PNPM_GIT_DEP_PREPARE_NOT_ALLOWED allowScripts
     commonjs esnext node16 nodenext onlyBuiltDependencies prepare`,
   'operating systems and supervisors': `--init -i CAP_DAC_OVERRIDE CAP_FOWNER ENOTEMPTY F_FULLFSYNC ReadWritePaths TMPDIR fdatasync maxslewrate mv
     nohup`,
   HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT Via proxy_pass',
-  TLS: 'CERT_HAS_EXPIRED INVALID_PURPOSE clientAuth serverAuth socket.authorizationError tlsClientError',
+  TLS: 'CERT_HAS_EXPIRED clientAuth serverAuth socket.authorizationError tlsClientError',
   gRPC: 'NOT_SERVING ServerCredentials.createSsl() Watch forceShutdown tryShutdown',
   NATS: `allow_responses credsAuthenticator() domain max_bytes max_subscriptions response_type sync_interval tls_first
     urls`,
@@ -16,7 +16,7 @@ const BY_ORIGIN = {
   Jest: 'jest.useFakeTimers()',
   Kubernetes: 'LeaseDuration OnDelete emptyDir failureThreshold',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
-  'croner and SQL': 'BIGINT Cron Cron()',
+  'croner and SQL': 'BIGINT Cron()',
   'Go graft': `AsyncError Close ClusterInfo CurrentState CurrentTerm() ErrClusterName ErrClusterSize ErrHandlerReq ErrLogCorrupt
     ErrLogNoExist ErrLogNoState ErrLogReq ErrRpcDriverReq GrantVote HeartBeat Init Leader() New() NewChanHandler() NewMockRpc()
     NewNatsRpc() NewNatsRpcFromConn() RPCDriver RequestVote SendVoteResponse`,
@@ -26,7 +26,7 @@ const BY_ORIGIN = {
     'blob db.batch() error.cause.code migrations.slice() query.toSQL() randomUUID() select super.execute()',
   'units and time zones': 'UTC',
   'examples and placeholders':
-    'Acme BACKUP_DIR BACKUP_PORT DIR.SUFFIX LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu password url x x.b',
+    'Acme BACKUP_DIR BACKUP_PORT DIR.SUFFIX LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu x x.b',
   'ours, but described as removed or internal': 'VoteRequest.leadershipTransfer d0ad369 d0b6a89',
   'ours, in input or output that has no public type':
     'CRON_TZ GraftPoolSchedule GraftWarning TZ current err err.cause periods reigns rejects replica.map ttl yes',
