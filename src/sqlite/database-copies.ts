@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { readSync, writeSync } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { Worker } from 'node:worker_threads';
 import { GraftError } from '../base/errors.js';
@@ -10,6 +11,7 @@ import { type PragmaJob, type PragmaOutcome, runPragmas } from './pragma-job.js'
 export const COPY_CHUNK_BYTES = 1_048_576;
 /** Large files are flushed in steps, since a backlog would delay the fsyncs of SQLite and of the log. */
 export const COPY_FLUSH_BYTES = 8 * 1_048_576;
+const REWRITE_CHUNK_BYTES = 65_536;
 
 /** SQLite ends a backup with an fsync on the event loop, so the copy pauses whenever it is ahead of the disk. */
 export async function copyDatabase(reader: NativeDatabase, path: string, signal: AbortSignal): Promise<void> {
@@ -99,6 +101,25 @@ export async function writeDatabase(
     await file.sync();
   } finally {
     await file.close();
+  }
+}
+
+/**
+ * Writes the WAL over itself, so that the next sync covers all of it. After a failed sync, Linux keeps the pages in its
+ * cache as clean, and later syncs succeed without them. A checkpoint would not do: an outside reader or a full disk stops it.
+ */
+export function rewriteWal(db: NativeDatabase, fd: number): void {
+  const chunk = Buffer.allocUnsafe(REWRITE_CHUNK_BYTES);
+  // If two replicas were given one folder by mistake, the other one may be writing.
+  db.exec('BEGIN IMMEDIATE');
+  try {
+    for (let position = 0; ; ) {
+      const length = readSync(fd, chunk, 0, chunk.length, position);
+      if (length === 0) return;
+      position += writeSync(fd, chunk, 0, length, position);
+    }
+  } finally {
+    db.exec('ROLLBACK');
   }
 }
 

@@ -14,6 +14,7 @@ import {
   checkpointInThread,
   copyDatabase,
   removeWal,
+  rewriteWal,
   writeDatabase,
 } from './database-copies.js';
 import type { NativeDatabase, SqliteDriver } from './driver.js';
@@ -169,6 +170,7 @@ export class DatabaseFolder {
   async #connect(): Promise<string | undefined> {
     const { driver, position, initialize } = this.#deps;
     const db = new driver.Database(this.#file);
+    let wal: FileHandle | undefined;
     try {
       const names = db.prepare('SELECT name FROM sqlite_schema').pluck().all();
       if (names.length > 0 && !names.includes('graft')) {
@@ -183,12 +185,14 @@ export class DatabaseFolder {
       // A read creates the WAL. Never open the other files like this: closing them would release SQLite's POSIX locks.
       const bookmark = db.prepare('SELECT bookmark FROM graft').pluck().get();
       await syncFolder(dirname(this.#file));
-      const wal = await open(`${this.#file}-wal`, 'r+');
+      wal = await open(`${this.#file}-wal`, 'r+');
+      rewriteWal(db, wal.fd);
       this.#connections = { writer, wal, readers: new SqliteReaders(() => this.#openReader()) };
       this.#releaseLater(this.#connections);
       return bookmark === null ? undefined : String(bookmark);
     } catch (error) {
       db.close();
+      await wal?.close();
       throw error;
     }
   }

@@ -1,7 +1,8 @@
 // What SqliteStateMachine promises about batches and files. Each rule lists edits of the built code that must break it.
-import { closeSync, mkdirSync, openSync, rmSync, statSync, writeSync } from 'node:fs';
+import fs, { closeSync, mkdirSync, openSync, rmSync, statSync, writeFileSync, writeSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import { Database } from './example-copy.js';
 import { drain, insert, type Rule } from './machines.js';
 
@@ -57,6 +58,36 @@ export const FILE_RULES: readonly Rule[] = [
         expect(await drain(machine.snapshot()).then(() => 'complete', String)).toContain('the database is corrupt');
         expect(() => machine.commit('next', ['SELECT hex(padding) FROM numbers'])).toThrow('malformed');
         expect(scratchOf(`${bytes}`)).toEqual([]);
+      }
+    },
+  },
+  {
+    title: 'a WAL that a failed sync has left only in the page cache is written again, also beside an outside reader',
+    mutants: [['rewriteWal(db, wal.fd);', '']],
+    async check({ filled, create, folder, crashImage, stateOf }) {
+      await filled('a', 1, 3e6);
+      const name = crashImage('a');
+      const onDisk = Buffer.alloc(statSync(join(folder, name, 'state.db-wal')).size);
+      const reader = new Database(join(folder, name, 'state.db'), { readonly: true });
+      reader.exec('BEGIN; SELECT * FROM numbers');
+      const write = fs.writeSync;
+      const spy = vi.spyOn(fs, 'writeSync').mockImplementation((fd, bytes, offset, length, position) => {
+        if (Number.isInteger(position)) bytes.copy(onDisk, position, offset, offset + length);
+        return write(fd, bytes, offset, length, position);
+      });
+      syncBuiltinESMExports();
+      try {
+        const machine = create(name);
+        await machine.open();
+        machine.commit('next', [insert(2)]);
+        await machine.sync();
+        const afterPowerCut = crashImage(name);
+        writeFileSync(join(folder, afterPowerCut, 'state.db-wal'), onDisk, { flag: 'r+' });
+        expect(await stateOf(afterPowerCut)).toBe('next: 1,2');
+      } finally {
+        spy.mockRestore();
+        syncBuiltinESMExports();
+        reader.close();
       }
     },
   },

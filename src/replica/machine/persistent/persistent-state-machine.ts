@@ -75,6 +75,9 @@ export abstract class PersistentStateMachine<Command, Result> {
   /**
    * Makes all earlier transactions and restores survive a power failure. The log is compacted up to them afterwards. If it is
    * async, further transactions run meanwhile.
+   *
+   * That includes the transactions that {@link open} found. After a failed fsync, Linux keeps the unwritten pages in its cache,
+   * and later fsyncs succeed without them. So write again, in `open`, whatever an earlier process may have failed to sync.
    */
   abstract sync(): void | Promise<void>;
 
