@@ -11,6 +11,8 @@ RUN npm pack && mv graft-election-*.tgz package.tgz
 FROM node:24-slim
 COPY --from=build /source/package.tgz /tmp/package.tgz
 RUN npm install --global /tmp/package.tgz undici@7 @prometheus-io/client@0.16 && npm cache clean --force
+# A new volume gets the owner of the folder that it is mounted on.
+RUN install -d -o node -g node /var/lib/graft
 USER node
 # The options are given when it is run: see graft kv --help.
 ENTRYPOINT ["graft", "kv"]

@@ -63,6 +63,13 @@ test('the build context of the images has every file of the package', () => {
   );
 });
 
+test('every image gives its user the folder for a volume', () => {
+  for (const path of [...filesIn('deploy/docker').map((file) => file.path), 'docs/operations/deploying.md']) {
+    const text = readFileSync(join(root, path), 'utf8');
+    expect(text, path).toContain('RUN install -d -o node -g node /var/lib/graft\nUSER node\n');
+  }
+});
+
 test('the images run the newest version of Node.js that CI tests', () => {
   const read = (path) => readFileSync(join(root, path), 'utf8');
   const [, tested] = /use_tools node(\d+)/.exec(read('.ci/run'));

@@ -101,6 +101,10 @@ describe('the unit', () => {
     expect(settings.get('StartLimitIntervalSec')).toBe('0');
   });
 
+  test('starts after the clock is synchronized', () => {
+    expect(settings.get('After')?.split(' ')).toContain('time-sync.target');
+  });
+
   test('leaves V8 its compiler', () => {
     expect(settings.has('MemoryDenyWriteExecute')).toBe(false);
   });
