@@ -1,6 +1,7 @@
 /** Finds or compiles better-sqlite3, and resolves with its folder. */
 export function ensureSqlite(options?: {
   readonly optimized?: boolean;
+  readonly target?: { readonly arch: string; readonly abi: string; readonly env: NodeJS.ProcessEnv };
   readonly log?: (line: string) => void;
 }): Promise<string>;
 

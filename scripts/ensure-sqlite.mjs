@@ -12,13 +12,15 @@ const DRIZZLE_VERSION = '0.45.4';
 /**
  * Resolves with the folder of a better-sqlite3 that is compiled for this Node.js.
  * @param optimized false compiles several times faster, which suits tests.
+ * @param target another Node.js to compile for: its `arch` and `abi`, and the compiler's `env`.
  */
-export async function ensureSqlite({ optimized = false, log = (line) => console.error(line) } = {}) {
+export async function ensureSqlite({ optimized = false, target = {}, log = (line) => console.error(line) } = {}) {
+  const { arch = process.arch, abi = process.versions.modules, env } = target;
   const level = optimized ? '-O2' : '-O0';
-  const home = toolFolder(`better-sqlite3-${VERSION}-abi${process.versions.modules}${level}`);
+  const home = toolFolder(`better-sqlite3-${VERSION}-${arch}-abi${abi}${level}`);
   if (!existsSync(home)) {
     log(`Installing better-sqlite3 ${VERSION}: compiling with ${level} ...`);
-    await installNpmPackages(home, { 'better-sqlite3': VERSION }, (draft) => compile(draft, level));
+    await installNpmPackages(home, { 'better-sqlite3': VERSION }, (draft) => compile(draft, level, env));
   }
   return join(home, 'node_modules/better-sqlite3');
 }
@@ -36,12 +38,12 @@ export function installSqliteExample(folder, { library, sqlite }) {
   symlinkSync(sqlite, join(folder, 'node_modules/better-sqlite3'));
 }
 
-async function compile(draft, level) {
+async function compile(draft, level, targetEnv) {
   // node-gyp downloads the headers, unless it is given those that came with Node.js.
   const prefix = dirname(dirname(process.execPath));
   const headers = existsSync(join(prefix, 'include/node/node.h')) ? { npm_config_nodedir: prefix } : {};
   // In SQLite's one large source file, GCC spends half of its time on this warning.
-  const env = { ...headers, CFLAGS: `${level} -Wno-misleading-indentation`, CXXFLAGS: level };
+  const env = { ...headers, ...targetEnv, CFLAGS: `${level} -Wno-misleading-indentation`, CXXFLAGS: level };
   await npm(['run', '--prefix', join(draft, 'node_modules/better-sqlite3'), 'build-release'], env);
 }
 

@@ -1,4 +1,4 @@
-// Finds or installs the external programs that .ci/run needs: `node scripts/install/ensure-tools.mjs prometheus actionlint`.
+// Finds or installs the external programs that the checks need: `node scripts/install/ensure-tools.mjs prometheus actionlint`.
 // Prints the PATH under which they run, and exits with code 1 if one is still missing. It also runs in an empty clone,
 // so it may import only modules of Node itself.
 import { delimiter, join } from 'node:path';
@@ -20,6 +20,10 @@ const TOOLS = {
     works: succeed('actionlint --version'),
     installers: [(folder) => installWithConda(['actionlint'], folder, log), () => installWithBrew(['actionlint'], log)],
   },
+  'arm-compiler': {
+    works: succeed('aarch64-linux-gnu-g++ --version'),
+    installers: [() => installWithApt('g++-aarch64-linux-gnu', log)],
+  },
   caddy: {
     works: succeed('caddy version'),
     installers: [
@@ -27,6 +31,10 @@ const TOOLS = {
       (folder) => installWithConda(['caddy'], folder, log),
       () => installWithBrew(['caddy'], log),
     ],
+  },
+  e2fsprogs: {
+    works: succeed('mkfs.ext4 -V'),
+    installers: [() => installWithApt('e2fsprogs', log)],
   },
   faketime: {
     works: () => findFaketime() !== undefined,
@@ -47,6 +55,10 @@ const TOOLS = {
     installers: [
       (folder) => installWithConda(['etcd', 'kubernetes-server=1.34', 'kubernetes-client=1.34'], folder, log),
     ],
+  },
+  mmdebstrap: {
+    works: succeed('mmdebstrap --version'),
+    installers: [() => installWithApt('mmdebstrap', log)],
   },
   nginx: {
     works: succeed('nginx -v'),
@@ -77,6 +89,14 @@ const TOOLS = {
   python: {
     works: succeed('python3 --version'),
     installers: [() => installWithApt('python3', log), (folder) => installWithConda(['python'], folder, log)],
+  },
+  'qemu-system': {
+    works: succeed('qemu-system-x86_64 --version'),
+    installers: [() => installWithApt('qemu-system-x86', log)],
+  },
+  'qemu-user': {
+    works: succeed('qemu-aarch64 --version'),
+    installers: [() => installWithApt('qemu-user', log)],
   },
   redis: {
     works: succeed('redis-server --version'),

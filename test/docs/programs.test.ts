@@ -26,7 +26,7 @@ describe('the code of the pages for users', () => {
   // A search of the sources, since many of the tests that run these blocks are not part of `npm test`.
   test('is marked as run only if a test reads that page and selects that mark', async () => {
     const runners: string[] = [];
-    for (const folder of ['test', 'scripts/package']) {
+    for (const folder of ['test', 'scripts/package', 'scripts/machine']) {
       const names = await readdir(new URL(`../../${folder}`, import.meta.url), { recursive: true });
       const files = names.filter((name) => /\.(?:test\.ts|mjs)$/.test(name)).map((name) => `${folder}/${name}`);
       for (const file of files) {
