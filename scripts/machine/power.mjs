@@ -55,16 +55,28 @@ export async function checkPower(guest, { cuts }) {
       );
     }
     await stores.start({ syncs: false });
-    await check(`power: control: without fsync, a map on ${fileSystem} loses data`, async () => {
-      const state = await stores.using('map', empty, () => stores.work(2).then(() => guest.disk.cutNow('none')));
-      await assert.rejects(
-        stores.using('map', state, () => undefined),
-        /lost: /,
-      );
-    });
+    await check(`power: control: without fsync, a map on ${fileSystem} loses data`, () =>
+      loseData(guest, stores, empty),
+    );
   }
   await stores.stop();
   console.log(`power: the stores survived ${survived} cuts`);
+}
+
+/**
+ * Tries a cut after each acknowledgement, since the file system's periodic flush saves some of them.
+ * @param {import('./guest.mjs').Guest} guest
+ * @param {StoreClient} stores
+ * @param {import('./recorded-disk.mjs').DiskState} empty
+ */
+async function loseData(guest, stores, empty) {
+  await stores.using('map', empty, () => stores.work(8));
+  const { recording } = guest.disk;
+  await assert.rejects(async () => {
+    for (const [index, { kind }] of recording.events.entries()) {
+      if (kind === 'ack') await stores.using('map', afterCut(recording, index + 1, 'none'), () => undefined);
+    }
+  }, /lost: /);
 }
 
 /**
