@@ -1,5 +1,4 @@
-// Rule 53, write ids: when the client repeats a write, and under which id.
-import { text } from 'node:stream/consumers';
+// Rule 53, write ids: when the client repeats a write, and under which id. lost-responses.test.ts has the ordinary case.
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { WriteCopies } from '../../../src/kv/client/kv-copies.js';
 import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
@@ -7,85 +6,18 @@ import { MAX_TRANSACTION_BYTES } from '../../../src/kv/protocol/kv-protocol.js';
 import { Receipts } from '../../../src/replica/map/receipts.js';
 import { serve, until } from '../server/served-map.js';
 import { clientOf, failureOf, frozen, gateway, methodOf, rejects, relay } from './gateway.js';
-import { recordBatches, untilBatching } from './sent-batches.js';
+import { ESCAPED, LARGE, setUp, transparent, WRITES } from './lossy-map.js';
+import { recordBatches } from './sent-batches.js';
 
 afterEach(() => {
   vi.restoreAllMocks();
 });
-
-const WRITES = /^(?!GET)/;
-/** JSON escapes make it too large for a transaction. */
-const ESCAPED = '\0'.repeat(100_000);
-const LARGE = 'x'.repeat(128 * 1_024);
-
-/** Keeps the node's own headers, so that nothing shows that there is a proxy. */
-const transparent = async (response, forward) => {
-  const answer = await forward();
-  answer.pipe(response.writeHead(answer.statusCode, answer.headers));
-};
 
 function dropQueries({ server }) {
   server.prependListener('request', (request) => {
     [request.url] = request.url.split('?');
   });
 }
-
-/** A map with the key `k`, and a client with two endpoints, of which the second is a gateway. */
-async function setUp(route = 'gateway', machineVersion = 4) {
-  const node = await serve({ machineVersion });
-  node.apply({ key: 'k', value: '1' });
-  const pass = route === 'gateway' ? relay : transparent;
-  const [first, second] = [await gateway(node.port, pass), await gateway(node.port, relay)];
-  const kv = clientOf([first, second], { timeoutMs: 120_000 });
-  if (route === 'batch') await untilBatching(kv, recordBatches());
-  /** Loses the first response that follows a change of `k`, after `meanwhile` has run. */
-  const loseResponse = (meanwhile = () => node.apply({ key: 'k', value: 'later' })) => {
-    const before = JSON.stringify(node.machine.get('k'));
-    let isLost = false;
-    first.fault = async (response, forward) => {
-      const answer = await forward();
-      if (JSON.stringify(node.machine.get('k')) === before) return pass(response, async () => answer);
-      await text(answer);
-      if (!isLost) meanwhile();
-      isLost = true;
-      response.destroy();
-    };
-  };
-  /** A call is batched only beside another one. */
-  const call = async (make) => (await Promise.all([make(kv), route === 'batch' && kv.get('other')]))[0];
-  const writesTo = ({ requests }) => requests.filter((line) => WRITES.test(line));
-  return { ...node, first, second, kv, loseResponse, call, writesTo };
-}
-
-describe.each(['node', 'gateway', 'batch'])('a response is lost, by way of a %s', (route) => {
-  test.each([
-    ['set', (kv) => kv.set('k', '2'), 2],
-    ['set with a lifetime', (kv) => kv.set('k', '2', { ttlMs: 60_000 }), 2],
-    ['large set', (kv) => kv.set('k', LARGE), 2],
-    ['set that fits no transaction', (kv) => kv.set('k', ESCAPED), 2],
-    ['delete', (kv) => kv.delete('k'), true],
-    ['update', (kv) => kv.update('k', (now) => `${now}+`), '1+'],
-    ['renewal', (kv) => kv.renew('k', { ttlMs: 60_000 }), true],
-    [
-      'transaction',
-      (kv) => kv.transaction({ conditions: [{ key: 'k', version: 1 }], writes: [{ key: 'k', value: '2' }] }),
-      { succeeded: true, version: 2 },
-    ],
-  ])('a %s returns its original result, and leaves a later write alone', async (_, make, result) => {
-    const { loseResponse, call, machine } = await setUp(route);
-    loseResponse();
-    expect(await call(make)).toEqual(result);
-    expect(machine.get('k')).toEqual({ key: 'k', value: 'later', version: expect.any(Number) });
-  });
-});
-
-test('mutant: if the second copy has a new id, it overwrites the later write', async () => {
-  vi.spyOn(WriteCopies.prototype, 'repetition').mockReturnValue(undefined);
-  const { loseResponse, kv } = await setUp();
-  loseResponse();
-  await kv.set('k', '2');
-  expect(await kv.get('k')).toBe('2');
-});
 
 test('mutant: if a delete is repeated under its id as a transaction, its result is lost', async () => {
   const { repetition } = WriteCopies.prototype;

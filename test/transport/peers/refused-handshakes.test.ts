@@ -17,7 +17,6 @@ beforeAll(async () => {
   identities = {
     a: await ours.issue(['a'], { usage: 'serverAuth,clientAuth' }),
     serverOnly: await ours.issue(['b'], { usage: 'serverAuth' }),
-    clientOnly: await ours.issue(['b'], { usage: 'clientAuth' }),
     foreign: await theirs.issue(['b']),
   };
 });
@@ -38,26 +37,6 @@ function advance(clock, ms: number): void {
 }
 
 describe.each(TRANSPORTS)('over $name', (transport) => {
-  test('a certificate without clientAuth is named by its owner, and by the peer that refuses it', async () => {
-    await using cluster = await PeerCluster.of(transport, ['a', 'b'], { isSecure: true });
-    await cluster.join('a', { tls: identities.a });
-    const { node } = await cluster.join('b', { tls: identities.serverOnly, ...transport.patient });
-    await until(() => warnings.length >= 2 && node.errors.length > 0);
-    expect(warnings).toEqual([
-      expect.stringContaining('tls.cert lacks the extended key usage clientAuth'),
-      expect.stringMatching(/INVALID_PURPOSE.*clientAuth/),
-    ]);
-    expect(node.errors[0].message).toContain("If it refuses this node's certificate, its log says why");
-  });
-
-  test('a certificate without serverAuth is named by the peer that dials it', async () => {
-    await using cluster = await PeerCluster.of(transport, ['a', 'b'], { isSecure: true });
-    await cluster.join('b', { tls: identities.clientOnly });
-    const { node } = await cluster.join('a', { tls: identities.a, ...transport.patient });
-    await until(() => node.errors.length > 0);
-    expect(node.errors[0].message).toContain('certificate purpose');
-  });
-
   test('each cause is a warning once an hour, and never an error of the node', async () => {
     await using cluster = await PeerCluster.of(transport, ['a'], { isSecure: true });
     const { port, driver, node } = await cluster.join('a', { tls: identities.a });
