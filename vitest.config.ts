@@ -2,6 +2,7 @@ import { dirname, join, resolve, sep } from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { compiledLibrary } from './scripts/build/compiled-library.mjs';
+import { repetitions } from './scripts/check/repetitions.mjs';
 import { commitId } from './test/support/commit.js';
 import { runsReleaseChecks } from './test/support/rounds.js';
 import { SHORT_LIVED } from './test/support/short-lived.js';
@@ -145,7 +146,7 @@ const releaseOnly = [
 ];
 
 const inNoProject = [withGo, ...(runsReleaseChecks ? [] : releaseOnly)];
-const excluded = [...inNoProject, long, ...(mode === 'quick' ? expensive : [])];
+const excluded = [...inNoProject, long, ...(mode === 'quick' ? expensive : []), ...repetitions(process.env)];
 
 /** Files that take much longer than their size suggests. One that started last would leave the other workers idle. */
 const slow = [
