@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { mkdirSync } from 'node:fs';
 import { access, constants, type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { GraftError } from '../base/errors.js';
@@ -17,7 +18,7 @@ import {
   rewriteWal,
   writeDatabase,
 } from './database-copies.js';
-import type { NativeDatabase, SqliteDriver } from './driver.js';
+import type { NativeDatabase, NativeStatement, SqliteDriver } from './driver.js';
 import { SqliteReaders } from './readers.js';
 import { IMPORT_GUIDE } from './sql-text.js';
 import { SqliteWriter } from './writer.js';
@@ -39,6 +40,8 @@ interface Connections {
   readonly writer: SqliteWriter;
   readonly readers: SqliteReaders;
   readonly wal: FileHandle;
+  /** Its column `log` is the number of pages in the WAL. */
+  readonly walStatus: NativeStatement;
 }
 
 /** The files of one database, and the connections to it: opens, syncs, copies and replaces them. */
@@ -52,6 +55,8 @@ export class DatabaseFolder {
   #releaseTimer: Timer | undefined;
   #hasTemporaryFolder = true;
   #runningCopies = 0;
+  /** A reader that keeps the writer from deleting the WAL when it closes. */
+  #walKeeper: NativeDatabase | undefined;
   #bytes = 0;
 
   constructor(folder: string, deps: DatabaseFolderDeps) {
@@ -90,7 +95,8 @@ export class DatabaseFolder {
   /** Returns the bookmark. */
   async open(): Promise<string | undefined> {
     const folder = dirname(this.#file);
-    const firstCreated = (await mkdir(folder, { recursive: true, mode: 0o700 })) ?? folder;
+    // On a full disk, the asynchronous call of Node.js 20 reports ENOENT.
+    const firstCreated = mkdirSync(folder, { recursive: true, mode: 0o700 }) ?? folder;
     for (let path = folder; path.length >= firstCreated.length && path !== dirname(path); path = dirname(path)) {
       await syncFolder(dirname(path));
     }
@@ -98,6 +104,25 @@ export class DatabaseFolder {
     await mkdir(this.#scratch);
     this.#hasTemporaryFolder = await hasTemporaryFolder();
     return await this.#connect();
+  }
+
+  /**
+   * Checkpoints a long WAL after a commit. SQLite would do that itself, but ignores errors. A checkpoint that a reader has
+   * cut short leaves its sync to a later one. If that sync fails, a retry does not write those pages again. Only the
+   * recovery of the WAL at the next start does, so the replica has to close.
+   */
+  checkpoint(): void {
+    const { writer, walStatus } = this.connections;
+    if (this.#runningCopies > 0 || (walStatus.get() as { log: number }).log < CHECKPOINT_PAGES) return;
+    try {
+      writer.db.pragma('wal_checkpoint(PASSIVE)');
+    } catch (error) {
+      // After any other error, such as a full disk, a retry is complete.
+      if (Object(error).code !== 'SQLITE_IOERR_FSYNC') return;
+      this.#walKeeper ??= this.#openReader();
+      this.#walKeeper.exec('SELECT * FROM graft');
+      throw error;
+    }
   }
 
   /** A commit is either in the WAL, or in the main file, which SQLite syncs before it reuses the WAL. */
@@ -164,6 +189,7 @@ export class DatabaseFolder {
     this.#releaseTimer = undefined;
     connections?.readers.close();
     connections?.writer.close();
+    this.#walKeeper?.close();
     await connections?.wal.close();
   }
 
@@ -179,7 +205,7 @@ export class DatabaseFolder {
       }
       // Commits need no fsync, since the log has their commands. Only macOS needs fullfsync.
       db.exec('PRAGMA fullfsync = ON; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL');
-      db.exec(`PRAGMA wal_autocheckpoint = ${CHECKPOINT_PAGES}; PRAGMA journal_size_limit = ${COPY_FLUSH_BYTES}`);
+      db.exec(`PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = ${COPY_FLUSH_BYTES}`);
       const writer = new SqliteWriter(driver, this.#withTemporaryStore(db), position);
       if (names.length === 0) initialize(writer);
       // A read creates the WAL. Never open the other files like this: closing them would release SQLite's POSIX locks.
@@ -187,7 +213,8 @@ export class DatabaseFolder {
       await syncFolder(dirname(this.#file));
       wal = await open(`${this.#file}-wal`, 'r+');
       rewriteWal(db, wal.fd);
-      this.#connections = { writer, wal, readers: new SqliteReaders(() => this.#openReader()) };
+      const walStatus = db.prepare('PRAGMA main.wal_checkpoint(NOOP)');
+      this.#connections = { writer, wal, walStatus, readers: new SqliteReaders(() => this.#openReader()) };
       this.#releaseLater(this.#connections);
       return bookmark === null ? undefined : String(bookmark);
     } catch (error) {
@@ -218,14 +245,13 @@ export class DatabaseFolder {
 
   /** The WAL grows during the copy, and the next commit would block the event loop to checkpoint all of it. */
   async #copy(reader: NativeDatabase, path: string, signal: AbortSignal): Promise<void> {
-    const { writer, wal } = this.connections;
-    writer.db.pragma('wal_autocheckpoint = 0');
+    const { wal } = this.connections;
     this.#runningCopies += 1;
     try {
       await copyDatabase(reader, path, signal).finally(() => reader.close());
       if ((await wal.stat()).size > COPY_FLUSH_BYTES) await checkpointInThread(this.#deps.driver, this.#file);
     } finally {
-      if (--this.#runningCopies === 0) writer.db.pragma(`wal_autocheckpoint = ${CHECKPOINT_PAGES}`);
+      this.#runningCopies -= 1;
     }
   }
 

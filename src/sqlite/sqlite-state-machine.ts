@@ -161,6 +161,7 @@ export class SqliteStateMachine<
 
   transaction(applyBatch: () => string): void {
     this.#writer.transaction(applyBatch);
+    this.#openFolder.checkpoint();
   }
 
   apply(command: Command, entry: Entry): Result {

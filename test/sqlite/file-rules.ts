@@ -92,6 +92,49 @@ export const FILE_RULES: readonly Rule[] = [
     },
   },
   {
+    title:
+      'a failed sync of a checkpoint is an error, and a restart also writes the pages of the partial one before it',
+    mutants: [
+      ['this.#walKeeper.exec("SELECT * FROM graft");', ''],
+      ['Object(error).code !== "SQLITE_IOERR_FSYNC"', 'true'],
+    ],
+    async check({ filled, faults, folder }) {
+      const machine = await filled('a', 1, 1e6);
+      const file = join(folder, 'a/state.db');
+      const rows = machine.sql('SELECT value FROM numbers').iterate();
+      rows.next();
+      machine.commit('partial', [insert(2, 5e6)]);
+      rows.return();
+      // The sync fails, and loses what the partial checkpoint has written. Closing this descriptor would release SQLite's locks.
+      const fd = openSync(file, 'r+');
+      vi.spyOn(faults.writer, 'pragma').mockImplementationOnce(() => {
+        writeSync(fd, Buffer.alloc(500_000, 255), 0, 500_000, 10 * 4_096);
+        throw new Database.SqliteError('disk I/O error', 'SQLITE_IOERR_FSYNC');
+      });
+      const outcomes = machine.outcomes([insert(3)]);
+      await machine.close();
+      closeSync(fd);
+      await machine.open();
+      await machine.close();
+      await machine.open();
+      expect(await drain(machine.snapshot()).then(() => 'intact', String)).toBe('intact');
+      expect([outcomes, machine.values()]).toEqual([['closed by SQLITE_IOERR_FSYNC'], [1, 2, 3]]);
+    },
+  },
+  {
+    title: 'a full disk delays a checkpoint, and commits continue',
+    mutants: [['Object(error).code !== "SQLITE_IOERR_FSYNC"', 'false']],
+    async check({ filled, faults, folder }) {
+      const machine = await filled('a', 1);
+      vi.spyOn(faults.writer, 'pragma').mockImplementationOnce(() => {
+        throw new Database.SqliteError('database or disk is full', 'SQLITE_FULL');
+      });
+      expect(machine.outcomes([insert(2, 5e6)])).toEqual([1]);
+      machine.commit('next', [insert(3)]);
+      expect(statSync(join(folder, 'a/state.db')).size).toBeGreaterThan(5e6);
+    },
+  },
+  {
     title: 'a deleted database cannot be synced, so its log is not compacted',
     mutants: [['await access(this.#file);', '']],
     async check({ filled, folder }) {
@@ -157,15 +200,16 @@ export const FILE_RULES: readonly Rule[] = [
     title: 'a WAL that has grown during a snapshot is checkpointed before the next commit',
     mutants: [
       ['await checkpointInThread(this.#deps.driver, this.#file)', ''],
-      ['--this.#runningCopies === 0', 'false'],
+      ['this.#runningCopies -= 1;', ''],
     ],
-    async check({ filled, faults, folder }) {
+    async check({ filled, folder }) {
       const machine = await filled('a', 1, 9e6);
       const snapshot = machine.snapshot();
       machine.commit('later', [insert(2, 9e6)]);
       await drain(snapshot);
       expect(statSync(join(folder, 'a/state.db')).size).toBeGreaterThan(18e6);
-      expect(faults.writer.pragma('wal_autocheckpoint', { simple: true })).toBe(1000);
+      machine.commit('last', [insert(3, 9e6)]);
+      expect(statSync(join(folder, 'a/state.db')).size).toBeGreaterThan(27e6);
     },
   },
   {
