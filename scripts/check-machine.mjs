@@ -24,6 +24,7 @@ const IN_GUEST = {
 const PARTS = [...Object.keys(IN_GUEST), 'arm'];
 const USAGE = `Usage: npm run check:machine -- [${PARTS.join(' ')}] [--cuts N]`;
 const CANNOT_RUN = 2;
+const INTERRUPTED = 130;
 
 /** @returns {{ parts: string[], cuts: number }} */
 function parseCommandLine() {
@@ -71,7 +72,7 @@ async function checkParts(folder, { parts, cuts }) {
   if (parts.includes('arm')) await checkArm(folder, tarball);
 }
 
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(CANNOT_RUN));
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(INTERRUPTED));
 try {
   const options = parseCommandLine();
   if (process.platform !== 'linux' || process.arch !== 'x64' || process.getuid() !== 0) {
@@ -80,9 +81,9 @@ try {
     );
   }
   const folder = mkdtempSync(join(tmpdir(), 'graft-machine-'));
-  process.on('exit', () => {
-    if (countFailures() === 0) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
-    else console.error(`${countFailures()} of the checks failed. The guest's disks and console are kept in ${folder}.`);
+  process.on('exit', (code) => {
+    if (code === 0 || code === INTERRUPTED) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+    else console.error(`The guest's disks and its console are kept in ${folder}.`);
   });
   await checkParts(folder, options);
   console.log(`${countFailures()} failed, after ${Math.round(process.uptime() / 60)} minutes`);

@@ -107,9 +107,9 @@ export async function checkContainers(guest) {
   );
   for (const [image, { context, run, ready, write = 'true', read = 'true' }] of Object.entries(IMAGES)) {
     // Each container has its own host name, as by default, and the restrictions of the Kubernetes manifests.
-    const start = async (hostname) => {
+    const start = async (hostname, state) => {
       const id = await guest.sh(
-        `docker run --hostname ${hostname} --read-only --cap-drop ALL --memory 256m ${run} | tail -1`,
+        `docker run --hostname ${hostname} -e GRAFT_INITIAL_CLUSTER_STATE=${state} --read-only --cap-drop ALL --memory 256m ${run} | tail -1`,
       );
       await guest.until(`${ready} || test $(docker inspect -f {{.State.Running}} ${id}) = false`);
       await guest.sh(`${ready} || { docker logs ${id}; false; }`);
@@ -123,12 +123,13 @@ export async function checkContainers(guest) {
       ),
     );
     await check(`containers: ${image}: it starts on a new volume`, async () => {
-      container = await start('first');
+      container = await start('first', 'new');
       await guest.sh(write);
     });
     await check(`containers: ${image}: a new container takes over from a killed one`, async () => {
       await guest.sh(`docker rm --force ${container}`);
-      container = await start('second');
+      // With this state, a member that had lost its data would not become ready.
+      container = await start('second', 'existing');
       await guest.sh(read);
     });
     await check(`containers: ${image}: as PID 1, it exits with 0 on SIGTERM`, () =>

@@ -2,6 +2,7 @@
 // follows, since the page cache can hide a write that has failed.
 import assert from 'node:assert/strict';
 import { check } from '../package/check.mjs';
+import { BLOCK_BYTES } from './recorded-disk.mjs';
 import { FILE_SYSTEMS, StoreClient } from './store-client.mjs';
 
 /**
@@ -25,21 +26,29 @@ const START_READER = `systemd-run --collect -u reader -p Type=exec --working-dir
 
 /** The WAL gets a row before the main file does, and the log has it in upper case. */
 const isOfWal = (/** @type {Buffer} */ bytes) => bytes.includes('payload');
-const isOfMainFile = (/** @type {Buffer} */ bytes) => bytes.indexOf('SQLite format 3') === 0;
+/** Later transactions leave the overflow pages of a row alone. Only in the main file do two of them fill two blocks. */
+function isOfMainFile(/** @type {Buffer} */ bytes) {
+  const isOverflowPage = (at) => /^[payload0;]{4092}$/.test(bytes.toString('latin1', at + 4, at + BLOCK_BYTES));
+  for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
+    if (isOverflowPage(at) && isOverflowPage(at + BLOCK_BYTES)) return true;
+  }
+  return false;
+}
 
 /**
  * @typedef {object} FailedSync
  * @property {(bytes: Buffer) => boolean} selects the write that fails.
  * @property {number} steps suffice for that write to happen.
- * @property {boolean} [hasReader]
+ * @property {'stays' | 'leaves'} [reader] an outside reader, which stays until the cut or leaves before the failure.
  * @property {boolean} [isFull] at the first restart.
  * @type {Record<string, FailedSync>}
  */
 const FAILED_SYNCS = {
   'of its WAL': { selects: isOfWal, steps: 5 },
-  'of its WAL, beside an outside reader': { selects: isOfWal, steps: 5, hasReader: true },
+  'of its WAL, beside an outside reader': { selects: isOfWal, steps: 5, reader: 'stays' },
   'of its WAL, and a restart on a full disk': { selects: isOfWal, steps: 5, isFull: true },
   'during a checkpoint': { selects: isOfMainFile, steps: 35 },
+  'during a checkpoint that a reader has delayed': { selects: isOfMainFile, steps: 5, reader: 'leaves' },
 };
 
 /** @param {Guest} guest */
@@ -100,17 +109,21 @@ async function failDisk(guest, stores, empty, name) {
  * @param {DiskState} compacted
  * @param {FailedSync} failure
  */
-async function failOneSync(guest, stores, compacted, { selects, steps, hasReader, isFull }) {
+async function failOneSync(guest, stores, compacted, { selects, steps, reader, isFull }) {
   const state = await stores.using('SQLite', compacted, async () => {
     await stores.work(5, { from: 46 });
-    if (hasReader) await guest.sh(START_READER);
+    if (reader !== undefined) await guest.sh(START_READER);
     try {
       let failed = 0;
       guest.disk.fails = (request) => request.kind === 'write' && selects(request.bytes) && ++failed === 1;
+      if (reader === 'leaves') {
+        // SQLite checkpoints the rows that the reader has seen, and leaves their sync to a later checkpoint.
+        await stores.work(30);
+        await guest.sh('systemctl stop reader');
+      }
       const error = await errorOf(stores.work(steps, { failsOnReport: true }));
       assert.ok(failed > 0, 'no write has failed');
-      // SQLite repeats a failed checkpoint by itself.
-      if (error !== undefined || selects === isOfWal) assertClear(error, /EIO|I\/O error/);
+      assertClear(error, /EIO|I\/O error/);
       await stores.close();
       if (isFull) {
         await guest.sh(FILL);
@@ -123,7 +136,7 @@ async function failOneSync(guest, stores, compacted, { selects, steps, hasReader
       await stores.work(10);
       return guest.disk.cutNow('all');
     } finally {
-      if (hasReader) await guest.sh('systemctl stop reader');
+      await guest.sh('systemctl stop reader || true');
     }
   });
   await stores.using('SQLite', state, () => stores.work(1));
@@ -141,7 +154,6 @@ const errorOf = (call) =>
  * @param {RegExp} cause
  */
 function assertClear(error, cause) {
-  if (process.env.SHOW) console.log('   ', error?.message);
   assert.ok(
     error?.name === 'GraftError' && cause.test(error.message),
     `expected a GraftError with ${cause}, got ${error}`,

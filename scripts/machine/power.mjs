@@ -13,12 +13,13 @@ const STEPS = {
   'vote file': 4,
   'pool voter': 8,
   map: 16,
-  SQLite: 25,
+  SQLite: 45,
   'three SQLite replicas': 11,
   host: 9,
   'backup by the command': 2,
   "backup by the manual's program": 4,
 };
+const CONTROLS = ['map', 'SQLite', "backup by the manual's program"];
 
 /**
  * @param {import('./guest.mjs').Guest} guest
@@ -55,9 +56,11 @@ export async function checkPower(guest, { cuts }) {
       );
     }
     await stores.start({ syncs: false });
-    await check(`power: control: without fsync, a map on ${fileSystem} loses data`, () =>
-      loseData(guest, stores, empty),
-    );
+    for (const name of CONTROLS) {
+      await check(`power: control: without fsync, ${name} on ${fileSystem} loses data`, () =>
+        loseData(guest, stores, empty, name),
+      );
+    }
   }
   await stores.stop();
   console.log(`power: the stores survived ${survived} cuts`);
@@ -68,15 +71,16 @@ export async function checkPower(guest, { cuts }) {
  * @param {import('./guest.mjs').Guest} guest
  * @param {StoreClient} stores
  * @param {import('./recorded-disk.mjs').DiskState} empty
+ * @param {string} name
  */
-async function loseData(guest, stores, empty) {
-  await stores.using('map', empty, () => stores.work(8));
+async function loseData(guest, stores, empty, name) {
+  await stores.using(name, empty, () => stores.work(4, { from: 1 }));
   const { recording } = guest.disk;
   await assert.rejects(async () => {
     for (const [index, { kind }] of recording.events.entries()) {
-      if (kind === 'ack') await stores.using('map', afterCut(recording, index + 1, 'none'), () => undefined);
+      if (kind === 'ack') await stores.using(name, afterCut(recording, index + 1, 'none'), () => undefined);
     }
-  }, /lost: /);
+  }, /lost: |ENOENT|_CORRUPT/);
 }
 
 /**

@@ -2,8 +2,12 @@
 
 /** @typedef {import('./recorded-disk.mjs').DiskState} DiskState */
 
-/** The options that make each file system on the data disk. Small tables keep a recording short. */
-export const FILE_SYSTEMS = { ext4: '-b 4096 -N 2048 -m 0 -e remount-ro -J size=4 -E lazy_itable_init=0', xfs: '-f' };
+/** Makes each file system on the data disk. By default, ext4 would hide some missing syncs by doing them itself. */
+export const FILE_SYSTEMS = {
+  ext4: `mkfs.ext4 -q -b 4096 -N 2048 -m 0 -e remount-ro -J size=4 -E lazy_itable_init=0 /dev/vdb
+    tune2fs -E 'mount_opts=commit=600,noauto_da_alloc' /dev/vdb`,
+  xfs: 'mkfs.xfs -q -f /dev/vdb',
+};
 
 export class StoreClient {
   #guest;
@@ -34,7 +38,7 @@ export class StoreClient {
    */
   async format(fileSystem) {
     this.#guest.disk.load();
-    await this.#guest.sh(`blockdev --flushbufs /dev/vdb; mkfs.${fileSystem} -q ${FILE_SYSTEMS[fileSystem]} /dev/vdb`);
+    await this.#guest.sh(`blockdev --flushbufs /dev/vdb; ${FILE_SYSTEMS[fileSystem]}`);
     return this.#guest.disk.cutNow('all');
   }
 

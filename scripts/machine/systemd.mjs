@@ -12,7 +12,7 @@ import { check } from '../package/check.mjs';
 const JOURNAL = 'journalctl -o cat -t graft';
 const TIMINGS = '--election-timeout-min 8s --election-timeout-max 10s --heartbeat-interval 1500ms';
 
-/** The manual's steps, for a single voter. The stand-in for a time service takes a while to reach its target. */
+/** The manual's steps, for a single voter. A stand-in for the time service holds back its target. */
 const INSTALL = `cd /usr/lib/node_modules/graft-election/deploy/systemd
   install -m 644 graft@.service /etc/systemd/system/
   install -D -m 600 reports.env /etc/graft/reports.env
@@ -27,8 +27,9 @@ const INSTALL = `cd /usr/lib/node_modules/graft-election/deploy/systemd
   sed -i 's/^VOTERS=.*/VOTERS=host-a/' /etc/graft/reports.env
   systemctl daemon-reload
   systemctl enable --now nats-server
-  systemd-run --no-block --collect -u clock -p Type=oneshot -p Before=time-sync.target -p Wants=time-sync.target sleep 10
-  systemctl enable --now graft@reports`;
+  systemd-run --no-block --collect -u clock -p Type=oneshot -p Before=time-sync.target -p Wants=time-sync.target \\
+    sh -c 'until test -e /run/synchronized; do sleep 1; done'
+  systemctl enable --now --no-block graft@reports`;
 
 /** @param {string} unit */
 const mainPid = (unit) => `$(systemctl show -P MainPID ${unit})`;
@@ -68,7 +69,9 @@ const EVENTS = {
 export async function checkSystemd(guest) {
   await check('systemd: the unchanged unit waits for the clock, and starts its program', async () => {
     await guest.sh(INSTALL);
-    await guest.sh('systemctl is-active time-sync.target');
+    await guest
+      .sh('systemctl list-jobs | grep "graft@reports.* waiting"')
+      .finally(() => guest.sh('touch /run/synchronized'));
     await guest.until(`${JOURNAL} | grep 'host-a works'`);
   });
   await guest.sh('systemctl disable --now graft@reports');
@@ -87,13 +90,16 @@ export async function checkSystemd(guest) {
   }
 
   // This is why the unit does not wait for the guard to send SIGTERM when `graft run` is killed.
-  await check('systemd: control: with KillMode=control-group, two programs run after SIGKILL of both', async () => {
-    await guest.sh(`mkdir /etc/systemd/system/graft@.service.d
+  await check(
+    'systemd: control: if the unit waits for its processes, two programs run after SIGKILL of both',
+    async () => {
+      await guest.sh(`mkdir /etc/systemd/system/graft@.service.d
       printf '[Service]\\nKillMode=control-group\\nKillSignal=SIGCONT\\n' >/etc/systemd/system/graft@.service.d/wait.conf
       systemctl daemon-reload`);
-    await killBoth(guest, (await healthyLeader(guest)).unit);
-    await guest.until(`${JOURNAL} | grep ' overlaps '`);
-  });
+      await killBoth(guest, (await healthyLeader(guest)).unit);
+      await guest.until(`${JOURNAL} | grep ' overlaps '`);
+    },
+  );
   await guest.sh(
     'rm -rf /etc/systemd/system/graft@.service.d; systemctl daemon-reload; systemctl disable --now graft@host-{a,b,c} nats-server',
   );

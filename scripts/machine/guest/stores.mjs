@@ -2,7 +2,7 @@
 // a number that only grows, once the library has acknowledged the write.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -183,8 +183,11 @@ export const STORES = {
           await replicas[0].propose(['UPDATE total SET n = n WHERE length(?) > 0', payload(n, 400_000)]);
           for (const replica of replicas.slice(0, 2)) await replica.takeSnapshot();
         }
+        const inode = () => statSync('/data/c-db/state.db').ino;
+        const before = inode();
         replicas[2] = await startSqlite(run, 'c', ids);
         await countRows(replicas[2]);
+        assert.notEqual(inode(), before, 'no snapshot has replaced the database');
       },
     };
   },
