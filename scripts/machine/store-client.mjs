@@ -2,16 +2,19 @@
 
 /** @typedef {import('./recorded-disk.mjs').DiskState} DiskState */
 
-/** Makes each file system on the data disk. By default, ext4 would hide some missing syncs by doing them itself. */
+/** The options of mkfs and of mount. By default, ext4 would hide some missing syncs by doing them itself. */
 export const FILE_SYSTEMS = {
-  ext4: `mkfs.ext4 -q -b 4096 -N 2048 -m 0 -e remount-ro -J size=4 -E lazy_itable_init=0 /dev/vdb
-    tune2fs -E 'mount_opts=commit=600,noauto_da_alloc' /dev/vdb`,
-  xfs: 'mkfs.xfs -q -f /dev/vdb',
+  ext4: {
+    mkfs: '-b 4096 -N 2048 -m 0 -J size=4 -E lazy_itable_init=0',
+    mount: 'errors=remount-ro,commit=600,noauto_da_alloc',
+  },
+  xfs: { mkfs: '-f', mount: 'defaults' },
 };
 
 export class StoreClient {
   #guest;
   #nextStep = 1;
+  #mountOptions = '';
 
   /** @param {import('./guest.mjs').Guest} guest */
   constructor(guest) {
@@ -37,8 +40,11 @@ export class StoreClient {
    * @returns {Promise<DiskState>} an empty file system.
    */
   async format(fileSystem) {
+    this.#mountOptions = FILE_SYSTEMS[fileSystem].mount;
     this.#guest.disk.load();
-    await this.#guest.sh(`blockdev --flushbufs /dev/vdb; ${FILE_SYSTEMS[fileSystem]}`);
+    await this.#guest.sh(
+      `blockdev --flushbufs /dev/vdb; mkfs.${fileSystem} -q ${FILE_SYSTEMS[fileSystem].mkfs} /dev/vdb`,
+    );
     return this.#guest.disk.cutNow('all');
   }
 
@@ -54,7 +60,7 @@ export class StoreClient {
   async using(name, state, body, access = 'rw') {
     this.#guest.disk.load(state);
     try {
-      await this.#request('mount', { access });
+      await this.#request('mount', { options: `${this.#mountOptions},${access}` });
       await this.#request('open', { name, facts: state.facts });
       return await body();
     } finally {

@@ -127,6 +127,8 @@ function nextProgram(guest, { term }) {
  * @param {Guest} guest
  */
 async function healthyLeader(guest) {
-  await guest.until('graft status --cluster three --timeout 10s');
+  await guest.until(`for unit in graft@host-{a,b,c}; do
+    journalctl -o cat _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID $unit) | grep 'leads term'
+  done`);
   return await latestProgram(guest);
 }

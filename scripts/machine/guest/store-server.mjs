@@ -73,7 +73,7 @@ const REQUESTS = {
   },
 
   close: () => run.close(),
-  mount: ({ access }) => execSync(`blockdev --flushbufs /dev/vdb && mount -o ${access} /dev/vdb /data`),
+  mount: ({ options }) => execSync(`blockdev --flushbufs /dev/vdb && mount -o ${options} /dev/vdb /data`),
   unmount: () => execSync('! mountpoint -q /data || umount /data'),
 };
 
