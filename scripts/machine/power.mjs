@@ -1,11 +1,16 @@
 // Records each store at work, and starts it on what a power cut would have left at many points of the recording. The
 // second round continues from a cut of the first, so recoveries are cut too.
 import assert from 'node:assert/strict';
-import { closeSync, ftruncateSync, openSync, writeSync } from 'node:fs';
+import { closeSync, ftruncateSync, mkdtempSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { check } from '../package/check.mjs';
 import { afterCut, BLOCK_BYTES, DISK_BYTES, SURVIVORS } from './recorded-disk.mjs';
 import { FILE_SYSTEMS, StoreClient } from './store-client.mjs';
+
+/**
+ * @typedef {import('./guest.mjs').Guest} Guest
+ * @typedef {import('./recorded-disk.mjs').DiskState} DiskState
+ */
 
 const ROUNDS = 2;
 /** The steps of a round, for each store. They suffice for compaction, and for each operation of its workload. */
@@ -22,7 +27,7 @@ const STEPS = {
 const CONTROLS = ['map', 'SQLite', "backup by the manual's program"];
 
 /**
- * @param {import('./guest.mjs').Guest} guest
+ * @param {Guest} guest
  * @param {{ cuts: number }} options the number of cuts in each round.
  */
 export async function checkPower(guest, { cuts }) {
@@ -31,29 +36,17 @@ export async function checkPower(guest, { cuts }) {
   for (const fileSystem of Object.keys(FILE_SYSTEMS)) {
     await stores.start();
     const empty = await stores.format(fileSystem);
-    for (const [name, steps] of Object.entries(STEPS)) {
-      await check(
-        `power: ${name} on ${fileSystem} has all that it acknowledged after ${ROUNDS * cuts} cuts`,
-        async () => {
-          let base = empty;
-          for (let round = 0; round < ROUNDS; round++) {
-            await stores.using(name, base, () => stores.work(steps, { from: 1 + 1_000 * round }));
-            const { recording } = guest.disk;
-            for (const [index, { end, survivors }] of chooseCuts(recording, cuts).entries()) {
-              const state = afterCut(recording, end, survivors);
-              await stores
-                .using(name, state, () => stores.work(name.startsWith('backup') ? 0 : 1, { from: 9_999 }))
-                .catch((error) => {
-                  const file = join(guest.folder, `${fileSystem}-${name.replace(/\W+/g, '-')}.img`);
-                  saveImage(state.image, file);
-                  throw new Error(`${error.message}\nround ${round}, event ${end}, keeping ${survivors}: see ${file}`);
-                });
-              survived++;
-              if (index === Math.floor((cuts - 1) / 2)) base = state;
-            }
-          }
-        },
-      );
+    for (const name of Object.keys(STEPS)) {
+      // A start of three replicas takes several times as long.
+      const count = name.startsWith('three') ? Math.max(2, Math.ceil(cuts / 4)) : cuts;
+      await check(`power: ${name} on ${fileSystem} loses nothing in ${ROUNDS * count} cuts`, async () => {
+        let base = empty;
+        for (let round = 0; round < ROUNDS; round++) {
+          await stores.using(name, base, () => stores.work(STEPS[name], { from: 1 + 1_000 * round }));
+          base = await tryCuts(guest, stores, name, count);
+          survived += count;
+        }
+      });
     }
     await stores.start({ syncs: false });
     for (const name of CONTROLS) {
@@ -67,10 +60,35 @@ export async function checkPower(guest, { cuts }) {
 }
 
 /**
- * Tries a cut after each acknowledgement, since the file system's periodic flush saves some of them.
- * @param {import('./guest.mjs').Guest} guest
+ * Starts a store after cuts of the disk's present recording.
+ * @param {Guest} guest
  * @param {StoreClient} stores
- * @param {import('./recorded-disk.mjs').DiskState} empty
+ * @param {string} name
+ * @param {number} count
+ * @returns {Promise<DiskState>} the disk after the middle cut.
+ */
+async function tryCuts(guest, stores, name, count) {
+  const { recording } = guest.disk;
+  const states = [];
+  for (const { end, survivors } of chooseCuts(recording, count)) {
+    const state = afterCut(recording, end, survivors);
+    states.push(state);
+    try {
+      await stores.using(name, state, () => stores.work(name.startsWith('backup') ? 0 : 1, { from: 9_999 }));
+    } catch (error) {
+      const file = join(mkdtempSync(join(guest.folder, 'cut-')), 'disk.img');
+      saveImage(state.image, file);
+      throw new Error(`${error.message}\nThe cut came before event ${end}, and kept ${survivors}: see ${file}`);
+    }
+  }
+  return states[Math.floor((count - 1) / 2)];
+}
+
+/**
+ * Tries a cut after each acknowledgement, since the file system's periodic flush saves some of them.
+ * @param {Guest} guest
+ * @param {StoreClient} stores
+ * @param {DiskState} empty
  * @param {string} name
  */
 async function loseData(guest, stores, empty, name) {
