@@ -224,6 +224,8 @@ const slowTestThreshold = 10_000;
 const common = {
   slowTestThreshold,
   hookTimeout: 60_000,
+  // Under emulation, concurrent clusters would starve each other. vitest's own flag does not reach the projects.
+  maxConcurrency: Number(process.env['GRAFT_CONCURRENT_TESTS'] ?? 5),
   setupFiles: ['test/support/stop-leftovers.ts', 'test/support/property-seed.ts', 'test/support/quiet-warnings.ts'],
   // Files share the modules that are loaded, since loading them again costs more than most files do.
   isolate: false,

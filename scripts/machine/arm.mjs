@@ -58,7 +58,10 @@ export async function checkArm(folder, tarball) {
   compiledLibrary();
   await check('arm: the stored samples of every release open', async () => {
     const tests = 'test/compatibility/stored-data --no-file-parallelism --testTimeout=600000';
-    const output = await bash(`cd "$PROJECT"; NO_COLOR=1 NODE_OPTIONS=$PRELOAD npm test -- --all ${tests}`, variables);
+    const output = await bash(
+      `cd "$PROJECT"; NO_COLOR=1 GRAFT_CONCURRENT_TESTS=1 NODE_OPTIONS=$PRELOAD npm test -- --all ${tests}`,
+      variables,
+    );
     assert.match(readFileSync(join(home, 'started'), 'utf8'), /vitest/, 'no worker ran on ARM');
     console.log(`arm: ${/\d+ passed \(\d+\)(?=\s+Start)/.exec(output)}`);
   });

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ensureSqlite } from '../ensure-sqlite.mjs';
+import { Subprocess } from '../harness/subprocess.mjs';
 import { run, toolFolder } from '../install/install-package.mjs';
 
 export const project = join(import.meta.dirname, '../..');
@@ -19,9 +20,11 @@ const PACKAGES = [
  * @returns {Promise<string>}
  */
 export async function bash(script, variables = {}) {
-  const { ok, output } = await run('bash', ['-euo', 'pipefail', '-c', script], variables);
-  if (!ok) throw new Error(`${script.trim()}\nfailed:\n${output.slice(-4_000)}`);
-  return output.trim();
+  // With a process group, an interruption also ends the programs that the script has started.
+  const options = { env: { ...process.env, ...variables }, group: true };
+  const child = new Subprocess('bash', ['-euo', 'pipefail', '-c', script], options);
+  if ((await child.ended) !== 0) throw new Error(`${script.trim()}\nfailed:\n${child.output.slice(-8_000)}`);
+  return child.output.trim();
 }
 
 /**

@@ -34,9 +34,11 @@ export function afterCut({ base, events }, end, survivors) {
     if (event.kind === 'ack') Object.assign(facts, event.facts);
     if (event.kind !== 'write') continue;
     const { offset, bytes } = event;
-    if (index < lastFlush || survivors === 'all' || (survivors === 'some writes' && Math.random() < 0.5)) {
+    // The first block is never torn, since ext4 does not mount without a repair if its superblock is.
+    const kept = survivors === 'some sectors' && offset === 0 ? 'some writes' : survivors;
+    if (index < lastFlush || kept === 'all' || (kept === 'some writes' && Math.random() < 0.5)) {
       writeImage(image, offset, bytes);
-    } else if (survivors === 'some sectors') {
+    } else if (kept === 'some sectors') {
       for (let at = 0; at < bytes.length; at += SECTOR_BYTES) {
         if (Math.random() < 0.7) writeImage(image, offset + at, bytes.subarray(at, at + SECTOR_BYTES));
       }
