@@ -15,6 +15,20 @@ const PRELOAD = `
   if (process.arch === 'arm64') require('node:fs').appendFileSync(__dirname + '/started', process.argv[1] + '\\n');
   if (process.arch === 'arm64' || process.argv[1].endsWith('vitest.mjs')) process.execPath = __dirname + '/node';`;
 
+const UNPACK_SAMPLES = `cd "$PROJECT/test/fixtures"
+  for archive in stored-*/*.tar.gz; do
+    mkdir -p "$FOLDER/samples/$archive"
+    tar -xzf $archive -C "$FOLDER/samples/$archive"
+  done
+  cp --parents stored-*/*.snapshot "$FOLDER/samples"`;
+
+/** Tests of stored data that start few members. Under emulation, whole clusters of hosts cannot keep their leases. */
+const TESTS = {
+  'nodes, voters, maps and hosts start on their stored data':
+    "test/compatibility/stored-data-{nodes,pools,replicas,catalogue} -t 'give each node|the list of voters|without.* a peer'",
+  'SQLite replicas replay their stored logs to the same rows': 'test/compatibility/stored-data-sqlite',
+};
+
 /**
  * @param {string} folder
  * @param {string} tarball
@@ -46,7 +60,15 @@ export async function checkArm(folder, tarball) {
     assert.match(await bash(script, variables), /^# pass 1$/m);
   });
 
-  // The workers cannot run compilers for themselves.
+  await check('arm: every stored log, vote file and backup reads as on x86-64', async () => {
+    await bash(UNPACK_SAMPLES, variables);
+    const program = `"$PROJECT/scripts/machine/read-samples.mjs" '${compiledLibrary().folder}' "$FOLDER/samples"`;
+    const expected = await bash(`node ${program}`, variables);
+    assert.ok(expected.match(/^exit code 0 /gm).length > 100, expected);
+    assert.equal(await bash(`"$FOLDER/node" ${program}`, variables), expected);
+  });
+
+  // The workers cannot run a compiler for themselves.
   const env = {
     CC: 'aarch64-linux-gnu-gcc',
     CXX: 'aarch64-linux-gnu-g++',
@@ -54,15 +76,13 @@ export async function checkArm(folder, tarball) {
     npm_config_nodedir: `${root}/usr`,
   };
   await ensureSqlite({ target: { arch, abi, env } });
-  await bash('node "$PROJECT/scripts/build/built-release.mjs"', variables);
-  compiledLibrary();
-  await check('arm: the stored samples of every release open', async () => {
-    const tests = 'test/compatibility/stored-data --no-file-parallelism --testTimeout=600000';
-    const output = await bash(
-      `cd "$PROJECT"; NO_COLOR=1 GRAFT_CONCURRENT_TESTS=1 NODE_OPTIONS=$PRELOAD npm test -- --all ${tests}`,
-      variables,
-    );
-    assert.match(readFileSync(join(home, 'started'), 'utf8'), /vitest/, 'no worker ran on ARM');
-    console.log(`arm: ${/\d+ passed \(\d+\)(?=\s+Start)/.exec(output)}`);
-  });
+  for (const [claim, tests] of Object.entries(TESTS)) {
+    await check(`arm: ${claim}`, async () => {
+      writeFileSync(join(home, 'started'), '');
+      const script = `cd "$PROJECT"; export NO_COLOR=1 GRAFT_CONCURRENT_TESTS=1 NODE_OPTIONS=$PRELOAD
+        npm test -- --all --no-file-parallelism ${tests}`;
+      assert.match(await bash(script, variables), /Tests +\d+ passed/);
+      assert.match(readFileSync(join(home, 'started'), 'utf8'), /vitest/, 'no worker ran on ARM');
+    });
+  }
 }
