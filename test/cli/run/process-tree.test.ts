@@ -35,7 +35,7 @@ test.each(['timeout', 'job control', 'setsid'])('on macOS, ps finds the worker b
     tree.terminateOrphans();
     return workers.hasFlushed('w');
   });
-  expect(tree.kill()).toBe(true);
+  expect(tree.kill({ isLast: true })).toBe(true);
   await emptied(tree);
   expect(workers.isRunning('w')).toBe(false);
 });
@@ -45,6 +45,25 @@ test('SIGKILL without SIGTERM finds nested sessions, whatever the names of their
   tree.kill();
   await emptied(tree);
   expect(workers.isRunning('w')).toBe(false);
+});
+
+test.each([
+  ['a detached child that a cached listing lacks is killed with the next one', false],
+  ['mutant: SIGKILL by a cached listing lets a new detached child escape', true],
+])('%s', async (_title, isLast) => {
+  const { workers, program, table, tree } = await launch('setsid ./worker; :');
+  const { begunMs, entries } = table.list();
+  const earlier = { begunMs, entries: entries.filter(({ session }) => session === program.pid) };
+  vi.spyOn(table, 'list')
+    .mockImplementation(() => new ProcessTable().list())
+    .mockReturnValueOnce(earlier);
+  tree.kill({ isLast });
+  if (isLast) await program.exited;
+  await until(() => {
+    tree.kill();
+    return tree.remaining(0)?.length === 0;
+  });
+  expect(workers.isRunning('w')).toBe(isLast);
 });
 
 test('mutant: without a list of processes the first group is killed, but the worker behind timeout survives', async () => {
@@ -80,6 +99,6 @@ test('a process that has reused the pid gets no signal; mutant: without the star
   new ProcessTree(table, earlier).terminate();
   new ProcessTree(table, earlier).kill();
   expect(signals).toEqual([]);
-  new ProcessTree(table, [{ id: program.pid }]).kill();
+  new ProcessTree(table, [{ id: program.pid }]).kill({ isLast: true });
   expect(await program.exited).toBe('SIGKILL');
 });

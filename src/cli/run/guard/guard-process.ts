@@ -181,7 +181,7 @@ export class GuardedProgram {
   }
 
   guardLost(): void {
-    this.#killTree();
+    this.#killTree({ isLast: true });
     this.#end();
     this.#outcome.reject(new GraftError('INTERNAL', 'the guard process was killed, so the program is killed too'));
   }
@@ -208,10 +208,10 @@ export class GuardedProgram {
     this.#tree = undefined;
   }
 
-  #killTree(): void {
+  #killTree(options?: { readonly isLast: boolean }): void {
     if (this.#tree === undefined) return;
     this.#killedMs ??= performance.now();
-    if (this.#tree.kill()) this.#noteKilled();
+    if (this.#tree.kill(options)) this.#noteKilled();
     // A paused guard never reports the end, and the watchdog would go on listing processes at every check.
     if (this.#tree.remaining(this.#killedMs)?.length === 0) this.#tree = undefined;
   }

@@ -107,7 +107,7 @@ class GuardedRun {
       this.#send({ kind: 'survived', pids: pids.slice(0, MAX_REPORTED_PIDS) });
     }
     // A group can have members that are not listed, as when /proc is mounted with hidepid.
-    tree.kill();
+    tree.kill({ isLast: true });
     this.#end(this.#exit.ending);
   }
 

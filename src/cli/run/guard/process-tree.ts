@@ -23,6 +23,7 @@ export class ProcessTree {
   /** By id, parents before children. */
   readonly #sessions = new Map<number, ProcessSession>();
   readonly #terminated = new Set<number>();
+  #frozenMs = Number.POSITIVE_INFINITY;
 
   constructor(table: ProcessSource, sessions: readonly ProcessSession[]) {
     this.#table = table;
@@ -60,16 +61,22 @@ export class ProcessTree {
       if (isReused(session, this.#table.startOf(session.id))) this.#sessions.delete(session.id);
       else signalGroup(session.id, 'SIGSTOP');
     }
+    this.#frozenMs = Math.min(this.#frozenMs, performance.now());
   }
 
-  /** @returns false if there was no process to kill. */
-  kill(): boolean {
+  /**
+   * Call this until no process remains. A cached listing from before the freeze may lack a new detached child, which
+   * SIGKILL would orphan. With such a listing the processes are only stopped, unless this is the last call.
+   * @returns false if there was no process to kill.
+   */
+  kill({ isLast = false } = {}): boolean {
     this.freeze();
     if (this.#sessions.size === 0) return false;
-    const { entries = [] } = this.#table.list();
+    const { begunMs, entries = [] } = this.#table.list();
     this.#discover(entries);
     const members = this.#members(entries);
-    return this.sessions.map(({ id }) => signalSession(id, members, 'SIGKILL')).includes(true);
+    const signal = isLast || entries.length === 0 || begunMs >= this.#frozenMs ? 'SIGKILL' : 'SIGSTOP';
+    return this.sessions.map(({ id }) => signalSession(id, members, signal)).includes(true);
   }
 
   /**
