@@ -56,11 +56,13 @@ export async function assertCopyIntact(driver: SqliteDriver, path: string): Prom
   throw new GraftError('STATE_MACHINE_FAILED', `${text}. ${advice}`);
 }
 
-/** Commits continue meanwhile, so each round copies those that were made during the previous one. */
-export async function checkpointInThread(driver: SqliteDriver, path: string): Promise<void> {
+/**
+ * Commits continue meanwhile, so each round copies those that were made during the previous one.
+ * @returns SQLite's error, if there was one.
+ */
+export async function checkpointInThread(driver: SqliteDriver, path: string): Promise<PragmaOutcome['error']> {
   const pragmas = Array.from({ length: 5 }, () => 'wal_checkpoint(PASSIVE)');
-  const { error } = await runPragmasInThread(driver, { path, readonly: false, pragmas });
-  if (error !== undefined) throw failureOf(error);
+  return (await runPragmasInThread(driver, { path, readonly: false, pragmas })).error;
 }
 
 async function runPragmasInThread(driver: SqliteDriver, job: PragmaJob): Promise<PragmaOutcome> {

@@ -55,6 +55,7 @@ export class DatabaseFolder {
   #releaseTimer: Timer | undefined;
   #hasTemporaryFolder = true;
   #runningCopies = 0;
+  #syncFailure: GraftError | undefined;
   /** A reader that keeps the writer from deleting the WAL when it closes. */
   #walKeeper: NativeDatabase | undefined;
   #bytes = 0;
@@ -106,22 +107,15 @@ export class DatabaseFolder {
     return await this.#connect();
   }
 
-  /**
-   * Checkpoints a long WAL after a commit. SQLite would do that itself, but ignores errors. A checkpoint that a reader has
-   * cut short leaves its sync to a later one. If that sync fails, a retry does not write those pages again. Only the
-   * recovery of the WAL at the next start does, so the replica has to close.
-   */
+  /** Checkpoints a long WAL after a commit. SQLite would do that itself, but it ignores a failed sync. */
   checkpoint(): void {
     const { writer, walStatus } = this.connections;
+    if (this.#syncFailure !== undefined) throw this.#syncFailure;
     if (this.#runningCopies > 0 || (walStatus.get() as { log: number }).log < CHECKPOINT_PAGES) return;
     try {
       writer.db.pragma('wal_checkpoint(PASSIVE)');
     } catch (error) {
-      // After any other error, such as a full disk, a retry is complete.
-      if (Object(error).code !== 'SQLITE_IOERR_FSYNC') return;
-      this.#walKeeper ??= this.#openReader();
-      this.#walKeeper.exec('SELECT * FROM graft');
-      throw error;
+      this.#throwIfSyncFailed(error);
     }
   }
 
@@ -224,6 +218,20 @@ export class DatabaseFolder {
     }
   }
 
+  /**
+   * A checkpoint that a reader has cut short leaves its sync to a later one. If that sync fails, a retry does not write
+   * those pages again. Only the recovery of the WAL at the next start does, so the replica has to close. After any other
+   * error, such as a full disk, a retry is complete.
+   */
+  #throwIfSyncFailed(cause: unknown): void {
+    if (Object(cause).code !== 'SQLITE_IOERR_FSYNC') return;
+    const text = `${this.#file} could not be synced (I/O error). Close other programs that have it open`;
+    this.#syncFailure = new GraftError('STATE_MACHINE_FAILED', text, { cause });
+    this.#walKeeper ??= this.#openReader();
+    this.#walKeeper.exec('SELECT * FROM graft');
+    throw this.#syncFailure;
+  }
+
   #openReader(): NativeDatabase {
     return this.#withTemporaryStore(new this.#deps.driver.Database(this.#file, { readonly: true }));
   }
@@ -249,7 +257,8 @@ export class DatabaseFolder {
     this.#runningCopies += 1;
     try {
       await copyDatabase(reader, path, signal).finally(() => reader.close());
-      if ((await wal.stat()).size > COPY_FLUSH_BYTES) await checkpointInThread(this.#deps.driver, this.#file);
+      if ((await wal.stat()).size <= COPY_FLUSH_BYTES) return;
+      this.#throwIfSyncFailed(await checkpointInThread(this.#deps.driver, this.#file));
     } finally {
       this.#runningCopies -= 1;
     }

@@ -2,6 +2,7 @@
 import fs, { closeSync, mkdirSync, openSync, rmSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
 import { expect, vi } from 'vitest';
 import { Database } from './example-copy.js';
 import { drain, insert, type Rule } from './machines.js';
@@ -96,7 +97,7 @@ export const FILE_RULES: readonly Rule[] = [
       'a failed sync of a checkpoint is an error, and a restart also writes the pages of the partial one before it',
     mutants: [
       ['this.#walKeeper.exec("SELECT * FROM graft");', ''],
-      ['Object(error).code !== "SQLITE_IOERR_FSYNC"', 'true'],
+      ['Object(cause).code !== "SQLITE_IOERR_FSYNC"', 'true'],
     ],
     async check({ filled, faults, folder }) {
       const machine = await filled('a', 1, 1e6);
@@ -118,12 +119,28 @@ export const FILE_RULES: readonly Rule[] = [
       await machine.close();
       await machine.open();
       expect(await drain(machine.snapshot()).then(() => 'intact', String)).toBe('intact');
-      expect([outcomes, machine.values()]).toEqual([['closed by SQLITE_IOERR_FSYNC'], [1, 2, 3]]);
+      expect([outcomes, machine.values()]).toEqual([['closed by STATE_MACHINE_FAILED'], [1, 2, 3]]);
+    },
+  },
+  {
+    title: "a failed sync in a snapshot's checkpoint fails the snapshot, and the next batch",
+    mutants: [['throw this.#syncFailure;', ';']],
+    async check({ filled }) {
+      const machine = await filled('a', 1, 9e6);
+      const { emit } = Worker.prototype;
+      const spy = vi.spyOn(Worker.prototype, 'emit').mockImplementation(function (name, ...args) {
+        const failure = { rows: [], error: { code: 'SQLITE_IOERR_FSYNC', message: 'disk I/O error' } };
+        return emit.call(this, name, ...(name === 'message' ? [failure] : args));
+      });
+      const outcome = await drain(machine.snapshot()).then(() => 'complete', String);
+      spy.mockRestore();
+      expect(outcome).toContain('could not be synced');
+      expect(machine.outcomes([insert(2)])).toEqual(['closed by STATE_MACHINE_FAILED']);
     },
   },
   {
     title: 'a full disk delays a checkpoint, and commits continue',
-    mutants: [['Object(error).code !== "SQLITE_IOERR_FSYNC"', 'false']],
+    mutants: [['Object(cause).code !== "SQLITE_IOERR_FSYNC"', 'false']],
     async check({ filled, faults, folder }) {
       const machine = await filled('a', 1);
       vi.spyOn(faults.writer, 'pragma').mockImplementationOnce(() => {
@@ -199,7 +216,7 @@ export const FILE_RULES: readonly Rule[] = [
   {
     title: 'a WAL that has grown during a snapshot is checkpointed before the next commit',
     mutants: [
-      ['await checkpointInThread(this.#deps.driver, this.#file)', ''],
+      ['await checkpointInThread(this.#deps.driver, this.#file)', 'undefined'],
       ['this.#runningCopies -= 1;', ''],
     ],
     async check({ filled, folder }) {
