@@ -72,7 +72,8 @@ const BUILD_SCRIPT = `
     ln -sf /dev/null $units/$unit
   done
   rm -f $units/*.wants/{docker.*,containerd.service,nats-server.service}
-  printf '[Service]\\nExecStart=/usr/bin/node /opt/check/shell.mjs\\nOOMPolicy=continue\\n' >$units/shell.service
+  # It fails until udev has named its serial port.
+  printf '[Service]\\nExecStart=/usr/bin/node /opt/check/shell.mjs\\nRestart=always\\nOOMPolicy=continue\\n' >$units/shell.service
   ln -s ../shell.service $units/multi-user.target.wants/
   echo guest >root/etc/hostname
   echo '127.0.0.1 localhost guest' >root/etc/hosts
