@@ -64,15 +64,21 @@ export const FILE_RULES: readonly Rule[] = [
   },
   {
     title: 'a WAL that a failed sync has left only in the page cache is written again, also beside an outside reader',
-    mutants: [['rewriteWal(db, wal.fd);', '']],
+    mutants: [
+      ['rewriteWal(db, wal.fd);', ''],
+      ['db.exec("BEGIN IMMEDIATE")', 'db.exec("BEGIN")'],
+    ],
     async check({ filled, create, folder, crashImage, stateOf }) {
       await filled('a', 1, 3e6);
       const name = crashImage('a');
       const onDisk = Buffer.alloc(statSync(join(folder, name, 'state.db-wal')).size);
       const reader = new Database(join(folder, name, 'state.db'), { readonly: true });
       reader.exec('BEGIN; SELECT * FROM numbers');
+      const otherWriter = new Database(join(folder, name, 'state.db'), { timeout: 0 });
       const write = fs.writeSync;
       const spy = vi.spyOn(fs, 'writeSync').mockImplementation((fd, bytes, offset, length, position) => {
+        // A commit at this point would be overwritten with the bytes that were read before it.
+        if (position === 0) expect(() => otherWriter.exec('BEGIN IMMEDIATE; ROLLBACK')).toThrow('locked');
         if (Number.isInteger(position)) bytes.copy(onDisk, position, offset, offset + length);
         return write(fd, bytes, offset, length, position);
       });
@@ -82,14 +88,15 @@ export const FILE_RULES: readonly Rule[] = [
         await machine.open();
         machine.commit('next', [insert(2)]);
         await machine.sync();
-        const afterPowerCut = crashImage(name);
-        writeFileSync(join(folder, afterPowerCut, 'state.db-wal'), onDisk, { flag: 'r+' });
-        expect(await stateOf(afterPowerCut)).toBe('next: 1,2');
       } finally {
         spy.mockRestore();
         syncBuiltinESMExports();
+        otherWriter.close();
         reader.close();
       }
+      const afterPowerCut = crashImage(name);
+      writeFileSync(join(folder, afterPowerCut, 'state.db-wal'), onDisk, { flag: 'r+' });
+      expect(await stateOf(afterPowerCut)).toBe('next: 1,2');
     },
   },
   {
@@ -175,7 +182,7 @@ export const FILE_RULES: readonly Rule[] = [
   },
   {
     title: 'a batch has the write lock before its first read',
-    mutants: [['BEGIN IMMEDIATE', 'BEGIN']],
+    mutants: [['#own("BEGIN IMMEDIATE")', '#own("BEGIN")']],
     async check({ filled, folder }) {
       const machine = await filled('a', 1);
       const other = new Database(join(folder, 'a/state.db'), { timeout: 0 });
