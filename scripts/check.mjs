@@ -28,14 +28,15 @@ const gitPaths = (command, ...args) =>
  * @returns {{ name: string, commit: string }}
  */
 function findBase(given) {
-  for (const name of given === undefined ? ['origin/main', 'main', 'HEAD'] : [given]) {
+  for (const name of given === undefined ? ['origin/main', 'main'] : [given]) {
     try {
       return { name, commit: git('merge-base', 'HEAD', name).trim() };
     } catch {
       // A clone may have no remote, or no branch of that name.
     }
   }
-  throw new Error(`git finds no commit ${given ?? 'HEAD'} that shares history with this checkout.\n${USAGE}`);
+  const problem = `git finds no commit ${given ?? 'main'} that shares history with this checkout.`;
+  throw new Error(`${problem} Name another base, or in a shallow clone run git fetch --unshallow.\n${USAGE}`);
 }
 
 /** @type {Subprocess | undefined} */
@@ -68,7 +69,7 @@ async function step(name, start) {
  * @returns {Promise<string[]>} those that cannot run here.
  */
 async function lackingServer(files) {
-  const needing = files.filter((file) => uses(file, /JetstreamCluster\.(?:startRecent|start\((?!1\b))/));
+  const needing = files.filter((file) => uses(file, /JetstreamCluster\.(?:startRecent|start\((?!\s*1\b))/));
   if (needing.length === 0) return [];
   return ensureNatsServer({ atLeast: FOR_JETSTREAM_CLUSTERS }).then(
     () => [],
