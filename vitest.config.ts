@@ -91,7 +91,7 @@ const expensive = [
   'test/storage/journal/kills.test.ts',
   'test/storage/{shared/crashes,vote-file/crash}.test.ts',
   'test/storage/{vote-file/disk-faults,lock/lock-race}.test.ts',
-  'test/support/{quiet-warnings,wall-clock}.test.ts',
+  'test/support/{quiet-warnings,stop-leftovers,wall-clock}.test.ts',
   'test/testing/{linearizability,nodes/world,pools/world}.test.ts',
   'test/testing/{replicas/*,nodes/faults,nodes/healed}.test.ts',
   'test/thread/{end,grpc,hooks,node,renewed-credentials}.test.ts',

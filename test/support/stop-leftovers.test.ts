@@ -1,0 +1,36 @@
+import { symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { isGone, Subprocess } from '../../scripts/harness/subprocess.mjs';
+import { scratchDirectory } from '../storage/scratch.js';
+
+const project = join(import.meta.dirname, '../..');
+
+const WAITING_TEST = `
+  import { test } from 'vitest';
+  import { Subprocess } from ${JSON.stringify(join(project, 'scripts/harness/subprocess.mjs'))};
+  test('waits for its server', async () => {
+    const server = new Subprocess(process.execPath, ['-e', 'setInterval(() => {}, 1_000)']);
+    // After the worker's own reports, since one that finds vitest gone would end the worker by accident.
+    setTimeout(() => process.stdout.write('started ' + process.pid + ' ' + server.pid + '\\n'), 500);
+    await server.ended;
+  }, 600_000);`;
+
+test('a worker and its servers end when only vitest gets SIGTERM', async () => {
+  const cwd = await scratchDirectory();
+  const config = { cacheDir: 'cache', test: { setupFiles: [join(import.meta.dirname, 'stop-leftovers.ts')] } };
+  await writeFile(join(cwd, 'vitest.config.mjs'), `export default ${JSON.stringify(config)};`);
+  await writeFile(join(cwd, 'waiting.test.mjs'), WAITING_TEST);
+  await symlink(join(project, 'node_modules'), join(cwd, 'node_modules'));
+
+  const args = [join(project, 'node_modules/vitest/vitest.mjs'), 'run'];
+  await using vitest = new Subprocess(process.execPath, args, { cwd, env: { PATH: process.env['PATH'] } });
+  const pids = (await vitest.prints(/started (\d+) (\d+)\n/)).slice(1).map(Number);
+  const survivors = () => pids.filter((pid) => !isGone(pid));
+  onTestFinished(() => {
+    for (const pid of survivors()) process.kill(pid, 'SIGKILL');
+  });
+
+  vitest.signal('SIGTERM');
+  await expect.poll(survivors, { timeout: 30_000 }).toEqual([]);
+});
