@@ -123,14 +123,49 @@ test('a running job continues', async () => {
   expect([signal.aborted, stage.lastSuccess(), stage.warnings]).toEqual([false, 30, []]);
 });
 
+describe('a run that a deploy interrupts during the pause', () => {
+  async function interrupt(options) {
+    const job = ({ attempt, signal }) => attempt > 1 || untilAborted(new Promise(() => undefined), signal);
+    const stage = await start(options, job);
+    stage.readFlag = paused;
+    await stage.sim.run(stage.leader().pool.close());
+    await stage.until(30);
+    return stage;
+  }
+
+  test('is reported as failed, since it is half done', async () => {
+    const stage = await interrupt({});
+    expect(stage.ran).toEqual([20]);
+    expect(await stage.raised()).toContain('GraftPoolScheduleFailed');
+  });
+
+  test('is completed if the pause ends before its last retry', async () => {
+    const stage = await interrupt({ retries: 1 });
+    stage.readFlag = resumed;
+    await stage.until(39);
+    expect([stage.ran, await stage.raised()]).toEqual([[20, 20], []]);
+  });
+});
+
+test('a handover that begins while the flag is read leaves the run to the next leader', async () => {
+  const starts = [];
+  const stage = await start({}, ({ attempt, signal }) => starts.push({ attempt, aborted: signal.aborted }));
+  stage.readFlag = () => timePassed(stage.sim.clock, 1_000).then(resumed);
+  await stage.until(40.5);
+  await stage.sim.run(stage.leader().pool.close());
+  await stage.until(50);
+  expect(starts.slice(1)).toEqual([{ attempt: 2, aborted: false }]);
+});
+
 describe('a job that has failed', () => {
   const fail = () => Promise.reject(new Error('SMTP 451'));
 
-  test('loses its retry to the pause', async () => {
+  test('fails its retry during the pause without running, and raises the alert', async () => {
     const stage = await start({ retries: 1 }, fail);
     stage.readFlag = paused;
     await stage.until(35);
-    expect([stage.ran, stage.warnings.length, await stage.raised()]).toEqual([[20], 1, []]);
+    expect([stage.ran, stage.warnings]).toEqual([[20], []]);
+    expect(await stage.raised()).toContain('GraftPoolScheduleFailed');
   });
 
   test('has its alert resolved by the next dropped run', async () => {

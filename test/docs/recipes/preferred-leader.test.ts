@@ -1,6 +1,7 @@
 // The listing "A preferred leader" on three real nodes, in simulated time. The preferred node is `a`.
 import { describe, expect, test } from 'vitest';
 import { World } from '../../../src/testing/index.js';
+import { every, MemoryStore } from '../../runtime/schedule/stage.js';
 import { readPage } from '../pages.js';
 import { listingOf } from './listing.js';
 
@@ -33,13 +34,18 @@ function intervalsOn(clock, active: Set<object>) {
 }
 
 /** Starts a cluster in which another node leads, since `a` is cut off. `work` gets the id and clock of its process. */
-async function start({ load = listing, timings = {}, work = (_process, _leadership) => undefined } = {}) {
+async function start({
+  load = listing,
+  timings = {},
+  priorities = { a: 2 },
+  work = (_process, _leadership) => undefined,
+} = {}) {
   const elected: { id: string; atMs: number }[] = [];
   const warnings: string[] = [];
   const intervals = new Set<object>();
   const world = await World.start({
     voters: ['a', 'b', 'c'],
-    priorities: { a: 2 },
+    priorities,
     timings,
     service: ({ id, clock }) => ({
       run(node) {
@@ -130,6 +136,34 @@ test('a step-down of the preferred node is undone', async () => {
   expect(await secondsToReturn()).toBeGreaterThanOrEqual(30);
 });
 
+test('the transfer waits for a scheduled run, which it would otherwise cancel', async () => {
+  const { world } = await start({ timings: SLOW });
+  const { leader } = world;
+  let signal: AbortSignal;
+  let finish: () => void;
+  const job = (run) => {
+    signal = run.signal;
+    return new Promise((resolve) => {
+      finish = resolve;
+    });
+  };
+  void leader.schedule('report', every(120), job, { store: new MemoryStore() });
+  await world.until(() => signal !== undefined, 3 * MINUTE_MS);
+  world.heal();
+  await world.run(MINUTE_MS);
+  expect([world.leader.id, signal.aborted]).toEqual([leader.id, false]);
+  finish();
+  await world.run(1_000);
+  expect(world.leader.id).toBe('a');
+});
+
+test('with priority 0, the preferred node is left alone', async () => {
+  const { world, elected } = await start({ timings: SLOW, priorities: { a: 0 } });
+  world.heal();
+  await world.run(MINUTE_MS);
+  expect([world.node('a').leader, elected]).toEqual([world.leader.id, []]);
+});
+
 describe('work that fails on the preferred node', () => {
   async function attemptsInTenMinutes(load) {
     const work = async ({ id, clock }) => {
@@ -152,15 +186,18 @@ describe('work that fails on the preferred node', () => {
   });
 
   test('mutant: with a fixed wait, it keeps interrupting the healthy leader', async () => {
-    expect((await attemptsInTenMinutes(without('waitMs *= 2;'))).length).toBeGreaterThanOrEqual(10);
+    expect(
+      (await attemptsInTenMinutes(without('waitMs = Math.min(2 * waitMs, hourMs);'))).length,
+    ).toBeGreaterThanOrEqual(10);
   });
 });
 
 // The node is a stub, since an hour of heartbeats takes seconds to simulate.
 test.each([
-  { minutes: 59, waitMs: 60_000 },
-  { minutes: 60, waitMs: 30_000 },
-])('after the preferred node has led for $minutes minutes, the wait is $waitMs ms', ({ minutes, waitMs }) => {
+  { times: 1, minutes: 59, waitMs: 60_000 },
+  { times: 1, minutes: 60, waitMs: 30_000 },
+  { times: 9, minutes: 1, waitMs: 60 * MINUTE_MS },
+])('after it has led $times times for $minutes minutes, the wait is $waitMs ms', ({ times, minutes, waitMs }) => {
   const node = {
     leader: 'b',
     isLeader: () => node.leader === 'b',
@@ -173,9 +210,11 @@ test.each([
   const runWhile = (condition: () => boolean) => {
     for (nowMs = 0; condition(); nowMs += intervalMs) tick();
   };
-  runWhile(node.isLeader);
-  runWhile(() => nowMs < minutes * MINUTE_MS);
-  node.leader = 'b';
+  for (let time = 0; time < times; time++) {
+    runWhile(node.isLeader);
+    runWhile(() => nowMs < minutes * MINUTE_MS);
+    node.leader = 'b';
+  }
   runWhile(node.isLeader);
   expect(nowMs).toBe(waitMs);
 });
