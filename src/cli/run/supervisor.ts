@@ -118,7 +118,7 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
-    // This runs before the node sends anything else, so the program is dead before another node can be elected. If
+    // This runs before the node sends anything else, so the program is stopped before another node can be elected. If
     // leadership ended for another reason than the lease, some of the lease may be left, but it must not be used.
     options.election.onDeposed(() => this.#program?.kill());
   }
