@@ -37,7 +37,7 @@ function intervalsOn(clock, active: Set<object>) {
 async function start({
   load = listing,
   timings = {},
-  priorities = { a: 2 },
+  priorities = { a: 3, b: 2, c: 2 },
   work = (_process, _leadership) => undefined,
 } = {}) {
   const elected: { id: string; atMs: number }[] = [];
@@ -157,8 +157,8 @@ test('the transfer waits for a scheduled run, which it would otherwise cancel', 
   expect(world.leader.id).toBe('a');
 });
 
-test('with priority 0, the preferred node is left alone', async () => {
-  const { world, elected } = await start({ timings: SLOW, priorities: { a: 0 } });
+test('with the lowest priority, the preferred node is left alone', async () => {
+  const { world, elected } = await start({ timings: SLOW, priorities: { a: 1, b: 2, c: 2 } });
   world.heal();
   await world.run(MINUTE_MS);
   expect([world.node('a').leader, elected]).toEqual([world.leader.id, []]);
