@@ -74,7 +74,8 @@ const REQUESTS = {
 
   close: () => run.close(),
   mount: ({ options }) => execSync(`blockdev --flushbufs /dev/vdb && mount -o ${options} /dev/vdb /data`),
-  unmount: () => execSync('! mountpoint -q /data || umount /data'),
+  // mountpoint(1) fails with EIO once XFS has shut down, although the file system is still mounted.
+  unmount: () => execSync("! grep -q ' /data ' /proc/mounts || umount /data"),
 };
 
 writeFileSync('/run/stores-ready', '');
