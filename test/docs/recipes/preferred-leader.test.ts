@@ -37,7 +37,7 @@ function intervalsOn(clock, active: Set<object>) {
 async function start({
   load = listing,
   timings = {},
-  priorities = { a: 3, b: 2, c: 2 },
+  priorities = { a: 2 },
   work = (_process, _leadership) => undefined,
 } = {}) {
   const elected: { id: string; atMs: number }[] = [];
@@ -157,11 +157,21 @@ test('the transfer waits for a scheduled run, which it would otherwise cancel', 
   expect(world.leader.id).toBe('a');
 });
 
-test('with the lowest priority, the preferred node is left alone', async () => {
-  const { world, elected } = await start({ timings: SLOW, priorities: { a: 1, b: 2, c: 2 } });
-  world.heal();
-  await world.run(MINUTE_MS);
-  expect([world.node('a').leader, elected]).toEqual([world.leader.id, []]);
+describe('when no other follower could lead', () => {
+  async function afterOneMinute(a: number) {
+    const { world, elected, warnings } = await start({ timings: SLOW, priorities: { a, b: 2, c: 0 } });
+    world.heal();
+    await world.run(MINUTE_MS);
+    return { leader: world.node('a').leader, elections: elected.length, warnings };
+  }
+
+  test('the preferred node is left alone as a witness', async () => {
+    expect(await afterOneMinute(0)).toEqual({ leader: 'b', elections: 0, warnings: [] });
+  });
+
+  test('a lower priority does not keep leadership away from it', async () => {
+    expect(await afterOneMinute(1)).toEqual({ leader: 'a', elections: 1, warnings: [] });
+  });
 });
 
 describe('work that fails on the preferred node', () => {
