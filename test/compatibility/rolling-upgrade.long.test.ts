@@ -120,6 +120,7 @@ describe.each([NEWEST, '413ddf5'].filter(isTested))('In a rolling upgrade from %
 // releases in between share the kinds among them.
 const UPGRADES = [
   [NEWEST, ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
+  ['4860aa58', ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
   ['23bc9617', ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
   ['9d60578c', ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
   ['d0b6a89', ['nodes', 'replicas', 'hosts', 'jetstream']],
