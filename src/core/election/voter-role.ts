@@ -1,5 +1,5 @@
 import type { Instant } from '../../base/instants.js';
-import type { PreVoteRequest, VoteRefusal, VoteRequest, VoteResponse } from '../../base/messages.js';
+import type { PreVoteRequest, Term, VoteRefusal, VoteRequest, VoteResponse } from '../../base/messages.js';
 import { DUE } from './effects.js';
 import type { ElectionState } from './election-state.js';
 import { grantDurationMs } from './grants.js';
@@ -41,7 +41,7 @@ export class VoterRole {
     const { settings, voterState } = this.state;
     if (settings.observer || settings.interop) return;
     const granted = this.refusalOf(request, grantVote, at) === undefined;
-    this.#respond(request, { granted, retryAfterMs: voterState.blockedForMs(request, at.nowMs) });
+    this.#respond(request, { granted, retryAfterMs: voterState.blockedForMs(request, at.nowMs) }, at);
   }
 
   /**
@@ -59,20 +59,20 @@ export class VoterRole {
     if (refusal === 'inDoubt' || refusal === 'promised' || refusal === 'leads') {
       // In interop mode, remember that term: the candidate has voted for itself there, so this node could not win it.
       if (settings.interop) voterState.skipTerm(request.term);
-      this.#respond(request, { granted: false, retryAfterMs: voterState.blockedForMs(request, at.nowMs) });
+      this.#respond(request, { granted: false, retryAfterMs: voterState.blockedForMs(request, at.nowMs) }, at);
       return;
     }
     if (refusal === 'position' && voterState.isReleasedBy(request)) this.onRejectedSuccessor(request, at);
     if (request.term > voterState.term) state.adoptTerm(request.term, at);
     if (refusal !== undefined) {
-      this.#respond(request, { granted: false });
+      this.#respond(request, { granted: false }, at);
       return;
     }
     const standsBy = voterState.grantOf(request)?.standsBy ?? (request.standBy && this.grantLeaseWithVote(at));
     voterState.grant(request, standsBy);
     campaignDelay.forget();
     state.becomeFollower('votedForOther', at);
-    this.#respond(request, { granted: true, standsBy });
+    this.#respond(request, { granted: true, standsBy }, at);
   }
 
   /**
@@ -124,12 +124,23 @@ export class VoterRole {
     return voterState.couldVoteFor(request);
   }
 
-  #respond(request: VoteRequest | PreVoteRequest, { granted, retryAfterMs = 0, standsBy = false }: Verdict): void {
+  /**
+   * The term that a rejection names. One that waits for a slow write names none above the candidate's own. It could
+   * overtake the vote request of that newer term, and the candidate would write first the term and then its vote.
+   */
+  termOfRejection({ kind, term }: VoteRequest | PreVoteRequest, { nowMs }: Instant): Term {
+    const { settings, voterState } = this.state;
+    if (!settings.preVote || !voterState.isWriting || this.state.slowWriteMs(nowMs) === 0) return voterState.term;
+    return Math.min(voterState.term, kind === 'preVoteRequest' ? Math.max(0, term - 1) : term);
+  }
+
+  #respond(request: VoteRequest | PreVoteRequest, verdict: Verdict, at: Instant): void {
     const { settings, voterState, incarnation, outbox } = this.state;
+    const { granted, retryAfterMs = 0, standsBy = false } = verdict;
     outbox.send(request.candidate, {
       kind: 'voteResponse',
       preVote: request.kind === 'preVoteRequest',
-      term: granted ? request.term : voterState.term,
+      term: granted ? request.term : this.termOfRejection(request, at),
       granted,
       standsBy,
       ...(standsBy && { grantMs: grantDurationMs(settings.timings) }),
