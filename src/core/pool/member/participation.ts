@@ -24,6 +24,8 @@ export class Participation {
   newestTerm: Term = 0;
   /** Whether a voter would vote for this member in a higher term. */
   isTermTooLow = false;
+  /** Whether a voter has declined the current candidacy. */
+  isDeclined = false;
   /**
    * For a candidate, the end of the candidacy by both clocks. For a leader, the end of the lease that was pinned when a
    * voter changed its epoch. `-Infinity` otherwise.
@@ -106,6 +108,7 @@ export class Participation {
     this.askedIn = frame;
     this.standingBy.clear();
     this.isTermTooLow = false;
+    this.isDeclined = false;
   }
 
   /** A response to an earlier claim does not count for the current one (rule P6). */
@@ -114,6 +117,7 @@ export class Participation {
     if (frame < this.askedIn) return;
     if (kind === 'standsBy') this.standingBy.add(voter);
     if (kind === 'termTooLow') this.isTermTooLow = true;
+    if (kind === 'declines' && this.kind === 'stands') this.isDeclined = true;
     if (frame < this.claimedIn) return;
     // A leader keeps asking the voters that have not granted it a lease.
     const asks = this.kind === 'stands' || this.kind === 'leads';
