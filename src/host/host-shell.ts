@@ -440,6 +440,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       const { drainTimeoutMs, timeoutMs } = settings.catalogue;
       await within(clock, drainTimeoutMs + timeoutMs, groups.handOver());
       await groups.finishProposals();
+      await within(clock, settlingMs(settings), groups.passOn(settings.catalogue.settings.timings.heartbeatIntervalMs));
     }
     // The other hosts lose one epoch, instead of getting a notice for each group.
     const closingLinks = this.#links.close();

@@ -35,6 +35,7 @@ export class Eligibility {
   readonly #options: EligibilityOptions;
   #work: WorkStatus = { state: 'none', failures: 0, isBackingOff: false };
   #isAvailable = true;
+  #isClosing = false;
   #isLastResort = false;
   /** Ends the wait before a last-resort campaign, or makes a last-resort leader check for a successor. */
   #timer: Timer | undefined;
@@ -87,11 +88,21 @@ export class Eligibility {
     this.update();
   }
 
+  /**
+   * A closing node may still wait for a successor or for its writes. If it took over meanwhile, it would close as a candidate
+   * or a new leader, and the others would wait for an election timeout. A leader stays eligible until it steps down.
+   */
+  noteClosing(): void {
+    this.#isClosing = true;
+    this.update();
+  }
+
   /** Decides again, after the state of the work or of the node has changed. */
   update(): void {
     if (this.#mayBeLastResort()) this.#timer ??= this.#startTimer();
     else this.#endLastResort();
-    const canLead = this.#isAvailable && (this.#isLastResort || this.#couldWork());
+    const isLeaving = this.#isClosing && this.#options.elector.state !== 'LEADER';
+    const canLead = this.#isAvailable && !isLeaving && (this.#isLastResort || this.#couldWork());
     if (canLead === this.#canLead) return;
     this.#canLead = canLead;
     this.#options.loop.post({ kind: 'canLead', canLead });

@@ -457,10 +457,16 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     await this.leaderTasks.stop(`node ${this.settings.id} is closing`, failure);
     // Without a successor, only this leader can complete the pending calls, so it steps down after them.
     const transfers = this.fencingToken !== undefined && failure === undefined && this.elector.mayHandOver();
-    if (transfers) await this.stepDown(this.term);
+    if (transfers) {
+      this.eligibility.noteClosing();
+      await this.stepDown(this.term);
+    }
     await this.leadershipTransfer.settled();
     const calls = failure === undefined ? this.finishCalls() : undefined;
-    if (calls !== undefined) await calls;
+    if (calls !== undefined) {
+      this.eligibility.noteClosing();
+      await calls;
+    }
     // The lease may have expired unnoticed, or this node may have won another election in the meantime. Stepping down
     // ends and reports both.
     this.loop.post({ kind: 'stepDown' });

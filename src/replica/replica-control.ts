@@ -63,7 +63,6 @@ export class ReplicaControl {
   /** The end of the log when the replica was first seen to be a full member, or after a later truncation. */
   #filledUpTo: LogIndex = Number.POSITIVE_INFINITY;
   #isToldToYield = false;
-  #hasHandedOver = false;
 
   constructor(shell: ControlledShell, clock: Clock) {
     this.shell = shell;
@@ -256,6 +255,12 @@ export class ReplicaControl {
     return id !== settings.id && (heartbeats === undefined ? id === leader : !heartbeats.isSilent(id));
   }
 
+  /** Whether it is a candidate, or leads and has a reachable successor. */
+  needsHandOver(isReachable: (id: NodeId) => boolean): boolean {
+    const { elector } = this.shell;
+    return elector.state === 'CANDIDATE' || elector.heirs().some(isReachable);
+  }
+
   get reporter(): Pick<Reporter, 'report' | 'log' | 'warn'> {
     return this.shell.reporter;
   }
@@ -283,7 +288,7 @@ export class ReplicaControl {
 
   /** While this is set, the replica neither leads nor campaigns. It goes on voting. */
   setYielding(isYielding: boolean): void {
-    if (isYielding === this.#isToldToYield || this.#hasHandedOver) return;
+    if (isYielding === this.#isToldToYield) return;
     this.#isToldToYield = isYielding;
     this.shell.eligibility.setAvailable(!isYielding);
   }
@@ -299,13 +304,11 @@ export class ReplicaControl {
   }
 
   async #stepDown(isReachable: (id: NodeId) => boolean): Promise<void> {
-    const { elector, leadershipTransfer, term } = this.shell;
+    const { elector, eligibility, leadershipTransfer, term } = this.shell;
     this.shell.parts.beforeClose();
     if (!elector.heirs().some(isReachable)) return;
-    await leadershipTransfer.stepDown(term, () => {
-      this.setYielding(true);
-      this.#hasHandedOver = true;
-    });
+    eligibility.noteClosing();
+    await leadershipTransfer.stepDown(term);
   }
 
   /** Waits for the outcomes of this replica's commands. A host calls it while its links can still deliver commits. */

@@ -1,8 +1,11 @@
 // A planned shutdown leaves no write in doubt, and does not wait for outcomes that cannot come.
+import { once } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Replica } from '../../src/host/index.js';
+import { LocalGroups } from '../../src/host/local/local-groups.js';
+import { Eligibility } from '../../src/node/eligibility.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
 import { MemoryNetwork, MockRpcDriver, SimulatedClock, seededRng } from '../../src/testing/index.js';
@@ -10,6 +13,7 @@ import { Hosts } from '../host/hosts.js';
 import { SimulatedReplicas, Tally } from '../verification/replica-worlds/simulated-replicas.js';
 
 const TIMEOUT_MS = 10_000;
+const ELECTION_TIMEOUT_MIN_MS = 500;
 const ELECTION_TIMEOUT_MAX_MS = 1_000;
 
 /** Closes while writes are at every stage between the call and its result. */
@@ -110,9 +114,7 @@ describe('close() stops waiting for writes', () => {
     expect(closeMs).toBeLessThanOrEqual(2 * ELECTION_TIMEOUT_MAX_MS);
   });
 
-  test('if nobody advances the simulated clock, even if node:timers is mocked', { timeout: 30_000 }, async ({
-    onTestFinished,
-  }) => {
+  test('if nobody advances the simulated clock, even if node:timers is mocked', { timeout: 30_000 }, async () => {
     const mock = vi.spyOn(timers, 'setInterval').mockImplementation(() => undefined);
     syncBuiltinESMExports();
     onTestFinished(() => {
@@ -124,6 +126,88 @@ describe('close() stops waiting for writes', () => {
     await replica.close();
     expect(await outcome).toBe('OUTCOME_UNKNOWN');
   });
+});
+
+function disable(type, method: string): void {
+  const spy = vi.spyOn(type.prototype, method).mockImplementation(async () => undefined);
+  onTestFinished(() => spy.mockRestore());
+}
+
+describe('a successor that waits for a write in close()', () => {
+  /** @returns the time from the leader's step-down until the third replica has written. */
+  async function pauseMs() {
+    const { world, replica: leader } = await startCluster('leader');
+    const successor = world.replicas.find(({ id }) => id === leader.election.status().heir);
+    const other = world.replicas.find((each) => each !== world.leader && each !== successor);
+    world.syncMs = 3;
+    // The write is lost on its way, so the successor is still waiting when it is asked to take over.
+    world.network.cut({ from: successor.id, to: world.leader.id });
+    successor.replica.propose('order').catch(() => undefined);
+    const closed = successor.replica.close();
+    await world.run(1);
+    world.network.heal();
+    const startMs = world.clock.nowMs();
+    void leader.election.stepDown();
+    await world.until(() => world.leader !== undefined && world.leader.replica !== leader);
+    await world.settled(Promise.all([other.replica.propose('next'), closed]));
+    return world.clock.nowMs() - startMs;
+  }
+
+  test('leaves the handover to the next voter', async () => {
+    expect(await pauseMs()).toBeLessThan(ELECTION_TIMEOUT_MIN_MS);
+  });
+
+  test('mutant: if it campaigns, the others wait for an election timeout', async () => {
+    disable(Eligibility, 'noteClosing');
+    expect(await pauseMs()).toBeGreaterThan(ELECTION_TIMEOUT_MIN_MS);
+  });
+});
+
+describe("two of five hosts that close together, and are each other's successors,", () => {
+  /** @returns the longest time for which a group had no leader. */
+  async function longestPauseMs({ drainMs }) {
+    const hosts = await Hosts.start({ copies: 5 }, ['a', 'b', 'c', 'd', 'e']);
+    const names = await hosts.create(5);
+    await hosts.untilResting();
+    await hosts.clock.advance(4_000);
+    await hosts.untilResting();
+    const slow = names.find((name) => hosts.leadersOf(name).includes('b'));
+    void hosts.electionOf('b', slow).lead(async ({ signal }) => {
+      await once(signal, 'abort');
+      await timePassed(hosts.clock, drainMs);
+    });
+    await hosts.clock.advance(10);
+    const closed = Promise.all(['a', 'b'].map((id) => hosts.host(id).close()));
+    const pausesMs = names.map(() => 0);
+    for (let ms = 0; ms < 2_500; ms += 10) {
+      await hosts.clock.advance(10);
+      for (const [at, name] of names.entries()) if (hosts.leadersOf(name).length === 0) pausesMs[at] += 10;
+    }
+    await hosts.settle(closed);
+    return Math.max(...pausesMs);
+  }
+
+  test.each([0, 1_000])('pass on the groups that they have won, if work takes %d ms to stop', async (drainMs) => {
+    expect(await longestPauseMs({ drainMs })).toBeLessThan(ELECTION_TIMEOUT_MIN_MS);
+  });
+
+  test.each([
+    ['passOn', LocalGroups],
+    ['noteClosing', Eligibility],
+  ])('mutant: without %s(), a group waits for an election timeout', async (method, type) => {
+    disable(type, method);
+    expect(await longestPauseMs({ drainMs: 0 })).toBeGreaterThan(ELECTION_TIMEOUT_MIN_MS);
+  });
+});
+
+test('hosts that all close together still have leaders for their last writes', async () => {
+  const hosts = await Hosts.start();
+  const names = await hosts.create(3);
+  await hosts.untilResting();
+  const writes = hosts.ids.flatMap((id) => names.map((name) => hosts.host(id).peek(name).set(id, 1)));
+  const outcomes = Promise.allSettled(writes);
+  await hosts.settle(Promise.all(hosts.ids.map((id) => hosts.host(id).close())));
+  expect((await outcomes).filter(({ status }) => status === 'rejected')).toEqual([]);
 });
 
 test('an idle follower closes without waiting for any event', async () => {

@@ -5,6 +5,7 @@ import { SUSPICIOUS_STARTS } from '../../core/host/condition.js';
 import type { CopyLabel } from '../../core/host/host-io.js';
 import type { FinalState } from '../../core/host/stop-confirmations.js';
 import { Permits } from '../../runtime/concurrency.js';
+import { timePassed } from '../../runtime/timeouts.js';
 import type { CopyEffect } from '../catalogue/reconciler.js';
 import { CopyStore, type CopyStoreListener } from './copy-store.js';
 import { type CopyContext, GroupCopy } from './group-copy.js';
@@ -173,6 +174,19 @@ export class LocalGroups<Group> implements CopyStoreListener {
   /** Waits for the outcomes of the commands that this host has sent, and refuses further ones. */
   async finishProposals(): Promise<void> {
     await Promise.all([...this.copies.values()].map(({ replica }) => replica?.finishProposals()));
+  }
+
+  /**
+   * Transfers the groups that a closing host has won while it waited, or is about to win. Refusing them, as a single replica
+   * does, would leave no leader for the last writes when all hosts close together, and announcing that would wake every group.
+   * @param heartbeatIntervalMs a new leader needs one round of heartbeats to learn which voters have left for good.
+   */
+  async passOn(heartbeatIntervalMs: number): Promise<void> {
+    const { clock, isReachable } = this.#context;
+    while ([...this.copies.values()].some(({ replica }) => replica?.needsHandOver(isReachable))) {
+      await timePassed(clock, heartbeatIntervalMs);
+      await this.handOver();
+    }
   }
 
   /** Closes all replicas. Stop the reconciler first. */
