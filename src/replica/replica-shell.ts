@@ -11,6 +11,7 @@ import type { LogIndex } from '../core/replication/log.js';
 import type { ReplicaMessage } from '../core/replication/messages.js';
 import { CLOSE_TIMEOUT_MS, closeSafely, Shell } from '../node/shell.js';
 import type { NodeStatus } from '../node/status.js';
+import type { Clock } from '../runtime/clock.js';
 import { drawIncarnation } from '../runtime/process-identity.js';
 import { untilAborted, whileClockRuns, within } from '../runtime/timeouts.js';
 import { administer, administeredReplica } from './admin.js';
@@ -46,6 +47,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly control: ReplicaControl;
   /** Set if the state machine is a map, whose size the status includes. */
   readonly #map: SizedMap | undefined;
+  readonly #clock: Clock;
   readonly #drainTimeoutMs: number;
   readonly #log: ReplicaLog;
   readonly #writes: PendingWrites;
@@ -121,6 +123,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     const { loop, reporter } = this;
     this.group = group;
     this.environment = environment;
+    this.#clock = options.clock;
     this.#drainTimeoutMs = options.drainTimeoutMs;
     this.#log = log;
     this.#map = map;
@@ -228,7 +231,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   protected override finishCalls(): Promise<unknown> | undefined {
     if (this.#failure !== undefined) return undefined;
     const { proposals } = this.parts;
-    const calls = proposals.isIdle ? undefined : whileClockRuns(() => this.now().nowMs, proposals.finish());
+    const calls = proposals.isIdle ? undefined : whileClockRuns(this.#clock, proposals.finish());
     return this.parts.hasOwnSql ? Promise.resolve(calls).then(() => this.finishApplying()) : calls;
   }
 

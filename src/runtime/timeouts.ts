@@ -12,7 +12,7 @@ import {
   type OptionRule,
   throwIgnored,
 } from '../base/options.js';
-import { type Clock, systemClock, type Timers } from './clock.js';
+import { type Clock, systemClock, type Timer, type Timers } from './clock.js';
 import { deferred } from './deferred.js';
 
 // Timeouts and cancellation. `within` runs on the caller's clock, so it works in simulated time. `TimeLimit`, `pause`
@@ -181,23 +181,26 @@ export async function within(timers: Timers, timeoutMs: number, done: Promise<un
   });
 }
 
-const CLOCK_CHECK_INTERVAL_MS = 100;
+const CLOCK_CHECK_INTERVAL_MS = 50;
 // Copied now, because the fake timers of Sinon and node:test also replace the exports of the module.
 const { setInterval, clearInterval } = nodeTimers;
 
 /**
- * Waits for `done`, unless the clock stops in the meantime. Only a simulated one does, in a test that awaits a call without
- * advancing it. `done` must not reject.
+ * Waits for `done`, unless these timers stop in the meantime, as in a test that awaits a call without advancing its simulated
+ * or mocked ones. `done` must not reject.
  */
-export async function whileClockRuns(nowMs: () => number, done: Promise<void>): Promise<void> {
+export async function whileClockRuns(timers: Timers, done: Promise<void>): Promise<void> {
   const { promise: stopped, resolve } = deferred();
-  let lastMs = nowMs();
+  let probe: Timer | undefined;
+  let checksSinceProbe = 0;
   const checks = setInterval(() => {
-    if (nowMs() === lastMs) resolve();
-    lastMs = nowMs();
+    if (checksSinceProbe === 0) probe = timers.setTimer(0, () => (checksSinceProbe = 0));
+    // After a blocked event loop, one check can run before the overdue probe.
+    if (++checksSinceProbe > 2) resolve();
   }, CLOCK_CHECK_INTERVAL_MS);
   await Promise.race([done, stopped]);
   clearInterval(checks);
+  probe?.cancel();
 }
 
 /** Resolves after `ms` on these timers. */

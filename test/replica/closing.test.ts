@@ -126,6 +126,15 @@ describe('close() stops waiting for writes', () => {
     await replica.close();
     expect(await outcome).toBe('OUTCOME_UNKNOWN');
   });
+
+  test('if the timers are mocked while the time runs on, as under node:test', { timeout: 30_000 }, async () => {
+    const { member, replica } = await startCluster('follower');
+    const [startMs, realStartMs] = [member.clock.nowMs(), performance.now()];
+    vi.spyOn(member.clock, 'nowMs').mockImplementation(() => startMs + (performance.now() - realStartMs) / 1e6);
+    const outcome = replica.propose('order').catch(({ code }) => code);
+    await replica.close();
+    expect(await outcome).toBe('OUTCOME_UNKNOWN');
+  });
 });
 
 function disable(type, method: string): void {
