@@ -1,4 +1,5 @@
 import { GraftError, isError } from '../../base/errors.js';
+import { deferred } from '../../runtime/deferred.js';
 import type { NatsConnectionLike, NatsStatusLike } from './connection-like.js';
 
 /** A server error explains a disconnect that follows within this time: a server says why, and then hangs up. */
@@ -33,7 +34,7 @@ interface ConnectionListener {
  */
 export class ConnectionMonitor {
   readonly #connection: NatsConnectionLike;
-  readonly #awaitingReconnect: (() => void)[] = [];
+  #reconnect = deferred();
   /** Listeners must be removable: the connection may long outlive them, and must not keep them in memory. */
   readonly #listeners = new Set<ConnectionListener>();
   #isWatching = false;
@@ -58,20 +59,23 @@ export class ConnectionMonitor {
   /** @returns a function that removes the listener. */
   listen(listener: ConnectionListener): () => void {
     this.#listeners.add(listener);
-    if (!this.#isWatching) {
-      this.#isWatching = true;
-      this.#isUp = true;
-      this.#watch().catch((error: unknown) => {
-        const text = `the connection's status cannot be read: ${readClientFailure(error).text}`;
-        for (const each of this.#listeners) each.serverError?.(text);
-      });
-    }
+    if (!this.#isWatching) this.#startWatching();
     return () => void this.#listeners.delete(listener);
   }
 
   /** Stays pending if there is no further reconnect. */
   nextReconnect(): Promise<void> {
-    return new Promise((resolve) => this.#awaitingReconnect.push(resolve));
+    return this.#reconnect.promise;
+  }
+
+  /** Not part of {@link listen}, where the pending callback would keep the listener in memory through their shared scope. */
+  #startWatching(): void {
+    this.#isWatching = true;
+    this.#isUp = true;
+    this.#watch().catch((error: unknown) => {
+      const text = `the connection's status cannot be read: ${readClientFailure(error).text}`;
+      for (const each of this.#listeners) each.serverError?.(text);
+    });
   }
 
   async #watch(): Promise<void> {
@@ -80,7 +84,8 @@ export class ConnectionMonitor {
       else if (status.type === 'error') this.#onError(status);
       else if (status.type === 'reconnect') {
         this.#isUp = true;
-        for (const resolve of this.#awaitingReconnect.splice(0)) resolve();
+        this.#reconnect.resolve();
+        this.#reconnect = deferred();
         for (const listener of this.#listeners) listener.reconnected?.();
       }
       // Leaving the loop is the only public way to end the iterator. That takes one more event, which is harmless.

@@ -1,0 +1,92 @@
+/** A connection that is lent to the library may outlive any number of its users. */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { ReplicatedMap } from '../../../src/host/index.js';
+import { MemoryLog, Node } from '../../../src/index.js';
+import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
+import { NatsInquirer, NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
+import { scratchDirectory } from '../../storage/scratch.js';
+import { CLIENTS } from './clients.js';
+
+const cluster = { name: 'job', voters: ['a'] };
+
+/** Each starts and closes one user, and returns an object that only this user refers to. */
+const USERS = {
+  async node(source) {
+    const handler = {};
+    await (
+      await Node.start({ id: 'a', cluster, handler, rpc: new NatsRpcDriver(source), log: new MemoryLog() })
+    ).close();
+    return handler;
+  },
+  async map(source) {
+    const [handler, directory] = [{}, await scratchDirectory()];
+    await (await ReplicatedMap.start({ id: 'a', cluster, handler, rpc: new NatsRpcDriver(source), directory })).close();
+    return handler;
+  },
+  async 'pool member'(source) {
+    const pool = await Pool.join({ name: 'jobs', rpc: new NatsRpcDriver(source) });
+    await pool.close();
+    return pool;
+  },
+  async voter(source) {
+    const voter = await Voter.start({
+      id: 'a',
+      voters: ['a'],
+      rpc: new NatsRpcDriver(source),
+      directory: new MemoryJournal(),
+    });
+    await voter.close();
+    return voter;
+  },
+};
+
+async function inquirer(connection) {
+  const opened = new NatsInquirer(connection);
+  await opened.open();
+  await opened.close();
+  return opened;
+}
+
+async function expectCollected(use: () => Promise<object>): Promise<void> {
+  const first = new WeakRef(await use());
+  // The engine or a client may still refer to the latest user.
+  await use();
+  setFlagsFromString('--expose-gc');
+  await vi.waitFor(
+    () => {
+      runInNewContext('gc')();
+      expect(first.deref() === undefined, 'the first user is collected').toBe(true);
+    },
+    { timeout: 10_000, interval: 100 },
+  );
+}
+
+let server: NatsServer;
+beforeAll(async () => {
+  server = await NatsServer.start();
+});
+afterAll(() => server.stop());
+
+describe.each(CLIENTS)('an open connection of $name', ({ connect }) => {
+  async function lend() {
+    const connection = await connect({ servers: server.url });
+    onTestFinished(() => connection.close());
+    return connection;
+  }
+
+  test.each([...Object.entries(USERS), ['inquirer', inquirer]])(
+    'does not keep a closed %s in memory',
+    async (_what, use) => {
+      const connection = await lend();
+      await expectCollected(() => use(connection));
+    },
+  );
+
+  test('does not keep the first node of a link in memory', async () => {
+    const link = new NatsLink(await lend());
+    await expectCollected(() => USERS.node(link));
+  });
+});
