@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { mkdirSync } from 'node:fs';
+import { fstatSync, mkdirSync } from 'node:fs';
 import { access, constants, type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { GraftError } from '../base/errors.js';
@@ -109,8 +109,9 @@ export class DatabaseFolder {
 
   /** Checkpoints a long WAL after a commit. SQLite would do that itself, but it ignores a failed sync. */
   checkpoint(): void {
-    const { writer, walStatus } = this.connections;
+    const { writer, wal, walStatus } = this.connections;
     if (this.#syncFailure !== undefined) throw this.#syncFailure;
+    this.#assertNotDeleted(wal);
     if (this.#runningCopies > 0 || (walStatus.get() as { log: number }).log < CHECKPOINT_PAGES) return;
     try {
       writer.db.pragma('wal_checkpoint(PASSIVE)');
@@ -124,6 +125,7 @@ export class DatabaseFolder {
     await this.connections.wal.datasync();
     // Writes to a deleted file succeed, and the log would then drop the entries from which it can be rebuilt.
     await access(this.#file);
+    this.#assertNotDeleted(this.connections.wal);
   }
 
   /** Streams a temporary copy, because the WAL would grow for as long as a slow peer kept the read transaction open. */
@@ -230,6 +232,13 @@ export class DatabaseFolder {
     this.#walKeeper ??= this.#openReader();
     this.#walKeeper.exec('SELECT * FROM graft');
     throw this.#syncFailure;
+  }
+
+  /** Once this process has lost its POSIX locks, another program takes itself for the last user, and deletes the WAL. */
+  #assertNotDeleted(wal: FileHandle): void {
+    if (fstatSync(wal.fd).nlink > 0) return;
+    const advice = `a service must not open or copy its own ${FILE_NAME}, since closing that file drops SQLite's locks`;
+    throw new GraftError('STATE_MACHINE_FAILED', `${this.#file}-wal was deleted while in use: ${advice}`);
   }
 
   #openReader(): NativeDatabase {

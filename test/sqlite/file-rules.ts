@@ -163,8 +163,31 @@ export const FILE_RULES: readonly Rule[] = [
     mutants: [['await access(this.#file);', '']],
     async check({ filled, folder }) {
       const machine = await filled('a', 1);
-      rmSync(join(folder, 'a'), { recursive: true });
+      rmSync(join(folder, 'a/state.db'));
       expect(await machine.sync().then(() => 'synced', String)).toContain('ENOENT');
+    },
+  },
+  {
+    title: 'a deleted WAL cannot be synced either',
+    mutants: [['.nlink > 0', '.nlink >= 0']],
+    async check({ filled, folder }) {
+      const machine = await filled('a', 1);
+      rmSync(join(folder, 'a/state.db-wal'));
+      expect(await machine.sync().then(() => 'synced', String)).toContain('state.db-wal was deleted');
+    },
+  },
+  {
+    title: 'a replica whose WAL was deleted closes at its next commit, and has all rows after a restart',
+    mutants: [['.nlink > 0', '.nlink >= 0']],
+    async check({ create, start, folder, reports }) {
+      const replica = await start('a', create('a'), { voters: ['a'] });
+      await replica.propose([insert(1)]);
+      for (const suffix of ['wal', 'shm']) rmSync(join(folder, `a/state.db-${suffix}`));
+      await replica.propose([insert(2)]).catch(() => undefined);
+      expect(reports).toContain('a: STATE_MACHINE_FAILED');
+      await replica.close();
+      const restarted = await start('a', create('a'), { voters: ['a'] });
+      expect(await restarted.read((machine) => machine.values())).toEqual([1, 2]);
     },
   },
   {
