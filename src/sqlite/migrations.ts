@@ -68,7 +68,7 @@ export class MigrationList {
         ({ outline }) => !HARMLESS_TO_SKIP.test(outline),
       );
       if (invalid === undefined || !hasRows(db)) continue;
-      throw invalidScript(`migrations[${position}] was not applied`, invalid);
+      throw invalidScript(`migrations[${position}]`, invalid, 'so the script was not applied');
     }
   }
 
@@ -78,7 +78,8 @@ export class MigrationList {
       if (checked.has(sql)) return;
       if (checked.size >= MAX_CHECKED_SCRIPTS) checked.clear();
       checked.add(sql);
-      for (const invalid of invalidSkipped(this.#driver, sql, skipped)) warn(invalidScript(name, invalid));
+      for (const invalid of invalidSkipped(this.#driver, sql, skipped))
+        warn(invalidScript(name, invalid, 'and is skipped up to the next semicolon when the script runs'));
     };
     check('schema', schema, [IMPLIED, TUNING]);
     for (const { position, sql } of this.all) check(`migrations[${position}]`, sql, [IMPLIED]);
@@ -179,11 +180,10 @@ function invalidSkipped(driver: SqliteDriver, script: string, skipped: readonly 
   return invalid;
 }
 
-function invalidScript(subject: string, { outline }: ScriptStatement): GraftError {
-  const text = `${describeStatement(outline)} is not valid SQL, and is skipped up to the next semicolon when the script runs`;
-  const advice =
-    'Correct it only for databases that have not run it: docs/operations/sqlite.md#a-script-lacks-a-semicolon';
-  return new GraftError('INVALID_OPTION', `${subject}: ${text}. ${advice}`);
+function invalidScript(name: string, { outline }: ScriptStatement, consequence: string): GraftError {
+  const text = `${name}: ${describeStatement(outline)} is not valid SQL, ${consequence}`;
+  const advice = 'Add the missing semicolon, or correct the statement, but only for databases that have not run it';
+  return new GraftError('INVALID_OPTION', `${text}. ${advice}: docs/operations/sqlite.md#a-script-lacks-a-semicolon`);
 }
 
 function hasRows(db: NativeDatabase): boolean {

@@ -30,8 +30,8 @@ export const SCRIPT_RULES: readonly Rule[] = [
       await deploy([TABLES], (replica) => replica.propose([insert(2)]));
       const refusal = await deploy([TABLES, BROKEN], allValues);
       expect(await deploy([TABLES], allValues)).toEqual([1, 2]);
-      expect(refusal).toMatch(/^INVALID_OPTION: migrations\[1\].*BEGIN TRANSACTION INSERT.*semicolon/);
-      expect(refusal).not.toContain('secret');
+      expect(refusal).toMatch(/^INVALID_OPTION: migrations\[1\].*BEGIN TRANSACTION INSERT.*Add the missing semicolon/);
+      expect(refusal).not.toMatch(/secret|skipped/);
       expect(await deploy([TABLES, CORRECT], allValues)).toEqual([1, 2]);
     },
   },
