@@ -91,6 +91,7 @@ export async function unlessMissing<T>(call: Promise<T>): Promise<T | undefined>
 /** Wraps a system error in a GraftError with `code`, keeping its message and errno. A GraftError passes through. */
 export function logFailure(code: GraftErrorCode, what: string, error: unknown): GraftError {
   if (error instanceof GraftError) return error;
-  const reason = causeText(error);
-  return new GraftError(code, `${what}: ${reason}`, { cause: error });
+  const isMountPoint = errnoOf(error) === 'EBUSY' && Object(error).syscall === 'rename';
+  const advice = isMountPoint ? '. A file that is mounted alone cannot be replaced: mount its folder instead' : '';
+  return new GraftError(code, `${what}: ${causeText(error)}${advice}`, { cause: error });
 }

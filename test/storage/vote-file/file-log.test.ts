@@ -360,6 +360,16 @@ describe('a save', () => {
     }
   });
 
+  test('says to mount the folder if the file alone is mounted, and so cannot be replaced', async () => {
+    const busy = Object.assign(new Error('EBUSY: resource busy or locked'), { code: 'EBUSY', syscall: 'rename' });
+    const log = logAt(await newLogPath(), { ...real, rename: () => Promise.reject(busy) });
+    await log.open();
+    await expect(log.save(first)).rejects.toMatchObject({
+      code: 'LOG_WRITE_FAILED',
+      message: expect.stringMatching(/graft\.log could not be written: EBUSY.*mount its folder/),
+    });
+  });
+
   test('would be lost in a file that somebody has taken away, were the name not looked at', async () => {
     const path = await newLogPath();
     const identity: FileIdentity = { dev: 1n, ino: 1n, size: 1n };
