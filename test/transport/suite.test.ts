@@ -3,6 +3,9 @@ import { AssertionError } from 'node:assert';
 import type { EventEmitter } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { describe, expect, test, vi } from 'vitest';
+import { Bench, DEFAULT_LIMITS, NO_CAPABILITIES } from '../../src/testing/driver-suite/bench.js';
+import { Inbox } from '../../src/testing/driver-suite/channel-cases.js';
+import { patternOf } from '../../src/testing/driver-suite/samples.js';
 import { type DriverCapabilities, describeRpcDriver, MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import type { RpcDriver } from '../../src/transport/index.js';
 import * as broken from './minimal/broken-drivers.js';
@@ -107,6 +110,34 @@ describe('the suite names the mistake of the driver', () => {
     const cases = collect((hub) => new Driver(hub), {});
     await cases.find(({ title }) => title.includes('lease grant')).run();
     expect(warning).toHaveBeenCalledTimes(warnings);
+  });
+
+  class SendsJson extends broken.Wrapped {
+    override async init(context) {
+      await super.init({ ...context, receive: (message) => context.receive(JSON.parse(JSON.stringify(message))) });
+    }
+  }
+
+  test.each([
+    [SendsJson, 'every field of a voteRequest', /position was sent as Uint8Array.* and arrived as \{/],
+    [
+      broken.ReadsPositionsAsText,
+      'binary positions',
+      /position was sent as Uint8Array\(256\).* and arrived as Uint8Array\(512\)/,
+    ],
+    [broken.LosesTheHeir, 'every field of a heartbeat ', /heir was sent as '.*' and arrived as undefined$/],
+  ])('a driver that alters a message is told what differed, without a timeout (%#)', async (Driver, title, text) => {
+    const cases = collect((hub) => new Driver(hub), { timeoutMs: 2 ** 30 });
+    await expect(cases.find((each) => each.title.startsWith(title)).run()).rejects.toThrow(text);
+  });
+
+  test('a channel that alters a payload is told so, without a timeout', async () => {
+    const inbox = new Inbox(new Bench(memoryNetwork(new MemoryNetwork()), NO_CAPABILITIES, DEFAULT_LIMITS));
+    const payload = patternOf(256);
+    const asText = Buffer.from(Buffer.from(payload).toString());
+    await expect(inbox.expect('a', payload, () => inbox.receive('a', asText))).rejects.toThrow(
+      `the driver altered a payload (a): 256 bytes were sent, and ${asText.length} other bytes arrived`,
+    );
   });
 
   test('a driver whose init never resolves fails at the limit, and does not hang', async () => {

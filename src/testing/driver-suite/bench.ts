@@ -6,7 +6,7 @@ import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '..
 import { deferred } from '../../runtime/deferred.js';
 import type { Inquirer } from '../../transport/control/inquirer.js';
 import type { DriverContext, DriverPeer, NodeControls, RpcDriver } from '../../transport/rpc-driver.js';
-import { isSame, roundOf, route } from './samples.js';
+import { describeDifferences, isSame, roundOf, route } from './samples.js';
 
 /** The time after which a message is sent again, in milliseconds. Only drivers that may lose messages need it. */
 const RESEND_MS = 50;
@@ -33,6 +33,7 @@ export class Bench {
   readonly limits: SuiteLimits;
   readonly #peers: RecordingPeer[] = [];
   readonly #opened: { close(): Promise<void> }[] = [];
+  readonly #delivered: Message[] = [];
   readonly #watchers = new Set<() => void>();
 
   constructor(network: SuiteNetwork, capabilities: DriverCapabilities, limits: SuiteLimits) {
@@ -123,11 +124,23 @@ export class Bench {
       if (route(message.kind) === 'broadcast') from.driver.broadcast(message);
       else for (const id of ids) from.driver.send(id, message);
     };
-    await this.attempt(
-      send,
-      () => to.every((peer) => peer.hasReceived(message)),
-      `${message.kind} from ${from.id} to ${to.map((peer) => peer.id).join(', ')}`,
-    );
+    this.#delivered.push(message);
+    const what = `${message.kind} from ${from.id} to ${to.map((peer) => peer.id).join(', ')}`;
+    const waiting = (): RecordingPeer[] => to.filter((peer) => !peer.hasReceived(message));
+    const findAltered = (): Message | undefined =>
+      waiting()
+        .flatMap((peer) => peer.received)
+        .find((one) => this.#isAltered(one, message));
+    await this.attempt(send, () => waiting().length === 0 || findAltered() !== undefined, what);
+    const altered = findAltered();
+    if (altered === undefined) return;
+    throw new AssertionError({ message: `the driver altered a ${what}: ${describeDifferences(message, altered)}` });
+  }
+
+  /** Earlier messages may still arrive. Those that a test sends without {@link deliver} differ only in their round. */
+  #isAltered(arrived: Message, sent: Message): boolean {
+    if (arrived.kind !== sent.kind || this.#delivered.some((one) => isSame(one, arrived))) return false;
+    return !isSame(Object.assign({ ...sent }, { round: Number(roundOf(arrived)) }), arrived);
   }
 
   /**

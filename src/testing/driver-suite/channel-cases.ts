@@ -32,13 +32,15 @@ export class Inbox {
     return this.received.some((one) => one.source === source && one.payload.equals(payload));
   }
 
-  /** Calls `send` until `payload` has arrived from `source`. */
-  expect(source: string, payload: Uint8Array, send: () => void): Promise<void> {
-    return this.#bench.attempt(
-      send,
-      () => this.has(source, payload),
-      `the delivery of ${payload.length} bytes (${source})`,
-    );
+  /** Calls `send` until `payload` has arrived from `source`. Every payload of the suite is the pattern of its length. */
+  async expect(source: string, payload: Uint8Array, send: () => void): Promise<void> {
+    const findAltered = (): Buffer | undefined =>
+      this.received.find((one) => one.source === source && !one.payload.equals(patternOf(one.payload.length)))?.payload;
+    const what = `the delivery of ${payload.length} bytes (${source})`;
+    await this.#bench.attempt(send, () => this.has(source, payload) || findAltered() !== undefined, what);
+    if (this.has(source, payload)) return;
+    const text = `${payload.length} bytes were sent, and ${findAltered()?.length} other bytes arrived`;
+    assert.fail(`the driver altered a payload (${source}): ${text}`);
   }
 
   /** Sends many payloads at once, and checks the guarantees that the driver claims. */

@@ -1,4 +1,4 @@
-import { isDeepStrictEqual } from 'node:util';
+import { inspect, isDeepStrictEqual } from 'node:util';
 import type { Heartbeat, Message, MessageKind, VoteRequest, VoteResponse } from '../../base/messages.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
 
@@ -195,6 +195,17 @@ export function route(kind: MessageKind): 'broadcast' | 'send' {
  */
 export function isSame(one: Message, other: Message): boolean {
   return one.kind === other.kind && isDeepStrictEqual(comparable(one), comparable(other));
+}
+
+/** Names the fields in which two messages differ, with both values. */
+export function describeDifferences(sent: Message, arrived: Message): string {
+  const [before, after] = [comparable(sent), comparable(arrived)];
+  const show = (value: unknown): string =>
+    inspect(value, { maxArrayLength: 6, compact: true, breakLength: Number.POSITIVE_INFINITY }).slice(0, 120);
+  return Object.keys({ ...before, ...after })
+    .filter((name) => !isDeepStrictEqual(before[name], after[name]))
+    .map((name) => `${name} was sent as ${show(Reflect.get(sent, name))} and arrived as ${show(after[name])}`)
+    .join('; ');
 }
 
 function comparable(message: Message): Record<string, unknown> {
