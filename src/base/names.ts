@@ -38,7 +38,7 @@ export function parseNodeId(text: unknown, what = 'id'): NodeId {
   if (isNodeId(text)) return text;
   throw new GraftError(
     'INVALID_ID',
-    `${what} is ${describe(text)}: an id is a string of 1 to ${MAX_NAME_LENGTH} letters, digits, '_' and '-'`,
+    `${what} is ${describe(text)}: an id is a string of 1 to ${MAX_NAME_LENGTH} ASCII letters, digits, '_' and '-'`,
   );
 }
 
@@ -52,7 +52,7 @@ export function parseClusterName(text: unknown, what = 'cluster.name'): ClusterN
   if (isClusterName(text)) return text;
   throw new GraftError(
     'INVALID_CLUSTER',
-    `${what} is ${describe(text)}: a cluster name is letters, digits, '_' and '-', with dots between tokens, ` +
+    `${what} is ${describe(text)}: a cluster name is ASCII letters, digits, '_' and '-', with dots between tokens, ` +
       `${MAX_NAME_LENGTH} characters at most`,
   );
 }

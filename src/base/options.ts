@@ -75,6 +75,9 @@ export function checkOptions(
 /** Returns `value` if the rule accepts it. For values outside a table, and for rules that depend on another option. */
 export function checkValue<Value>(name: string, value: Value, { accepts, advice, code }: OptionRule): Value {
   if (accepts(value)) return value;
+  // Environment variables are strings, and the usual advice would name a range that the value seems to be in.
+  if (typeof value === 'string' && Number.parseFloat(value) === Number(value) && accepts(Number(value)))
+    throw invalidOption(name, value, 'it is a string, and needs a number', code);
   throw invalidOption(name, value, typeof advice === 'string' ? advice : advice(value), code);
 }
 
@@ -116,9 +119,10 @@ export function ofType(type: 'string' | 'function' | 'object', advice: string): 
 }
 
 export function withMethods(methods: readonly string[], advice: string): OptionRule {
+  const missing = (value: object): string[] => methods.filter((name) => typeof Reflect.get(value, name) !== 'function');
   return {
-    accepts: (value) => isObject(value) && methods.every((name) => typeof Reflect.get(value, name) === 'function'),
-    advice,
+    accepts: (value) => isObject(value) && missing(value).length === 0,
+    advice: (value) => (isObject(value) ? `${advice}. It lacks ${missing(value).join('(), ')}()` : advice),
   };
 }
 

@@ -36,8 +36,8 @@ import { checkHandler } from './handler.js';
 /** Options of `Node.start`. */
 export interface NodeOptions extends ElectionOptions {
   /**
-   * This node's id: 1 to 128 letters, digits, `_` and `-`. Required if the cluster lists its voters and the log holds
-   * no id yet. Default: the id in the log, or else a random one, which is stored there (rule 4, identity).
+   * This node's id: 1 to 128 ASCII letters, digits, `_` and `-`. Required if the cluster lists its voters and the log
+   * holds no id yet. Default: the id in the log, or else a random one, which is stored there (rule 4, identity).
    */
   readonly id?: string | undefined;
   /** The transport. One driver serves one node, which initialises and closes it. */

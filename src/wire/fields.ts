@@ -31,7 +31,7 @@ export function readTerm(what: string, value: WireInteger): Term {
 }
 
 export function readId(what: string, field: string, value: string): NodeId {
-  return isNodeId(value) ? value : refuse(what, field, value, "an id: 1 to 128 letters, digits, '_' and '-'");
+  return isNodeId(value) ? value : refuse(what, field, value, "an id: 1 to 128 ASCII letters, digits, '_' and '-'");
 }
 
 export function readPriority(what: string, value: number): number {

@@ -35,10 +35,11 @@ test.each([
 
 test.each<[options: object, code: string, message: string]>([
   [{}, 'MISSING_DRIVER', 'rpc is undefined: give a driver'],
-  [{ rpc: {} }, 'MISSING_DRIVER', 'rpc is an object: give a driver'],
+  [{ rpc: {} }, 'MISSING_DRIVER', 'rpc is an object: give a driver. It lacks close()'],
   [{ timeoutMS: 5 }, 'INVALID_OPTION', 'timeoutMS is not an option: did you mean timeoutMs?'],
   [{ rpc, timeoutMs: null }, 'INVALID_OPTION', 'timeoutMs is null: milliseconds, from 1 to 1000'],
-  [{ rpc, timeoutMs: '5' }, 'INVALID_OPTION', 'timeoutMs is "5": milliseconds, from 1 to 1000'],
+  [{ rpc, timeoutMs: '5' }, 'INVALID_OPTION', 'timeoutMs is "5": it is a string, and needs a number'],
+  [{ rpc, timeoutMs: '5s' }, 'INVALID_OPTION', 'timeoutMs is "5s": milliseconds, from 1 to 1000'],
   [{ rpc, timeoutMs: Number.NaN }, 'INVALID_OPTION', 'timeoutMs is NaN: milliseconds, from 1 to 1000'],
   [{ rpc, priority: 1.5 }, 'INVALID_OPTION', 'priority is 1.5: a whole number from 0 to 255'],
   [{ rpc, reads: 'stale' }, 'INVALID_OPTION', `reads is "stale": give 'lease' or 'quorum'`],

@@ -75,7 +75,7 @@ async function requestRun(
   if (surplus !== undefined) throw new UsageError(`${describe(surplus)} is one word too many: give one schedule`);
   if (!isClusterName(schedule)) {
     throw new UsageError(
-      `SCHEDULE is ${describe(schedule)}: give letters, digits, '_' and '-', with dots between tokens`,
+      `SCHEDULE is ${describe(schedule)}: give ASCII letters, digits, '_' and '-', with dots between tokens`,
     );
   }
   const timeoutMs = flags.durationMs('timeout') ?? TRIGGER_TIMEOUT_MS;

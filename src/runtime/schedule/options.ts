@@ -143,7 +143,7 @@ const CRON = withMethods(['nextRun', 'getPattern'], "give a cron pattern, such a
  */
 export function parseScheduleCall({ name, pattern, job, options }: ScheduleCall): SchedulePolicy {
   if (!isClusterName(name)) {
-    const advice = `give letters, digits, '_' and '-', with dots between tokens, ${MAX_NAME_LENGTH} characters at most`;
+    const advice = `give ASCII letters, digits, '_' and '-', with dots between tokens, ${MAX_NAME_LENGTH} characters at most`;
     throw invalidOption("the schedule's name", name, advice);
   }
   const text = typeof pattern === 'string' ? pattern : checkValue('pattern', pattern, CRON).getPattern();
