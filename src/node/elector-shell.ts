@@ -68,6 +68,7 @@ export class ElectorShell extends Shell<Effect, WriteEnd> {
   protected step(posted: ElectionInput | WriteEnd): StepResult<Effect> {
     const input = this.#withContext(posted);
     this.observe(input);
+    if (input.kind === 'message' && !input.grantVote) this.leaderWatch.noteVeto(input.message, input);
     return this.elector.handle(input);
   }
 

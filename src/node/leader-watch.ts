@@ -1,4 +1,5 @@
 import type { GraftError } from '../base/errors.js';
+import type { Instant } from '../base/instants.js';
 import { type Message, senderOf } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import { diagnose, type Remedy } from '../base/remedies.js';
@@ -7,29 +8,45 @@ import type { Settings } from '../core/election/options.js';
 import type { Clock, Timers } from '../runtime/clock.js';
 import type { Eligibility } from './eligibility.js';
 
+/** What a node knows about the lack of a leader. */
+export interface LeaderNotice {
+  /** The voters from which no message has arrived. */
+  readonly voters: readonly NodeId[];
+  /** The possible causes on this node, each as a clause. */
+  readonly causes: readonly string[];
+}
+
+/** What can prevent an election on this node: a rejection by its `grantVote` hook. */
+type Obstacle = 'veto';
+
 export interface LeaderWatchOptions {
   readonly settings: Settings;
   /** The voters of a replica change. */
-  readonly elector: Pick<Elector, 'electorate'>;
+  readonly elector: Pick<Elector, 'electorate' | 'refusalOf'>;
   readonly eligibility: Eligibility;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly report: (error: GraftError) => void;
-  /** Receives the silent voters soon after the leader was lost. Undefined if nothing would log them. */
-  readonly waitingFor: ((voters: readonly NodeId[]) => void) | undefined;
+  /** Called soon after the leader was lost. Undefined if nothing would be logged. */
+  readonly waitingFor: ((notice: LeaderNotice) => void) | undefined;
   readonly remedy: (() => Remedy | undefined) | undefined;
 }
 
 /** A missing leader is reported after this time, or after three election timeouts if that is longer. */
 const NO_LEADER_TIMEOUT_MS = 30_000;
 const ELECTIONS_PER_TIMEOUT = 3;
-/** The silent voters are logged after this time, or after two election timeouts, which a failover may take. */
+/** The notice is logged after this time, or after two election timeouts, which a failover may take. */
 const NOTICE_MS = 3_000;
 const ELECTIONS_PER_NOTICE = 2;
 
+const VETO =
+  "this node's grantVote hook has rejected a candidate: check that it accepts an equal position, and that positions " +
+  'stop advancing without a leader';
+
 /**
  * Reports a long period without a leader, once per period. Otherwise a cluster in which every instance is configured as
- * an observer would fail silently. Well before that error, it logs which voters the node is waiting for.
+ * an observer would fail silently. Well before that error, it logs which voters the node is waiting for. Both
+ * name the causes that this node has seen itself.
  */
 export class LeaderWatch {
   readonly #options: LeaderWatchOptions;
@@ -38,6 +55,8 @@ export class LeaderWatch {
   #isNoticePending = false;
   /** The voters from which a message has arrived since the leader was lost. */
   readonly #reachable = new Set<NodeId>();
+  /** When each obstacle was last seen since the leader was lost. */
+  #seenAtMs: Partial<Record<Obstacle, number>> = {};
   /** Undefined while a leader is known, and after the report. */
   #missingSinceMs: number | undefined;
   /**
@@ -62,6 +81,7 @@ export class LeaderWatch {
   noteLeader(leader: NodeId | undefined): void {
     this.#missingSinceMs = leader === undefined ? this.#options.clock.nowMs() : undefined;
     this.#reachable.clear();
+    this.#seenAtMs = {};
     this.#isNoticePending = true;
     if (leader === undefined) this.#setAlarm(this.#noticeMs);
   }
@@ -78,7 +98,8 @@ export class LeaderWatch {
     const nowMs = this.#options.clock.nowMs();
     if (this.#isNoticePending && nowMs >= this.#missingSinceMs + this.#noticeMs) {
       this.#isNoticePending = false;
-      if (this.#silent.length > 0) this.#options.waitingFor?.(this.#silent);
+      const notice = { voters: this.#silent, causes: this.#causes() };
+      if (notice.voters.length + notice.causes.length > 0) this.#options.waitingFor?.(notice);
     }
     const leftMs = this.#missingSinceMs + (this.#isNoticePending ? this.#noticeMs : this.#timeoutMs) - nowMs;
     if (leftMs > 0) {
@@ -100,11 +121,20 @@ export class LeaderWatch {
     if (sender !== undefined && this.#otherVoters.includes(sender)) this.#reachable.add(sender);
   }
 
+  /** Notes a request that `grantVote` has rejected, unless it would have got no vote anyway. */
+  noteVeto(request: Message, at: Instant): void {
+    const { elector, settings } = this.#options;
+    if (request.kind !== 'voteRequest' && request.kind !== 'preVoteRequest') return;
+    if (request.candidate === settings.id || !elector.electorate.includes(request.candidate)) return;
+    if (elector.refusalOf(request, false, at) === 'position') this.#seenAtMs.veto = at.nowMs;
+  }
+
   #report(): void {
     const text =
       `no leader was known for ${Math.round(this.#timeoutMs / 1000)} s${this.#silentVoters()}: a majority of the voters ` +
-      `must run, reach each other, and have one among them that may lead${this.#ownReason()}`;
-    this.#options.report(diagnose('NO_LEADER', { text, remedy: this.#options.remedy?.() }));
+      `must run, reach each other, and have one among them that may lead`;
+    const remedy = this.#options.remedy?.();
+    this.#options.report(diagnose('NO_LEADER', { text: [text, ...this.#causes()].join('; '), remedy }));
   }
 
   /** Empty if the cluster has a size and no list of voters. */
@@ -122,13 +152,21 @@ export class LeaderWatch {
     return silent.length === 0 ? '' : `, and no message arrived from ${silent.join(', ')}`;
   }
 
+  /** An obstacle that has not recurred in the second half of the timeout no longer explains anything. */
+  #isRecent(obstacle: Obstacle): boolean {
+    return (this.#seenAtMs[obstacle] ?? Number.NEGATIVE_INFINITY) > this.#options.clock.nowMs() - this.#timeoutMs / 2;
+  }
+
+  #causes(): readonly string[] {
+    if (this.#options.settings.observer) return ['this node is an observer, and observers never vote or lead'];
+    return [this.#isRecent('veto') ? VETO : '', this.#ownReason()].filter((cause) => cause !== '');
+  }
+
   #ownReason(): string {
-    const { observer, priority } = this.#options.settings;
-    if (observer) return '; this node is an observer, and observers never vote or lead';
-    if (priority === 0) return '; this node has priority 0, and so never leads';
+    if (this.#options.settings.priority === 0) return 'this node has priority 0, and so never leads';
     const { canLead, work } = this.#options.eligibility;
     if (canLead || (work !== 'failed' && work !== 'stopping')) return '';
-    return `; this node does not campaign, since its work under lead() ${
+    return `this node does not campaign, since its work under lead() ${
       work === 'failed' ? 'has failed' : 'was aborted and has not returned'
     }`;
   }

@@ -1,6 +1,5 @@
 import type { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
-import type { NodeId } from '../base/names.js';
 import type { NodeEvents, StateChange } from '../base/node-events.js';
 import type { OnIgnored, OptionNames } from '../base/options.js';
 import type { State } from '../base/states.js';
@@ -10,6 +9,7 @@ import { Reporter } from '../runtime/reporter.js';
 import { warnIgnoredOnce } from '../runtime/warnings.js';
 import type { Handler } from './handler.js';
 import { UserHooks } from './handler.js';
+import type { LeaderNotice } from './leader-watch.js';
 import type { Origin } from './tracer.js';
 import { CHANNELS } from './tracer.js';
 
@@ -62,9 +62,10 @@ export class NodeReporter extends Reporter<NodeEvents> {
   }
 
   /** This is no error, since the nodes of a healthy cluster may start many seconds apart. */
-  waitingFor(voters: readonly NodeId[]): void {
+  waitingFor({ voters, causes }: LeaderNotice): void {
     const noun = voters.length === 1 ? 'voter' : 'voters';
-    this.log('info', `no leader yet: waiting for ${noun} ${voters.join(', ')}`, { waitingFor: voters });
+    const silence = voters.length === 0 ? [] : [`waiting for ${noun} ${voters.join(', ')}`];
+    this.log('info', `no leader yet: ${[...silence, ...causes].join('; ')}`, { waitingFor: voters });
   }
 
   /**

@@ -18,7 +18,7 @@ import { type NodeControls, warmUpDriver } from '../transport/rpc-driver.js';
 import { NodeApi, type NodeBackend, type ServedSchedules, triggerServed } from './election-node.js';
 import { Eligibility } from './eligibility.js';
 import { EventLoopDelay } from './event-loop-delay.js';
-import { LeaderWatch } from './leader-watch.js';
+import { type LeaderNotice, LeaderWatch } from './leader-watch.js';
 import { LeadershipTransfer } from './leadership-transfer.js';
 import { Measurements } from './measurements.js';
 import { NodeReporter } from './node-reporter.js';
@@ -42,8 +42,8 @@ export interface StatusPublisher {
    * user's thread must see that before a message leaves that lets another node lead (rule 9, leadership transfer).
    */
   publish(elector: Elector, delay: EventLoopDelay): void;
-  /** Passes the voters that the node is waiting for to the logger, which is in the user's thread. */
-  readonly waitingFor: (voters: readonly NodeId[]) => void;
+  /** Passes the notice of a missing leader to the logger, which is in the user's thread. */
+  readonly waitingFor: (notice: LeaderNotice) => void;
 }
 
 /** The remedies for the problems that a {@link Shell} detects, which differ between nodes and replicas. */
@@ -157,7 +157,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
       clock,
       timers,
       report,
-      waitingFor: publisher?.waitingFor ?? (options.writeLine && ((voters) => this.reporter.waitingFor(voters))),
+      waitingFor: publisher?.waitingFor ?? (options.writeLine && ((notice) => this.reporter.waitingFor(notice))),
       remedy: remedies.noLeader,
     });
   }

@@ -59,6 +59,20 @@ async function answered(of: Asker, round: number): Promise<boolean | undefined> 
   return answers(of, round)[0]?.granted;
 }
 
+test('the notice of a missing leader reaches the logger, and names a grantVote that rejects', async () => {
+  const lines: string[] = [];
+  const log = (text: string) => void lines.push(text);
+  const node = await asker({ grantVote: () => false }, { logger: { debug: log, info: log, warn: log, error: log } });
+  const notice = await vi.waitUntil(
+    () => {
+      ask(node, 1);
+      return lines.find((line) => line.includes('no leader yet'));
+    },
+    { ...LIMIT, interval: 50 },
+  );
+  expect(notice).toContain("no leader yet: waiting for voter c; this node's grantVote hook has rejected a candidate");
+});
+
 describe('currentState', () => {
   test('goes out with requests as it was a moment ago, and follows what it becomes', async () => {
     const bytes = new Uint8Array(2);

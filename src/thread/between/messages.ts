@@ -4,6 +4,7 @@ import type { NodeId } from '../../base/names.js';
 import type { StateChange } from '../../base/node-events.js';
 import type { TriggerOutcome } from '../../base/trigger.js';
 import type { ElectionOptions, Settings } from '../../core/election/options.js';
+import type { LeaderNotice } from '../../node/leader-watch.js';
 import type { NodeStatus } from '../../node/status.js';
 import type { TraceEvents } from '../../node/tracer.js';
 import type { TriggerOptions } from '../../runtime/schedule/schedules.js';
@@ -71,7 +72,7 @@ export type WorkerEvent =
   | { readonly kind: 'startFailed'; readonly error: PackedError }
   | { readonly kind: 'stateChange'; readonly change: StateChange }
   | { readonly kind: 'leaderChange'; readonly leader: NodeId | undefined; readonly term: Term }
-  | { readonly kind: 'waitingFor'; readonly voters: readonly NodeId[] }
+  | { readonly kind: 'waitingFor'; readonly notice: LeaderNotice }
   | { readonly kind: 'error'; readonly error: PackedError }
   /** The node closes by itself, and has reported this error. Answered by the call `close`. */
   | { readonly kind: 'failed'; readonly error: PackedError }

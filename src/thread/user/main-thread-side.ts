@@ -285,7 +285,7 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
         this.reporter.leaderChange(event);
         return;
       case 'waitingFor':
-        this.reporter.waitingFor(event.voters);
+        this.reporter.waitingFor(event.notice);
         return;
       case 'error':
         this.reporter.deliver(unpackGraftError(event.error));

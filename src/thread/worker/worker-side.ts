@@ -153,7 +153,7 @@ export class WorkerSide {
       },
       {
         publish: (elector, delay) => this.#sharedStatus.publish(snapshotOf(elector, delay, clock.wallTime.comparison)),
-        waitingFor: (voters) => this.#outbox.isFull || this.#outbox.post({ kind: 'waitingFor', voters }),
+        waitingFor: (notice) => this.#outbox.isFull || this.#outbox.post({ kind: 'waitingFor', notice }),
       },
     );
   }
