@@ -2,15 +2,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from './cluster/cluster.mjs';
 import { percentile, seededRng } from './statistics.mjs';
 
-const DEFAULT = { electionTimeoutMinMs: 500, electionTimeoutMaxMs: 1000, heartbeatIntervalMs: 100 };
+export const DEFAULT_TIMINGS = { electionTimeoutMinMs: 500, electionTimeoutMaxMs: 1000, heartbeatIntervalMs: 100 };
 const FAST = { electionTimeoutMinMs: 50, electionTimeoutMaxMs: 100, heartbeatIntervalMs: 10 };
 
 const FAILOVERS = 100;
 
 // The aims of failover-3 and failover-5 are the figures that nats-io/graft gives for its own default timings. They come
 // from its maintainers' kind of machine, so they cannot be measured here.
-export const failover3 = failover('failover-3', { size: 3, timings: DEFAULT, aims: { p50: 468, p99: 570 } });
-export const failover5 = failover('failover-5', { size: 5, timings: DEFAULT, aims: { p50: 515, p99: 665 } });
+export const failover3 = failover('failover-3', { size: 3, timings: DEFAULT_TIMINGS, aims: { p50: 468, p99: 570 } });
+export const failover5 = failover('failover-5', { size: 5, timings: DEFAULT_TIMINGS, aims: { p50: 515, p99: 665 } });
 export const failoverFast = failover('failover-fast', { size: 3, timings: FAST, aims: { p50: 60 } });
 
 function failover(name, { size, timings, aims }) {

@@ -19,7 +19,7 @@ Runs the benchmarks NAME, or all, prints a table for each and writes all figures
   --seed N          where everything random comes from (default 1)
   --json FILE       where the figures go (default .cache/bench/latest.json)
   --compare FILE    the JSON of an earlier run, to compare with
-  --beside FOLDER   the dist/ of another build, for the benchmarks "pairs", "kv" and "routine"
+  --beside FOLDER   the dist/ of another build, for the benchmarks "pairs", "kv", "routine" and "slow-writes"
   --help
 
 For the benchmark "pairs":

@@ -18,6 +18,7 @@ import { replicaPairs, replicaRestart, replicas } from './replicas.mjs';
 import { routine } from './routine.mjs';
 import { shards } from './shards.mjs';
 import { size } from './size.mjs';
+import { slowWrites } from './slow-writes.mjs';
 import { sqlite } from './sqlite.mjs';
 import { steady } from './steady.mjs';
 import { thread } from './thread.mjs';
@@ -28,6 +29,7 @@ export const BENCHMARKS = [
   failover3,
   failover5,
   failoverFast,
+  slowWrites,
   steady,
   handover,
   coldStart,

@@ -105,6 +105,10 @@ export class Cluster {
     return { atMs: now(), ended: this.#members.kill(id, signal) };
   }
 
+  pidOf(id) {
+    return this.#members.pidOf(id);
+  }
+
   order(id, order) {
     this.#members.tell(id, order);
   }

@@ -41,6 +41,10 @@ export class Members {
     return this.leader ?? (await this.until((message) => message.elected)).elected;
   }
 
+  pidOf(id) {
+    return this.#children.get(id).pid;
+  }
+
   tell(id, order) {
     const child = this.#children.get(id);
     // The caller would wait for ever.
