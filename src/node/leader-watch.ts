@@ -7,6 +7,7 @@ import type { Elector } from '../core/election/elector.js';
 import type { Settings } from '../core/election/options.js';
 import type { Clock, Timers } from '../runtime/clock.js';
 import type { Eligibility } from './eligibility.js';
+import { SLOW_WRITE_ADVICE } from './log-writer.js';
 
 /** What a node knows about the lack of a leader. */
 export interface LeaderNotice {
@@ -16,13 +17,13 @@ export interface LeaderNotice {
   readonly causes: readonly string[];
 }
 
-/** What can prevent an election on this node: a rejection by its `grantVote` hook. */
-type Obstacle = 'veto';
+/** What can prevent an election: a write of term and vote, a replica's stalled disk, or a rejection by `grantVote`. */
+type Obstacle = 'write' | 'stall' | 'veto';
 
 export interface LeaderWatchOptions {
   readonly settings: Settings;
   /** The voters of a replica change. */
-  readonly elector: Pick<Elector, 'electorate' | 'refusalOf'>;
+  readonly elector: Pick<Elector, 'electorate' | 'refusalOf' | 'slowWriteMs'>;
   readonly eligibility: Eligibility;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -38,7 +39,9 @@ const ELECTIONS_PER_TIMEOUT = 3;
 /** The notice is logged after this time, or after two election timeouts, which a failover may take. */
 const NOTICE_MS = 3_000;
 const ELECTIONS_PER_NOTICE = 2;
+const NEVER = Number.NEGATIVE_INFINITY;
 
+const STALL = 'this replica did not campaign while a write was pending for over a second';
 const VETO =
   "this node's grantVote hook has rejected a candidate: check that it accepts an equal position, and that positions " +
   'stop advancing without a leader';
@@ -55,8 +58,8 @@ export class LeaderWatch {
   #isNoticePending = false;
   /** The voters from which a message has arrived since the leader was lost. */
   readonly #reachable = new Set<NodeId>();
-  /** When each obstacle was last seen since the leader was lost. */
-  #seenAtMs: Partial<Record<Obstacle, number>> = {};
+  /** When each obstacle was last seen. */
+  readonly #seenAtMs: Record<Obstacle, number> = { write: NEVER, stall: NEVER, veto: NEVER };
   /** Undefined while a leader is known, and after the report. */
   #missingSinceMs: number | undefined;
   /**
@@ -81,7 +84,9 @@ export class LeaderWatch {
   noteLeader(leader: NodeId | undefined): void {
     this.#missingSinceMs = leader === undefined ? this.#options.clock.nowMs() : undefined;
     this.#reachable.clear();
-    this.#seenAtMs = {};
+    // A write may still be pending. The elector knows when to forget it.
+    this.#seenAtMs.stall = NEVER;
+    this.#seenAtMs.veto = NEVER;
     this.#isNoticePending = true;
     if (leader === undefined) this.#setAlarm(this.#noticeMs);
   }
@@ -121,12 +126,17 @@ export class LeaderWatch {
     if (sender !== undefined && this.#otherVoters.includes(sender)) this.#reachable.add(sender);
   }
 
+  /** @param untilMs `Infinity` if it lasts until the next call. */
+  noteObstacle(obstacle: Obstacle, untilMs: number = this.#options.clock.nowMs()): void {
+    this.#seenAtMs[obstacle] = untilMs;
+  }
+
   /** Notes a request that `grantVote` has rejected, unless it would have got no vote anyway. */
   noteVeto(request: Message, at: Instant): void {
     const { elector, settings } = this.#options;
     if (request.kind !== 'voteRequest' && request.kind !== 'preVoteRequest') return;
     if (request.candidate === settings.id || !elector.electorate.includes(request.candidate)) return;
-    if (elector.refusalOf(request, false, at) === 'position') this.#seenAtMs.veto = at.nowMs;
+    if (elector.refusalOf(request, false, at) === 'position') this.noteObstacle('veto');
   }
 
   #report(): void {
@@ -154,12 +164,20 @@ export class LeaderWatch {
 
   /** An obstacle that has not recurred in the second half of the timeout no longer explains anything. */
   #isRecent(obstacle: Obstacle): boolean {
-    return (this.#seenAtMs[obstacle] ?? Number.NEGATIVE_INFINITY) > this.#options.clock.nowMs() - this.#timeoutMs / 2;
+    return this.#seenAtMs[obstacle] > this.#options.clock.nowMs() - this.#timeoutMs / 2;
   }
 
   #causes(): readonly string[] {
     if (this.#options.settings.observer) return ['this node is an observer, and observers never vote or lead'];
-    return [this.#isRecent('veto') ? VETO : '', this.#ownReason()].filter((cause) => cause !== '');
+    return [this.#slowWrites(), this.#isRecent('veto') ? VETO : '', this.#ownReason()].filter((cause) => cause !== '');
+  }
+
+  #slowWrites(): string {
+    const { elector, clock } = this.#options;
+    const writeMs = this.#isRecent('write') ? Math.round(elector.slowWriteMs(clock.nowMs())) : 0;
+    const seen = writeMs > 0 ? [`this node's last write of term and vote has taken ${writeMs} ms`] : [];
+    if (this.#isRecent('stall')) seen.push(STALL);
+    return seen.length === 0 ? '' : `${seen.join('; ')}: ${SLOW_WRITE_ADVICE}`;
   }
 
   #ownReason(): string {

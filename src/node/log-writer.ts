@@ -18,6 +18,10 @@ export interface LogWriterDeps {
   readonly report: (error: GraftError) => void;
 }
 
+/** File operations wait in the same queue as the application's hashing, compression and image work. */
+export const SLOW_WRITE_ADVICE =
+  "check the disk, and whether other work keeps Node's thread pool busy (UV_THREADPOOL_SIZE)";
+
 /** The disk is reported as stalled when a pending write takes longer than this. */
 const STALL_MS = 5000;
 /** The last part of that time has its own timer, so that a process that was frozen can finish its write before the report. */
@@ -128,7 +132,7 @@ export class LogWriter {
 export function watchForStall(timers: Timers, report: (error: GraftError) => void): Timer {
   let timer = timers.setTimer(STALL_MS - STALL_GRACE_MS, () => {
     timer = timers.setTimer(STALL_GRACE_MS, () => {
-      const text = `a write to the log has been pending for ${STALL_MS} ms: this node can store neither votes nor entries until it ends; check the disk`;
+      const text = `a write to the log has been pending for ${STALL_MS} ms: this node can store neither votes nor entries until it ends; ${SLOW_WRITE_ADVICE}`;
       report(new GraftError('LOG_WRITE_HANGS', text));
     });
   });

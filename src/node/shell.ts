@@ -208,7 +208,9 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   protected observeWrite({ term, votedFor }: Pick<Persist, 'term' | 'votedFor'>): (error: unknown) => void {
     const { clock } = this.#options;
     const startMs = clock.nowMs();
+    this.leaderWatch.noteObstacle('write', Number.POSITIVE_INFINITY);
     return (error) => {
+      this.leaderWatch.noteObstacle('write');
       const durationMs = clock.nowMs() - startMs;
       this.#measurements.persisted(durationMs);
       this.tracer.persisted({ term, votedFor, durationMs, error });

@@ -437,6 +437,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   protected override afterStep(): void {
     const { parts } = this;
     super.afterStep();
+    if (this.group.replicator?.isDiskStalled) this.leaderWatch.noteObstacle('stall');
     parts.channel.flush();
     parts.snapshotAlarm.afterStep();
     parts.proposals.pacer.afterStep();

@@ -79,3 +79,14 @@ test('balancing backs off while the preferred host is slow, since each attempt p
   await hosts.clock.advance(50_000);
   expect(hosts.leadersOf('g0')).toEqual([preferred]);
 });
+
+test('a group that finds no leader while all disks are stalled names them', async () => {
+  const hosts = await Hosts.start();
+  await hosts.create(1);
+  await hosts.untilResting();
+  slowDown(hosts, hosts.ids, 1_500);
+  hosts.kill(hosts.leadersOf('g0')[0]);
+  const report = () => hosts.errors.find(({ code, message }) => code === 'NO_LEADER' && message.includes('"g0"'));
+  await hosts.until(() => report() !== undefined);
+  expect(report().message).toMatch(/did not campaign while a write was pending .*UV_THREADPOOL_SIZE/);
+});

@@ -1,5 +1,7 @@
 // The early notice and NO_LEADER name what this node has seen, and nothing that is over.
 import { describe, expect, test } from 'vitest';
+import { SimulatedReplicas } from '../verification/replica-worlds/simulated-replicas.js';
+import { FaultyLog } from './faulty-log.js';
 import { Recorder, Sim } from './sim.js';
 
 /** Collects the notices of the nodes that are given its logger, without their names. */
@@ -86,4 +88,106 @@ test('the notice of nodes that all back off after failed work says so', async ()
   await sim.clock.advance(10_000);
   const reason = /^no leader yet: .*this node does not campaign, since its work under lead\(\) has failed$/;
   expect(notices.map(({ text }) => text)).toEqual(Array(3).fill(expect.stringMatching(reason)));
+});
+
+describe('slow writes', () => {
+  const ADVICE = "check the disk, and whether other work keeps Node's thread pool busy (UV_THREADPOOL_SIZE)";
+
+  /** Elects a leader and kills it. The one other survivor votes for the node that is returned, but never campaigns. */
+  async function failOver(writeMs: number) {
+    const sim = new Sim();
+    const { notices, logger } = recordNotices();
+    const log = new FaultyLog();
+    const options = { a: { priority: 2 }, b: { log, logger }, c: { priority: 0 } };
+    await sim.elect((id) => options[id]);
+    if (sim.member('b').node.isLeader()) await sim.run(sim.member('b').node.transfer({ to: 'a' }));
+    await sim.clock.advance(1_000);
+    log.hang();
+    sim.crash('a');
+    await sim.clock.advanceUntil(() => log.saving > 0, 2_000);
+    sim.crash('c');
+    sim.clock.setTimer(writeMs, () => log.heal());
+    return { sim, notices, told: sim.member('b').told };
+  }
+
+  test('the notice gives the duration of the last one, and both causes', async () => {
+    const { sim, notices } = await failOver(800);
+    await sim.clock.advance(3_000);
+    expect(notices.map(({ text }) => text)).toEqual([
+      `no leader yet: waiting for voter a; this node's last write of term and vote has taken 800 ms: ${ADVICE}`,
+    ]);
+  });
+
+  test('NO_LEADER leaves out one that ended long ago', async () => {
+    const { sim, told } = await failOver(800);
+    await sim.clock.advance(31_000);
+    expect(noLeaderOf(told)).toMatch(NO_CAUSE);
+  });
+
+  test('one that is still pending is named by NO_LEADER, and LOG_WRITE_HANGS gives both causes too', async () => {
+    const { sim, told } = await failOver(40_000);
+    await sim.clock.advance(41_000);
+    expect(told.codes).toEqual(['LOG_WRITE_HANGS', 'NO_LEADER']);
+    expect(noLeaderOf(told)).toMatch(/may lead; this node's last write of term and vote has taken \d{5} ms: /);
+    for (const { message } of told.errors) expect(message).toContain(ADVICE);
+  });
+
+  test('control: a write of 100 ms is not named', async () => {
+    const { sim, notices } = await failOver(100);
+    await sim.clock.advance(3_000);
+    expect(notices.map(({ text }) => text)).toEqual(['no leader yet: waiting for voter a']);
+  });
+});
+
+describe('replicas', () => {
+  const STALLED = 'this replica did not campaign while a write was pending for over a second';
+  const noLeaderMessages = (replicas) =>
+    replicas.flatMap(({ messages }) => messages.filter((text) => text.startsWith('no leader was known')));
+
+  async function start() {
+    const { notices, logger } = recordNotices();
+    const world = await SimulatedReplicas.start({ logger });
+    await world.clock.advance(1_000);
+    const { leader } = world;
+    return { world, notices, leader, followers: world.replicas.filter((each) => each !== leader) };
+  }
+
+  test('whose writes take over a second say that they count as stalled', async () => {
+    const { world, notices, leader, followers } = await start();
+    world.syncMs = 1_500;
+    leader.clock.kill();
+    await world.clock.advance(32_000);
+    const named = expect.stringMatching(new RegExp(`has taken \\d+ ms; ${STALLED}: .*UV_THREADPOOL_SIZE`));
+    expect(notices.map(({ text }) => text)).toContainEqual(named);
+    expect(noLeaderMessages(followers)).toEqual([named, named]);
+  });
+
+  test('whose disks hang under entries say so, although they write no vote', async () => {
+    const { world, leader, followers } = await start();
+    for (const follower of followers) follower.isDiskHanging = true;
+    void leader.replica.propose('x').catch(() => undefined);
+    await world.clock.advance(1_100);
+    leader.clock.kill();
+    await world.clock.advance(32_000);
+    const named = expect.stringContaining(`may lead; ${STALLED}: check the disk`);
+    expect(noLeaderMessages(followers)).toEqual([named, named]);
+  });
+
+  test('name neither a stall that ended under the last leader, nor grantVote for a candidate that lacks entries', async () => {
+    const { world, notices, leader, followers } = await start();
+    const [ahead, behind] = followers;
+    ahead.isDiskHanging = true;
+    await world.settled(leader.replica.propose('x'));
+    await world.clock.advance(2_000);
+    ahead.isDiskHanging = false;
+    world.network.isolate(behind.id);
+    await world.settled(leader.replica.propose('y'));
+    leader.clock.kill();
+    // Only `ahead` could win, and its requests are lost.
+    world.network.heal();
+    world.network.cut({ from: ahead.id, to: behind.id });
+    await world.clock.advance(5_000);
+    expect(notices.map(({ text }) => text)).toContain(`no leader yet: waiting for voter ${leader.id}`);
+    expect(notices.filter(({ text }) => text.includes(';'))).toEqual([]);
+  });
 });
