@@ -25,7 +25,7 @@ export const runCommand: Command = {
     '',
     'When leadership ends, PROGRAM is stopped before another node can lead:',
     '  planned        SIGTERM or SIGINT to graft run, or graft step-down: PROGRAM gets SIGTERM, and SIGKILL after --grace.',
-    '                 Then another node takes over. A second SIGTERM to graft run kills PROGRAM at once.',
+    '                 Then another node takes over. Another signal, 0.5 s or more later, kills PROGRAM at once.',
     '  lease expires  for example in a partition: SIGTERM when --warn-before of the lease is left, and SIGKILL at',
     '                 --kill-before. A guard process does this even if graft run is stopped, blocked or killed.',
     '  otherwise      for example when the log cannot be written: SIGKILL at once.',

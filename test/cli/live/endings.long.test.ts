@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
+import { REPEATED_SIGNALS } from '../../support/repeated-signals.js';
 import { GraftProcess } from '../graft-process.js';
 
 /** Accepts connections and sends nothing, like a server that was stopped or has run out of memory. */
@@ -85,6 +86,16 @@ test('graft run over HTTP ends together with its program, even if a peer holds c
   await using process = await GraftProcess.start([...node, '--', 'sh', '-c', 'exit 7']);
   await vi.waitUntil(() => process.hasEnded, LIMIT);
   expect(await process.end()).toBe(7);
+});
+
+test('graft kv closes its replica when one Ctrl-C arrives twice, as under npm', async () => {
+  await using ports = await ReservedPorts.reserve(2);
+  for (const port of ports.all) await ports.take(port);
+  const node = ['kv', '--cluster', 'flags', '--id', 'a', '--voters', 'a', '--dir', join(folder, 'repeated')];
+  const addresses = ['--peers', `a=http://127.0.0.1:${ports.all[0]}`, '--serve', `${ports.all[1]}`];
+  await using process = await GraftProcess.start([...node, ...addresses], { env: REPEATED_SIGNALS });
+  await process.says(/a leads in term/);
+  expect(await process.end('SIGINT'), process.output).toBe(0);
 });
 
 test('graft log of a file that cannot be read to its end, as on a disk that hangs, ends at the second Ctrl-C', async () => {

@@ -15,7 +15,7 @@ import { RunStage, STEADY } from './run-stage.js';
 const stage = new RunStage();
 
 describe('graft run', () => {
-  test('kills a program that does not end within --grace with its whole process group, and at once on a second SIGTERM', async () => {
+  test('kills a program that does not end within --grace with its whole process group, and at once on a later Ctrl-C', async () => {
     const script =
       'trap "" TERM; sh -c "trap \\"\\" TERM; echo child \\$\\$; while :; do sleep 0.05; done" & echo up; wait';
     await using node = await GraftProcess.start(stage.run(script, { cluster: 'stubborn', args: ['--grace', '100ms'] }));
@@ -27,9 +27,17 @@ describe('graft run', () => {
 
     await using patient = await GraftProcess.start(stage.run(script, { cluster: 'hurried', args: ['--grace', '10m'] }));
     await patient.says(/^up$/m);
-    patient.signal('SIGTERM');
+    patient.signal('SIGINT');
     await patient.says(/stopping the program \(SIGTERM\)/);
-    expect(await patient.end('SIGTERM')).toBe(0);
+    // Those of the first half second are ignored.
+    await vi.waitFor(
+      () => {
+        patient.signal('SIGINT');
+        expect(patient.stderr).toMatch(/killing the program \(SIGKILL\)/);
+      },
+      { timeout: 30_000, interval: 200 },
+    );
+    expect(await patient.end()).toBe(0);
   });
 
   test('starts a program that ends by itself again, after growing pauses', async () => {

@@ -1,5 +1,6 @@
 // graft run: the environment of its program, and the ways in which it ends (docs/reference/cli.md).
 import { describe, expect, test, vi } from 'vitest';
+import { REPEATED_SIGNALS } from '../../support/repeated-signals.js';
 import { GraftProcess, graft } from '../graft-process.js';
 import { RunStage } from './run-stage.js';
 
@@ -39,6 +40,13 @@ describe('graft run', () => {
       return Date.parse(JSON.parse(line).at);
     };
     expect(at(first.stderr, 'ended')).toBeLessThanOrEqual(at(second.stderr, 'started'));
+  });
+
+  test('lets its program end when one Ctrl-C arrives twice, as under npm', async () => {
+    const script = 'trap "sleep 0.3; echo tidied; exit 0" TERM; echo up; while :; do sleep 0.05; done';
+    await using node = await GraftProcess.start(stage.run(script, { cluster: 'repeated' }), { env: REPEATED_SIGNALS });
+    await node.says(/^up$/m);
+    expect([await node.end('SIGINT'), node.stdout]).toEqual([0, 'up\ntidied\n']);
   });
 
   test('with --on-exit exit ends with the exit code of its program, or with its signal', async () => {
