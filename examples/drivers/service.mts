@@ -15,5 +15,5 @@ const rpc = url.startsWith('redis')
 
 const cluster = { name: 'drivers', voters: ['a', 'b', 'c'] };
 const node = await Node.start({ id, cluster, rpc, log: `./graft-drivers-${id}.json`, logger: console });
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => node.close());
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => node.close());
 node.on('elected', ({ term }) => console.log(`${id} leads term ${term}`));

@@ -29,7 +29,7 @@ const server = createReplicaServer({
   },
 }).listen(Number(PORT));
 
-process.once('SIGTERM', async () => {
+process.on('SIGTERM', async () => {
   await drain(server);
   await map.close();
 });

@@ -23,7 +23,7 @@ const server = createServer(async (request, response) => {
   }
 }).listen(Number(PORT));
 
-process.once('SIGTERM', async () => {
+process.on('SIGTERM', async () => {
   await pool.close();
   server.close();
 });

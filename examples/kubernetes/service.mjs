@@ -38,7 +38,7 @@ const handover = createServer(async (_request, response) => {
   response.end();
 }).listen(Number(HANDOVER_PORT), '127.0.0.1');
 
-process.once('SIGTERM', async () => {
+process.on('SIGTERM', async () => {
   await node.close();
   for (const each of [server, handover]) {
     each.close();

@@ -40,7 +40,7 @@ const server = createReplicaServer({
   },
 }).listen(Number(PORT));
 
-process.once('SIGTERM', async () => {
+process.on('SIGTERM', async () => {
   await drain(server);
   await replica.close();
 });

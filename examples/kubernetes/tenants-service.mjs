@@ -37,7 +37,7 @@ const server = createReplicaServer({
 const servers = [server];
 if (BACKUP_DIR) servers.push(serveBackups({ host, directory: BACKUP_DIR, port: Number(BACKUP_PORT) }));
 
-process.once('SIGTERM', async () => {
+process.on('SIGTERM', async () => {
   await Promise.all(servers.map(drain));
   await host.close();
 });

@@ -15,8 +15,8 @@ const node = await Node.start({
 });
 node.on('stateChange', ({ from, to, term }) => console.log(`${id}: ${from} -> ${to} in term ${term}`));
 
-process.once('SIGINT', () => node.close());
-process.once('SIGTERM', () => node.close());
+process.on('SIGINT', () => node.close());
+process.on('SIGTERM', () => node.close());
 
 // Runs while, and only while, this node leads.
 await node.lead(async ({ term, signal }) => {

@@ -5,7 +5,7 @@ import { Pool } from 'graft-election/pool';
 
 const rpc = new NatsRpcDriver({ servers: process.env.NATS_URL ?? 'nats://127.0.0.1:4222' });
 const pool = await Pool.join({ name: 'orders', rpc });
-process.once('SIGTERM', () => pool.close());
+process.on('SIGTERM', () => pool.close());
 
 await pool.lead('nightly-report', async ({ term, signal }) => {
   console.log(`${pool.member} leads with token ${term}`); // pool.member identifies this instance

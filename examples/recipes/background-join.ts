@@ -9,7 +9,7 @@ const server = createServer((_, response) => response.end(pool?.isLeader('archiv
 server.listen(8080);
 
 const stopping = new AbortController();
-process.once('SIGTERM', () => {
+process.on('SIGTERM', () => {
   stopping.abort(); // ends a join that is still waiting
   server.close();
   void pool?.close();

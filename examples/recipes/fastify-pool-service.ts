@@ -11,7 +11,7 @@ async function main(): Promise<void> {
   const pool = await Pool.join({ name: 'orders', rpc: new NatsRpcDriver({ servers }), logger: app.log });
   app.get('/', async () => ({ instance: pool.member, leads: pool.isLeader('reports') }));
   app.addHook('preClose', () => pool.close());
-  process.once('SIGTERM', () => app.close());
+  process.on('SIGTERM', () => app.close());
   await app.listen({ port: Number(PORT), host: '0.0.0.0' });
 
   const sendReports = polling(60_000, async () => {

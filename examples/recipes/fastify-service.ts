@@ -27,5 +27,5 @@ app.get('/leader', async () => ({ leader: app.election.node?.leader ?? null }));
 app.get('/ready', async (_request, reply) => reply.code(app.election.node?.leader === undefined ? 503 : 200).send());
 app.get('/alive', async (_request, reply) => reply.code(app.election.node?.state === 'CLOSED' ? 503 : 200).send());
 
-process.once('SIGTERM', () => app.close());
+process.on('SIGTERM', () => app.close());
 app.listen({ port: Number(PORT), host: '0.0.0.0' });

@@ -83,8 +83,8 @@ async function stop() {
   await host.close();
   server.closeAllConnections();
 }
-process.once('SIGINT', stop);
-process.once('SIGTERM', stop);
+process.on('SIGINT', stop);
+process.on('SIGTERM', stop);
 
 // A host closes by itself after a fatal error. Exit then, instead of answering every request with 503.
 host.on('stateChange', async ({ to }) => {

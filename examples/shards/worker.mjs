@@ -18,8 +18,8 @@ const pool = await Pool.join({
   metadata: { pid: `${process.pid}` },
 });
 pool.on('asyncError', (error) => console.error(error.message));
-process.once('SIGINT', () => pool.close());
-process.once('SIGTERM', () => pool.close());
+process.on('SIGINT', () => pool.close());
+process.on('SIGTERM', () => pool.close());
 
 /** Twelve tenants, and every other one that has been sent a job. A real service would ask its database. */
 async function listTenants() {

@@ -66,8 +66,8 @@ async function stop() {
   await replica.close();
   server.closeAllConnections();
 }
-process.once('SIGINT', stop);
-process.once('SIGTERM', stop);
+process.on('SIGINT', stop);
+process.on('SIGTERM', stop);
 
 // A replica closes by itself after a fatal error. Exit then, instead of answering every request with 503.
 replica.on('stateChange', async ({ to }) => {

@@ -91,7 +91,7 @@ async function stop(exitCode) {
   await replica.close();
   server.closeAllConnections();
 }
-process.once('SIGINT', () => stop(0));
-process.once('SIGTERM', () => stop(0));
+process.on('SIGINT', () => stop(0));
+process.on('SIGTERM', () => stop(0));
 // The replica closes itself after an I/O error. Exit, so that a supervisor restarts it.
 replica.on('stateChange', ({ to }) => to === 'CLOSED' && stop(1));

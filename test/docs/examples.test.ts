@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { expect, onTestFailed, test, vi } from 'vitest';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
+import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
 import { PATIENT_TIMINGS } from './patient-timings.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
@@ -29,7 +30,8 @@ test('shards: two workers own six each, one owns all twelve after the other has 
   await using server = await JetstreamCluster.start(1);
   await using project = await UserProject.create();
   const program = await install('shards/worker.mjs', project);
-  const start = () => new RunningService(program, [], project.folder, { NATS_URL: server.urls.join() });
+  const environment = { ...REPEATED_SIGNALS, NATS_URL: server.urls.join() };
+  const start = () => new RunningService(program, [], project.folder, environment);
   await using a = start();
   await using b = start();
   await vi.waitFor(() => expect([a, b].map(shardCountOf)).toEqual([6, 6]), WAIT);
@@ -49,7 +51,12 @@ test('shared-state: the stock never goes below zero, and a replica recovers it a
   const program = await install('shared-state/stock.mjs', project);
   const [peerPorts, apiPorts] = [ports.all.slice(0, 3), ports.all.slice(3)];
   const start = (at: number) =>
-    new RunningService(program, ['abc'.charAt(at), peerPorts.join(), String(apiPorts[at])], project.folder);
+    new RunningService(
+      program,
+      ['abc'.charAt(at), peerPorts.join(), String(apiPorts[at])],
+      project.folder,
+      REPEATED_SIGNALS,
+    );
   const request = async (at: number, change?: number) => {
     const method = change === undefined ? 'GET' : 'POST';
     const response = await fetch(`http://127.0.0.1:${apiPorts[at]}/apples?change=${change}`, { method });
@@ -81,7 +88,12 @@ test('sharded-map: keys go to different groups, and a host serves all of them af
   const program = await install('sharded-map/map.mjs', project);
   const [peerPorts, apiPorts] = [ports.all.slice(0, 4), ports.all.slice(4)];
   const start = (at: number) =>
-    new RunningService(program, ['abcd'.charAt(at), peerPorts.join(), String(apiPorts[at])], project.folder);
+    new RunningService(
+      program,
+      ['abcd'.charAt(at), peerPorts.join(), String(apiPorts[at])],
+      project.folder,
+      REPEATED_SIGNALS,
+    );
   // Every request is idempotent, so it is repeated while a process starts or a group has no leader.
   const answers = (at: number, key: string, expected: string, init?: RequestInit) =>
     vi.waitFor(async () => {

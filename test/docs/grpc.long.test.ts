@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
+import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
 import { codeBlocks } from './code-blocks.js';
 import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';
@@ -22,7 +23,7 @@ test('three nodes elect over gRPC, the commands show the leader and make it hand
   await using command = await InstalledCommand.create();
   await writeFile(join(project.folder, 'node.mjs'), marked('three times over gRPC') ?? '');
   await ports[Symbol.asyncDispose]();
-  const nodes = ['a', 'b', 'c'].map((id) => new RunningService('node.mjs', [id], project.folder));
+  const nodes = ['a', 'b', 'c'].map((id) => new RunningService('node.mjs', [id], project.folder, REPEATED_SIGNALS));
   for (const node of nodes) onTestFinished(() => node[Symbol.asyncDispose]());
   const leaders = () => nodes.filter(({ output }) => /^\w leads term \d+$/m.test(output));
   await vi.waitUntil(() => leaders().length > 0, LIMIT);

@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
+import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
 import { codeBlocks } from './code-blocks.js';
 import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';
@@ -59,9 +60,9 @@ test('three voters that are typed elect among copies of a service; after kill -9
   await using _v2 = startVoter('v2');
   await using _v3 = startVoter('v3');
   const service = await programOf(await example('on-voters'), project, server);
-  await using a = new RunningService(service, [], project.folder);
-  await using b = new RunningService(service, [], project.folder);
-  await using c = new RunningService(service, [], project.folder);
+  await using a = new RunningService(service, [], project.folder, REPEATED_SIGNALS);
+  await using b = new RunningService(service, [], project.folder, REPEATED_SIGNALS);
+  await using c = new RunningService(service, [], project.folder, REPEATED_SIGNALS);
 
   const first = await newLeader([a, b, c]);
   await first.end('SIGKILL');

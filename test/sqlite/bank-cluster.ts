@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, vi } from 'vitest';
 import { freePort } from '../../scripts/harness/ports.mjs';
 import { RunningService } from '../docs/running-service.js';
+import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
 import { seededRandom } from '../support/seeded-random.js';
 import { copyExample, Database } from './example-copy.js';
 
@@ -45,7 +46,7 @@ export class BankCluster implements AsyncDisposable {
 
   start(id: string, environment = {}): void {
     const args = [id, this.#ports.slice(0, 3).join(), String(this.#apiPort(id))];
-    const service = new RunningService('bank.mjs', args, this.folder, environment);
+    const service = new RunningService('bank.mjs', args, this.folder, { ...environment, ...REPEATED_SIGNALS });
     this.#services.set(id, service);
     this.#exits.delete(id);
     void service.end().then((exit) => this.#exits.set(id, exit));

@@ -12,6 +12,7 @@ import { readPage } from '../../docs/pages.js';
 import { RunningService } from '../../docs/running-service.js';
 import { UserProject } from '../../docs/user-project.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+import { REPEATED_SIGNALS } from '../../support/repeated-signals.js';
 import { joinAndLead, watchLeases } from './members.js';
 
 // Some tests wait for several elections of a cluster of servers.
@@ -227,7 +228,8 @@ describe('while NATS is away', () => {
     const start = async () => {
       const port = await freePort();
       const source = code.replace('nats://127.0.0.1:4222', server.url).replace('8080', `${port}, '127.0.0.1'`);
-      const service = new RunningService(await project.program(`service-${port}`, source), [], project.folder);
+      const program = await project.program(`service-${port}`, source);
+      const service = new RunningService(program, [], project.folder, REPEATED_SIGNALS);
       const ask = async () => await (await fetch(`http://127.0.0.1:${port}`)).text();
       return Object.assign(service, { ask });
     };

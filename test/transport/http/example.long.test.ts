@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { compiledSourceDir } from '../../support/compiled.js';
+import { REPEATED_SIGNALS } from '../../support/repeated-signals.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const IDS = ['a', 'b', 'c'];
@@ -36,7 +37,8 @@ afterAll(async () => {
 });
 
 function open(id: string): void {
-  terminals.set(id, new Subprocess(process.execPath, ['node.mjs', id, ports.join(',')], { cwd: folder }));
+  const env = { ...process.env, ...REPEATED_SIGNALS };
+  terminals.set(id, new Subprocess(process.execPath, ['node.mjs', id, ports.join(',')], { cwd: folder, env }));
 }
 
 async function curl(...args: readonly string[]): Promise<{ status: number; body: Record<string, unknown> }> {

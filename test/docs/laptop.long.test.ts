@@ -1,0 +1,65 @@
+// The programs of the manual as developers run them: alone, under npm or nodemon, and in a debugger.
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, test } from 'vitest';
+import { JetstreamCluster } from '../support/jetstream-cluster.js';
+import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
+import { codeBlocks } from './code-blocks.js';
+import { readPage } from './pages.js';
+import { RunningService } from './running-service.js';
+import { UserProject } from './user-project.js';
+
+let server: JetstreamCluster;
+beforeAll(async () => {
+  server = await JetstreamCluster.start(1);
+});
+afterAll(() => server[Symbol.asyncDispose]());
+
+/** Returns the first listing of a page that contains `part`. */
+async function listing(page: string, part: string): Promise<string> {
+  const { path, text } = await readPage(page);
+  return codeBlocks(path, text).find(({ code }) => code.includes(part)).code;
+}
+
+/** Runs `code` as a single voter in an empty folder. Its cluster or pool gets a name of its own. */
+async function runAlone(project: UserProject, code: string): Promise<RunningService & { readonly cwd: string }> {
+  const cwd = join(project.folder, 'cwd');
+  await mkdir(cwd);
+  const local = code
+    .replace("['a', 'b', 'c']", "['a']")
+    .replace(/name: '\w+/, `$&-${crypto.randomUUID()}`)
+    .replace('nats://127.0.0.1:4222', server.urls.join())
+    .replace('/var/lib/reports', '.')
+    // The library under test has no CommonJS build.
+    .replace(/^const (.*) = require\((.*)\)/gm, 'import $1 from $2');
+  const program = await project.program('service', local);
+  return Object.assign(new RunningService(program, ['a'], cwd, REPEATED_SIGNALS), { cwd });
+}
+
+const REPORTS = `const id = 'a';
+  const sendReports = (_, signal) => new Promise((resolve) => signal.addEventListener('abort', resolve));`;
+const OPTIONS = `import { MemoryNetwork, MockRpcDriver } from 'graft-election/testing';
+  const rpc = new MockRpcDriver(new MemoryNetwork());
+  const options = { id: 'a', cluster: { name: 'x', voters: ['a'] }, rpc, log: 'a.vote' };
+  const isUpToDate = () => true;`;
+
+test.concurrent.for([
+  { page: 'README.md', part: 'handler.stateChanges()', prints: /^a leads term/m, signal: 'SIGINT' },
+  { page: 'docs/guide/elections.md', part: 'sendReports', given: REPORTS, prints: /a leads in term/ },
+  { page: 'docs/guide/elections.md', part: 'handler: Handler', given: OPTIONS, prints: /^leading term/m },
+  { page: 'docs/guide/groups.md', part: 'ReplicaHost.start', prints: /^start 1 of a/m },
+  { page: 'docs/guide/map.md', part: 'ReplicatedMap.start', prints: /^a has started 1 times/m },
+  { page: 'docs/guide/pools.md', part: 'nightly-report', prints: /leads with token/ },
+  { page: 'docs/guide/pools.md', part: 'shards: 12', prints: /owns shard/ },
+  { page: 'docs/guide/schedules.md', part: 'pool.schedule', prints: /runs next at/ },
+  { page: 'docs/reference/compatibility.md', part: 'require(', prints: /^a leads term/m },
+])(
+  '$page, $part: closes and exits when its signal arrives twice',
+  async ({ page, part, given = '', prints, signal = 'SIGTERM' }, { expect }) => {
+    await using project = await UserProject.create();
+    const code = (await listing(page, part)).replace('copies: 3', 'copies: 1');
+    await using service = await runAlone(project, `${given}\n${code}`);
+    await service.prints(prints);
+    expect(await service.end(signal), service.output).toBe(0);
+  },
+);
