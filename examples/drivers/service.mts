@@ -14,6 +14,6 @@ const rpc = url.startsWith('redis')
   : new (await import('./postgres-driver.js')).PostgresRpcDriver(url);
 
 const cluster = { name: 'drivers', voters: ['a', 'b', 'c'] };
-const node = await Node.start({ id, cluster, rpc, log: `./graft-drivers-${id}.json`, logger: console });
+const node = await Node.start({ id, cluster, rpc, log: `./graft-drivers-${id}.vote`, logger: console });
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => node.close());
 node.on('elected', ({ term }) => console.log(`${id} leads term ${term}`));

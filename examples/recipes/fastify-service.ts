@@ -7,7 +7,7 @@ import { NatsRpcDriver } from 'graft-election/nats';
 import { fastifyElection } from './fastify-election.js';
 import { polling } from './polling.js';
 
-const { NODE_ID: id = 'a', VOTERS = 'a,b,c', LOG = `./graft-${id}.json` } = process.env;
+const { NODE_ID: id = 'a', VOTERS = 'a,b,c', LOG = `./graft-${id}.vote` } = process.env;
 const { NATS_URL: servers = 'nats://127.0.0.1:4222', PORT = '3000' } = process.env;
 
 const app = Fastify({ logger: true });

@@ -18,7 +18,7 @@ export class Reports implements OnModuleDestroy {
       cluster: { name: 'reports', voters: ['a', 'b', 'c'] },
       id,
       rpc: new NatsRpcDriver({ servers: process.env['NATS_URL'] ?? 'nats://127.0.0.1:4222' }),
-      log: `./graft-${id}.json`,
+      log: `./graft-${id}.vote`,
     });
     this.#node = node;
     void node.lead(

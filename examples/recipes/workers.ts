@@ -21,7 +21,7 @@ async function work(id: string): Promise<void> {
     cluster: { name: 'reports', voters },
     id,
     rpc: new NatsRpcDriver({ servers: process.env['NATS_URL'] ?? 'nats://127.0.0.1:4222' }),
-    log: `./graft-${id}.json`,
+    log: `./graft-${id}.vote`,
   });
   process.on('SIGTERM', () => node.close());
   await node.lead(async ({ term }) => console.log(`${id}, process ${process.pid}, leads term ${term}`));

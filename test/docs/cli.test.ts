@@ -49,10 +49,10 @@ test('the exit codes are those that the program has', () => {
 test('three terminals, as shown: one program works; killed, another one works; the commands beside it do what they say', async () => {
   await writeFile(join(folder, 'worker.sh'), marked('runs: worker.sh'));
   const line = marked('runs: three terminals').trim();
-  expect(line).toContain('--id a --log ./a.json');
-  const flagsOf = (id: string) => `--id ${id} --log ./${id}.json ${PATIENT_FLAGS.join(' ')}`;
+  expect(line).toContain('--id a --log ./a.vote');
+  const flagsOf = (id: string) => `--id ${id} --log ./${id}.vote ${PATIENT_FLAGS.join(' ')}`;
   const start = (id: string) =>
-    new ShellCommand(line.replace('--id a --log ./a.json', flagsOf(id)), { cwd: folder, env });
+    new ShellCommand(line.replace('--id a --log ./a.vote', flagsOf(id)), { cwd: folder, env });
   await using a = start('a');
   await using b = start('b');
   await using c = start('c');

@@ -1,5 +1,5 @@
 // The programs of the manual as developers run them: alone, under npm or nodemon, and in a debugger.
-import { mkdir } from 'node:fs/promises';
+import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, test } from 'vitest';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
@@ -54,12 +54,14 @@ test.concurrent.for([
   { page: 'docs/guide/schedules.md', part: 'pool.schedule', prints: /runs next at/ },
   { page: 'docs/reference/compatibility.md', part: 'require(', prints: /^a leads term/m },
 ])(
-  '$page, $part: closes and exits when its signal arrives twice',
+  '$page, $part: writes no file that nodemon watches, and exits by itself when its signal arrives twice',
   async ({ page, part, given = '', prints, signal = 'SIGTERM' }, { expect }) => {
     await using project = await UserProject.create();
     const code = (await listing(page, part)).replace('copies: 3', 'copies: 1');
     await using service = await runAlone(project, `${given}\n${code}`);
     await service.prints(prints);
     expect(await service.end(signal), service.output).toBe(0);
+    const files = await readdir(service.cwd, { recursive: true });
+    expect(files.filter((name) => /\.(?:[cm]?js|json)$/.test(name))).toEqual([]);
   },
 );

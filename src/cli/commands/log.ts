@@ -19,8 +19,8 @@ export const logCommand: Command = {
     'It names the file and offset of any corruption. For a replica, `counts yes` means that it is a voter.',
   ],
   examples: [
-    'graft log /var/lib/reports/graft.json',
-    'graft log graft.json --json | jq .term',
+    'graft log /var/lib/reports/graft.vote',
+    'graft log graft.vote --json | jq .term',
     'graft log /var/lib/owners',
   ],
   flags: [],

@@ -42,9 +42,9 @@ export const runCommand: Command = {
     ...SCHEDULE_DETAILS,
   ],
   examples: [
-    'graft run -c reports --voters a,b,c --id a --log /var/lib/reports/graft.json -- node worker.js',
-    'graft run -c reports --voters a,b,c --id b --log ./b.json --server nats://n1:4222 --creds b.creds -- ./worker --fast',
-    'graft run -c reports --voters a,b,c --id c --log ./c.json --election-timeout-min 2s --heartbeat-interval 200ms -- ./w',
+    'graft run -c reports --voters a,b,c --id a --log /var/lib/reports/graft.vote -- node worker.js',
+    'graft run -c reports --voters a,b,c --id b --log ./b.vote --server nats://n1:4222 --creds b.creds -- ./worker --fast',
+    'graft run -c reports --voters a,b,c --id c --log ./c.vote --election-timeout-min 2s --heartbeat-interval 200ms -- ./w',
   ],
   flags: [
     { title: 'The node', flags: NODE_FLAGS },
