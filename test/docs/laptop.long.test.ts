@@ -15,10 +15,10 @@ beforeAll(async () => {
 });
 afterAll(() => server[Symbol.asyncDispose]());
 
-/** Returns the first listing of a page that contains `part`. */
+/** Returns the first listing of a page that contains `part`, or has it as its mark. */
 async function listing(page: string, part: string): Promise<string> {
   const { path, text } = await readPage(page);
-  return codeBlocks(path, text).find(({ code }) => code.includes(part)).code;
+  return codeBlocks(path, text).find(({ code, mark }) => mark === part || code.includes(part)).code;
 }
 
 /** Runs `code` as a single voter in an empty folder. Its cluster or pool gets a name of its own. */
@@ -65,3 +65,43 @@ test.concurrent.for([
     expect(files.filter((name) => /\.(?:[cm]?js|json)$/.test(name))).toEqual([]);
   },
 );
+
+test.concurrent('a single voter leads without a server or a file', async ({ expect }) => {
+  await using project = await UserProject.create();
+  await using service = await runAlone(project, await listing('docs/guide/elections.md', 'runs: without a server'));
+  await service.prints(/^leads term \d+$/m);
+  expect(await readdir(service.cwd)).toEqual([]);
+});
+
+/** Stops the leader work at a real breakpoint, for longer than the default `mainThreadTimeoutMs`. */
+const BREAKPOINT = `
+  import { once } from 'node:events';
+  import { Worker } from 'node:worker_threads';
+  const inspector = new Worker(\`
+    const session = new (require('node:inspector').Session)();
+    session.connectToMainThread();
+    session.on('Debugger.paused', () => setTimeout(() => session.post('Debugger.resume'), 7_000));
+    session.post('Debugger.enable', () => require('node:worker_threads').parentPort.postMessage('attached'));
+    setInterval(() => {}, 1_000);\`, { eval: true });
+  await once(inspector, 'message');
+  await node.lead(({ isLeader }) => {
+    debugger;
+    console.log('leads after the breakpoint:', isLeader());
+  });`;
+
+test.concurrent.for([
+  { what: 'keeps its lease at a breakpoint with the advised timeout', isAdvised: true },
+  { what: 'loses it with the default', isAdvised: false },
+])('a ThreadedNode $what', async ({ isAdvised }, { expect }) => {
+  const { path, text } = await readPage('docs/guide/elections.md');
+  const [advice] = /(?<=`)mainThreadTimeoutMs: \w+/.exec(text);
+  const code = (await listing(path, 'ThreadedNode.start'))
+    .replace(/, credentialsFile: '.*?'/, '')
+    // A busy machine must not end the lease.
+    .replace("id: 'a',", "$& timings: 'relaxed',")
+    .replace(/mainThreadTimeoutMs: \w+/, isAdvised ? advice : '');
+  await using project = await UserProject.create();
+  await using service = await runAlone(project, code + BREAKPOINT);
+  const [, leads] = await service.prints(/^leads after the breakpoint: (\w+)$/m);
+  expect(leads, service.output).toBe(String(isAdvised));
+});
