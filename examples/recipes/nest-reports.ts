@@ -1,5 +1,5 @@
 // A NestJS provider that takes part in an election. nest-service.ts starts it.
-import { Injectable, type OnModuleDestroy } from '@nestjs/common';
+import { Injectable, Logger, type OnModuleDestroy } from '@nestjs/common';
 import { Node } from 'graft-election';
 import { NatsRpcDriver } from 'graft-election/nats';
 import { polling } from './polling.js';
@@ -19,6 +19,7 @@ export class Reports implements OnModuleDestroy {
       id,
       rpc: new NatsRpcDriver({ servers: process.env['NATS_URL'] ?? 'nats://127.0.0.1:4222' }),
       log: `./graft-${id}.vote`,
+      logger: new Logger(Reports.name),
     });
     this.#node = node;
     void node.lead(

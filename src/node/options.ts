@@ -23,7 +23,7 @@ import {
 } from '../core/election/options.js';
 import type { Clock } from '../runtime/clock.js';
 import { calendarMs } from '../runtime/clock.js';
-import { type LoggerLike, lineWriter, type WriteLine } from '../runtime/logger.js';
+import { type LoggerLike, lineWriter, type NestLogger, type WriteLine } from '../runtime/logger.js';
 import { CLOCK, RNG, Runtime } from '../runtime/runtime.js';
 import { ABORT_SIGNAL } from '../runtime/timeouts.js';
 import { FileLog } from '../storage/vote-file/file-log.js';
@@ -52,11 +52,11 @@ export interface NodeOptions extends ElectionOptions {
    */
   readonly drainTimeoutMs?: number | undefined;
   /**
-   * Receives a line for every change of state or leader, and for every error. Give `console`, a pino or winston
-   * logger, or any object whose methods `debug`, `info`, `warn` and `error` take `(text, fields)`. Default: nothing is
-   * logged.
+   * Receives a line for every change of state or leader, and for every error. Give `console`, a pino, winston or
+   * NestJS logger, or any object whose methods `debug`, `info`, `warn` and `error` take `(text, fields)`. Default:
+   * nothing is logged.
    */
-  readonly logger?: LoggerLike | undefined;
+  readonly logger?: LoggerLike | NestLogger | undefined;
   /** Cancels the start. `Node.start` then rejects with the signal's reason, and leaves nothing running. */
   readonly signal?: AbortSignal | undefined;
   /** The clock, for simulations. Default: the clock of this machine. */

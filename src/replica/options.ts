@@ -21,7 +21,7 @@ import type { RecoveredLog } from '../core/replication/log-view.js';
 import { type Handler, withoutVoteHooks } from '../node/handler.js';
 import { parseShellOptions, type ShellSettings } from '../node/options.js';
 import type { Clock } from '../runtime/clock.js';
-import type { LoggerLike } from '../runtime/logger.js';
+import type { LoggerLike, NestLogger } from '../runtime/logger.js';
 import { warn, warnIgnored } from '../runtime/warnings.js';
 import { DirectoryLogStorage } from '../storage/segments/directory-log-storage.js';
 import type { LogStorage } from '../storage/segments/log-storage.js';
@@ -111,7 +111,7 @@ export interface ReplicationOptions {
   /** Receives changes of leadership, and errors that no call could throw. */
   readonly handler?: Pick<Handler, 'stateChange' | 'asyncError'> | undefined;
   /** Receives a line for each of these: `console`, or a logger like pino's. Default: nothing is logged. */
-  readonly logger?: LoggerLike | undefined;
+  readonly logger?: LoggerLike | NestLogger | undefined;
   /** Cancels the start, which then rejects with the signal's reason, and leaves nothing running. */
   readonly signal?: AbortSignal | undefined;
   /** The clock, for simulations. Default: the clock of this machine. */

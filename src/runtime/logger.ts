@@ -19,6 +19,11 @@ export interface LoggerLike {
   error(first: unknown, second?: unknown): void;
 }
 
+/** A logger that has `log` in place of `info`, like the `Logger` of NestJS. */
+export interface NestLogger extends Omit<LoggerLike, 'info'> {
+  log(message: unknown): void;
+}
+
 export type LogLevel = keyof LoggerLike;
 
 /** Writes one line. `fields` holds the same facts as structured data. */
@@ -33,24 +38,32 @@ const USER_CODE_ERRORS: ReadonlySet<GraftErrorCode> = new Set(['HANDLER_FAILED',
  * Adapts to the calling convention of `logger`.
  *
  * - A console gets only the message. It would print the fields over several lines, and they add nothing for a reader.
+ * - So does the logger of NestJS, which would take the fields for another message, or for a stack trace.
  * - pino gets the fields first, since it drops fields that follow the message. It is recognised by `bindings()`.
  * - All others get the fields after the message.
  *
  * @throws GraftError `INVALID_OPTION` if a method is missing.
  */
-export function lineWriter(logger: LoggerLike): WriteLine {
+export function lineWriter(logger: LoggerLike | NestLogger): WriteLine {
   if (typeof logger !== 'object' || logger === null) {
     throw new GraftError('INVALID_OPTION', `logger is ${describe(logger)}: give console, or pino()`);
   }
   for (const level of LEVELS) {
-    if (typeof logger[level] === 'function') continue;
+    if (typeof Reflect.get(logger, level === 'info' && isNestLogger(logger) ? 'log' : level) === 'function') continue;
     throw new GraftError('INVALID_OPTION', `logger has no method ${level}: give console, or pino()`);
+  }
+  if (isNestLogger(logger)) {
+    return (level, text, fields) => logger[level === 'info' ? 'log' : level](text + stackOf(fields));
   }
   if (logger instanceof Console) return (level, text, fields) => logger[level](text + stackOf(fields));
   if (typeof Reflect.get(logger, 'bindings') === 'function') {
     return (level, text, fields) => logger[level](redactedFields(fields), text);
   }
   return (level, text, fields) => logger[level](text, redactedFields(fields));
+}
+
+function isNestLogger(logger: LoggerLike | NestLogger): logger is NestLogger {
+  return Reflect.get(logger, 'info') === undefined && 'log' in logger;
 }
 
 function stackOf(fields: object): string {

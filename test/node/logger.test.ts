@@ -99,6 +99,26 @@ describe('with console', () => {
   });
 });
 
+test('a logger with log in place of info, like that of NestJS, gets only the messages', async () => {
+  const logger = {
+    lines: [],
+    debug() {},
+    log(...parts) {
+      this.lines.push(['log', ...parts]);
+    },
+    warn(...parts) {
+      this.lines.push(['warn', ...parts]);
+    },
+    error() {},
+  };
+  await live(logger);
+  expect(logger.lines.slice(0, 3)).toEqual([
+    ['log', 'graft test/a: CANDIDATE -> LEADER in term 1 (won)'],
+    ['log', 'graft test/a: a leads in term 1'],
+    ['warn', expect.stringMatching(/^graft test\/a: MALFORMED_MESSAGE: /)],
+  ]);
+});
+
 describe('what is logged', () => {
   test.each([
     ['pino', (stream) => pino(stream)],
@@ -181,6 +201,7 @@ describe('a logger that', () => {
   test.each([
     ['nothing', null],
     ['a function', console.log],
+    ['without info and log', { debug() {}, warn() {}, error() {} }],
     ['no level to warn at', { debug() {}, info() {}, error() {} }],
   ])('is %s is refused before anything is opened', async (_what, logger) => {
     const sim = new Sim(['a']);

@@ -9,7 +9,7 @@ import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
 import type { MemberSettings } from '../../core/pool/options.js';
 import { encodeMetadata, type MemberMetadata } from '../../core/pool/profile.js';
 import type { Clock } from '../../runtime/clock.js';
-import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logger.js';
+import { type LoggerLike, lineWriter, type NestLogger, type WriteLine } from '../../runtime/logger.js';
 import type { Runtime } from '../../runtime/runtime.js';
 import { warnIgnored } from '../../runtime/warnings.js';
 import type { BucketDriver } from '../../transport/bucket-driver.js';
@@ -79,7 +79,7 @@ export interface PoolOptions extends KeeperOptions {
   /** The maximum error in any clock's rate (rule P5, lease). 0 to 0.25. Default 0.05. */
   readonly maxClockDrift?: number | undefined;
   /** Logs leadership changes and errors: `console`, or a logger like pino. Default: nothing is logged. */
-  readonly logger?: LoggerLike | undefined;
+  readonly logger?: LoggerLike | NestLogger | undefined;
   /** Aborts `Pool.join`, which then rejects with the signal's reason and leaves nothing running. */
   readonly signal?: AbortSignal | undefined;
   /** The clock, for simulations. Default: the machine's. */

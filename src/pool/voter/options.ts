@@ -2,7 +2,7 @@ import { checkOptions, invalidOption, type OptionTable } from '../../base/option
 import type { Rng } from '../../base/random.js';
 import { parseVoterSettings, VOTER_OPTIONS, type VoterOptions, type VoterSettings } from '../../core/pool/options.js';
 import { type Clock, systemClock } from '../../runtime/clock.js';
-import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logger.js';
+import { type LoggerLike, lineWriter, type NestLogger, type WriteLine } from '../../runtime/logger.js';
 import type { Runtime } from '../../runtime/runtime.js';
 import { DirectoryJournal } from '../../storage/journal/directory-journal.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
@@ -19,7 +19,7 @@ export interface VoterStartOptions extends VoterOptions {
   /** The transport, such as a `NatsRpcDriver`. Voters and members in one process may share it. */
   readonly rpc: ChannelDriver;
   /** Logs events and errors: `console`, or a logger like pino. Default: nothing is logged. */
-  readonly logger?: LoggerLike | undefined;
+  readonly logger?: LoggerLike | NestLogger | undefined;
   /** Aborts `Voter.start`, which then rejects with the signal's reason and leaves nothing running. */
   readonly signal?: AbortSignal | undefined;
   /** The clock, for simulations. Default: the machine's. */

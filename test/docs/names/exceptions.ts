@@ -13,6 +13,7 @@ const BY_ORIGIN = {
   NATS: `allow_responses credsAuthenticator() domain max_bytes max_subscriptions response_type sync_interval tls_first
     urls`,
   'Next.js': 'NEXT_MANUAL_SIG_HANDLE',
+  NestJS: 'Logger',
   Jest: 'jest.useFakeTimers()',
   Kubernetes: 'LeaseDuration OnDelete emptyDir failureThreshold',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
