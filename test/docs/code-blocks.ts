@@ -35,3 +35,8 @@ export function asFiles(blocks: readonly CodeBlock[]): ReadonlyMap<string, strin
     }),
   );
 }
+
+/** For tests that run commands without a shell: replaces the variable that holds a backup's name. */
+export function withFixedFileName(code: string): string {
+  return code.replace(/^file=.*\n/m, '').replaceAll('"$file"', 'flags.snapshot');
+}

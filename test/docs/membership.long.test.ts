@@ -8,7 +8,7 @@ import { checkHistory } from '../../src/testing/linearizability.js';
 import { graftHere } from '../cli/graft-here.js';
 import { GraftProcess } from '../cli/graft-process.js';
 import { scratchDirectory } from '../storage/scratch.js';
-import { codeBlocks } from './code-blocks.js';
+import { codeBlocks, withFixedFileName } from './code-blocks.js';
 import { readPage } from './pages.js';
 
 const LIMIT = { timeout: 60_000, interval: 300 };
@@ -23,7 +23,7 @@ const marked = (mark: string) => blocks.find((block) => block.mark === `runs: ${
 
 /** The arguments of the first command in a marked block, with other values for some flags. */
 function argsOf(mark: string, values: Readonly<Record<string, string | number>> = {}): readonly string[] {
-  const [line = ''] = marked(mark).split('\n');
+  const [line = ''] = withFixedFileName(marked(mark)).split('\n');
   const words = line.split(' ').slice(1);
   return words.map((word, at) => String(values[words[at - 1]?.slice(2) ?? ''] ?? word));
 }

@@ -9,7 +9,7 @@ import { freePorts } from '../../scripts/harness/ports.mjs';
 import { graftHere } from '../cli/graft-here.js';
 import { GraftProcess } from '../cli/graft-process.js';
 import { scratchDirectory } from '../storage/scratch.js';
-import { codeBlocks } from './code-blocks.js';
+import { codeBlocks, withFixedFileName } from './code-blocks.js';
 import { readPage } from './pages.js';
 
 const EVENTUALLY = { timeout: 60_000, interval: 300 };
@@ -87,7 +87,8 @@ class Site {
     const endpoints = [...this.#running.keys()].map((each) => this.#urlOf(each)).join();
     const env = { ...this.#env, ...(this.#founding !== 'NATS' && { GRAFT_ENDPOINTS: endpoints }) };
     let output = '';
-    for (const line of (blocks.find((block) => block.mark === `runs: ${mark}`)?.code ?? '').trim().split('\n')) {
+    const shown = withFixedFileName(blocks.find((block) => block.mark === `runs: ${mark}`)?.code ?? '');
+    for (const line of shown.trim().split('\n')) {
       const [, ...words] = line.split(' ').map((word) => values[word] ?? word);
       const { code, stdout, stderr } = await graftHere(words, { env });
       expect(code, `${line}\n${stdout}${stderr}`).toBe(exitCode);

@@ -2,7 +2,7 @@
 // a number that only grows, once the library has acknowledged the write.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -79,7 +79,7 @@ async function countRows(replica, id) {
 }
 
 /**
- * Replaces the same backup again and again, as a nightly job does. The map is on another disk, so that its syncs cannot
+ * Saves backups again and again, as a nightly job does. The map is on another disk, so that its syncs cannot
  * make the backup durable.
  * @param {Run} run
  * @param {(map: ReplicatedMap) => Promise<unknown>} save
@@ -91,15 +91,21 @@ function backups(run, save) {
     const options = { ...replicaOptions(run), rpc, timings: RELAXED_TIMINGS, directory: await mkdtemp('/run/map-') };
     return await run.keep(ReplicatedMap.start(options));
   };
+  // The command replaces one file, and the manual's program adds one each time. All must be intact.
+  const largest = async () => {
+    const files = readdirSync('/data').filter((name) => name.endsWith('.snapshot'));
+    const summaries = await Promise.all(files.map((name) => verifySnapshot(`/data/${name}`)));
+    return Math.max(0, ...summaries.map(({ bytes }) => bytes));
+  };
   let map;
   return {
-    find: async () => (await verifySnapshot(BACKUP)).bytes,
+    find: largest,
     async step(n) {
       map ??= await start();
       // The size identifies the backup, and grows with the step.
       await map.set('key', payload(0, 100_000 + 100 * n));
       await save(map);
-      run.ack('size of the backup', (await verifySnapshot(BACKUP)).bytes);
+      run.ack('size of the backup', await largest());
     },
   };
 }

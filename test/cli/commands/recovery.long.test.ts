@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
+import { withFixedFileName } from '../../docs/code-blocks.js';
 import { readPage } from '../../docs/pages.js';
 import { graftHere } from '../graft-here.js';
 import { GraftProcess, graft } from '../graft-process.js';
@@ -29,7 +30,7 @@ test('a backup is saved, two of three disks are lost and recovered, and the back
   const page = pages.map(({ text }) => text).join('\n');
   const asShown = async (mark: string) => {
     const [, block = ''] = new RegExp(`<!-- runs: ${mark} -->\\s*\`\`\`sh([^\`]*)`).exec(page) ?? [];
-    for (const line of block.trim().split('\n')) {
+    for (const line of withFixedFileName(block).trim().split('\n')) {
       expect(await graft(line.trim().split(' ').slice(1), options), line).toMatchObject({ code: 0 });
     }
   };
