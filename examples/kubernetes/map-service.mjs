@@ -8,6 +8,10 @@ import { createReplicaServer, drain } from './replica-server.mjs';
 const { CLUSTER, NODE_ID, VOTERS, GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
 if (!DATA_DIR) throw new Error('DATA_DIR is not set: give the folder in which this process keeps its data');
 
+// A container's first process ignores SIGTERM unless it has a handler, so this comes before the start.
+let stop = () => process.exit();
+process.on('SIGTERM', () => stop());
+
 const map = await ReplicatedMap.start({
   cluster: { name: CLUSTER, voters: VOTERS?.split(',') },
   id: NODE_ID,
@@ -29,7 +33,7 @@ const server = createReplicaServer({
   },
 }).listen(Number(PORT));
 
-process.on('SIGTERM', async () => {
+stop = async () => {
   await drain(server);
   await map.close();
-});
+};

@@ -8,6 +8,10 @@ import { Pool } from 'graft-election/pool';
 
 const { POOL, VOTES, NATS_URL, PORT } = process.env;
 
+// A container's first process ignores SIGTERM unless it has a handler, so this comes before the start.
+let stop = () => process.exit();
+process.on('SIGTERM', () => stop());
+
 // JetStream keeps the votes, or three voters do. Nothing else depends on that.
 const options =
   VOTES === 'voters' ? { rpc: new NatsRpcDriver({ servers: NATS_URL }) } : { jetstream: { servers: NATS_URL } };
@@ -23,10 +27,10 @@ const server = createServer(async (request, response) => {
   }
 }).listen(Number(PORT));
 
-process.on('SIGTERM', async () => {
+stop = async () => {
   await pool.close();
   server.close();
-});
+};
 
 await pool.lead(
   'schedule',

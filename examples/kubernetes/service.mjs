@@ -8,6 +8,10 @@ import { NatsRpcDriver } from 'graft-election/nats';
 
 const { NODE_ID, VOTERS = '', NATS_URL, LOG, PORT, HANDOVER_PORT } = process.env;
 
+// A container's first process ignores SIGTERM unless it has a handler, so this comes before the start.
+let stop = () => process.exit();
+process.on('SIGTERM', () => stop());
+
 const registry = new prom.Registry();
 const metrics = new NodeMetrics({ prom, registry });
 const node = await Node.start({
@@ -38,13 +42,13 @@ const handover = createServer(async (_request, response) => {
   response.end();
 }).listen(Number(HANDOVER_PORT), '127.0.0.1');
 
-process.on('SIGTERM', async () => {
+stop = async () => {
   await node.close();
   for (const each of [server, handover]) {
     each.close();
     each.closeAllConnections();
   }
-});
+};
 
 // Runs while, and only while, this pod leads. With `retry`, an error in the work is logged and does not end the process.
 await node.lead(

@@ -10,6 +10,10 @@ const { CLUSTER, NODE_ID, VOTERS, GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DI
 const { BACKUP_DIR, BACKUP_PORT = '8081' } = process.env;
 if (!DATA_DIR) throw new Error('DATA_DIR is not set: give the folder in which this process keeps its data');
 
+// A container's first process ignores SIGTERM unless it has a handler, so this comes before the start.
+let stop = () => process.exit();
+process.on('SIGTERM', () => stop());
+
 const host = await ReplicaHost.start({
   cluster: { name: CLUSTER, voters: VOTERS?.split(',') },
   id: NODE_ID,
@@ -37,7 +41,7 @@ const server = createReplicaServer({
 const servers = [server];
 if (BACKUP_DIR) servers.push(serveBackups({ host, directory: BACKUP_DIR, port: Number(BACKUP_PORT) }));
 
-process.on('SIGTERM', async () => {
+stop = async () => {
   await Promise.all(servers.map(drain));
   await host.close();
-});
+};

@@ -12,13 +12,15 @@ declare module 'fastify' {
 export const fastifyElection = fastifyPlugin<{ readonly node: NodeOptions; readonly work: Work }>(
   async (app, { node: options, work }) => {
     const election: { node: Node | undefined } = { node: undefined };
+    const closing = new AbortController();
     app.decorate('election', election);
     app.addHook('onListen', async () => {
       try {
-        const node = await Node.start({ logger: app.log, ...options });
+        const node = await Node.start({ logger: app.log, ...options, signal: closing.signal });
         election.node = node;
         void node.lead(work, { retry: true });
       } catch (error) {
+        if (closing.signal.aborted) return;
         // Fastify would log it and keep serving, and this instance would never lead.
         app.log.fatal(error);
         process.exitCode = 1;
@@ -27,6 +29,7 @@ export const fastifyElection = fastifyPlugin<{ readonly node: NodeOptions; reado
     });
     // Runs before the `onClose` hooks of other plugins, because the work may still need their connections.
     app.addHook('preClose', async () => {
+      closing.abort(); // a node that is still starting would otherwise lead afterwards
       await election.node?.close();
     });
   },

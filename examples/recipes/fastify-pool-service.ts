@@ -8,10 +8,13 @@ import { polling } from './polling.js';
 async function main(): Promise<void> {
   const { NATS_URL: servers = 'nats://127.0.0.1:4222', PORT = '3000' } = process.env;
   const app = Fastify({ logger: true });
+  // A container's first process ignores SIGTERM unless it has a handler, so this comes before the join.
+  let stop: () => unknown = () => process.exit();
+  process.on('SIGTERM', () => stop());
   const pool = await Pool.join({ name: 'orders', rpc: new NatsRpcDriver({ servers }), logger: app.log });
   app.get('/', async () => ({ instance: pool.member, leads: pool.isLeader('reports') }));
   app.addHook('preClose', () => pool.close());
-  process.on('SIGTERM', () => app.close());
+  stop = () => app.close();
   await app.listen({ port: Number(PORT), host: '0.0.0.0' });
 
   const sendReports = polling(60_000, async () => {

@@ -6,6 +6,7 @@ import { polling } from './polling.js';
 
 @Injectable()
 export class Reports implements OnModuleDestroy {
+  readonly #closing = new AbortController();
   #node: Node | undefined;
 
   get leader(): string | undefined {
@@ -20,9 +21,13 @@ export class Reports implements OnModuleDestroy {
       rpc: new NatsRpcDriver({ servers: process.env['NATS_URL'] ?? 'nats://127.0.0.1:4222' }),
       log: `./graft-${id}.vote`,
       logger: new Logger(Reports.name),
+      signal: this.#closing.signal,
+    }).catch((error) => {
+      if (!this.#closing.signal.aborted) throw error;
+      return undefined;
     });
     this.#node = node;
-    void node.lead(
+    void node?.lead(
       polling(60_000, () => this.#send()),
       { retry: true },
     );
@@ -30,6 +35,7 @@ export class Reports implements OnModuleDestroy {
 
   /** The first shutdown hook, so the dependencies of the work are still open. */
   async onModuleDestroy(): Promise<void> {
+    this.#closing.abort(); // a node that is still starting would otherwise lead afterwards
     await this.#node?.close();
   }
 

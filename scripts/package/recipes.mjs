@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { cpSync, readdirSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { freePort, freePorts } from '../harness/ports.mjs';
 import { Subprocess } from '../harness/subprocess.mjs';
@@ -58,6 +60,9 @@ export async function checkRecipes(user, server) {
   );
   await check('recipe nest-reports: three services agree who leads, and end when they are told to', () =>
     checkService(user, 'out/nest-service.js', env),
+  );
+  await check('the Fastify and NestJS services end when they are told to during their start', () =>
+    checkEarlyEnd(user),
   );
   await check('recipe workers: another one leads after kill -9, and the killed one comes back under its name', () =>
     checkWorkers(user, env),
@@ -131,6 +136,19 @@ async function checkPoolService(user, env) {
     leader.child.signal('SIGTERM');
     await until(services, async () => (await oneOf(copies.filter((each) => each !== leader))) !== undefined);
   });
+}
+
+/** The signal comes while they wait for NATS. Only NestJS may exit by it, since a container's first process cannot. */
+async function checkEarlyEnd(user) {
+  const silentNats = createServer((socket) => socket.on('error', () => undefined)).listen(0, '127.0.0.1');
+  await once(silentNats.unref(), 'listening');
+  const NATS_URL = `nats://127.0.0.1:${silentNats.address().port}`;
+  for (const [name, end] of Object.entries({ fastify: 0, 'fastify-pool': 0, nest: 'SIGTERM' })) {
+    const service = start(user, `out/${name}-service.js`, { NATS_URL, PORT: String(await freePort()) });
+    await service.waitFor('a connection to NATS', once(silentNats, 'connection'));
+    expectEqual([name, await service.end('SIGTERM')], [name, end]);
+  }
+  silentNats.close();
 }
 
 async function checkWorkers(user, env) {
