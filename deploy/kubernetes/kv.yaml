@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: graft-kv
 spec:
-  # For clients. It leads to any node that is ready.
+  # For clients that take only one address. It routes to any node that is ready.
   selector:
     app.kubernetes.io/name: graft-kv
   ports:
@@ -52,8 +52,9 @@ spec:
   # change, run `sh rollout.sh graft-kv`. It evicts one pod at a time, within the PodDisruptionBudget.
   updateStrategy:
     type: OnDelete
-  # A node gives no vote for a moment after its start.
-  minReadySeconds: 5
+  # A replaced pod has a new address, and DNS caches keep the old one for up to 30 s. If the next pod went sooner, the other
+  # two might not reach each other. rollout.sh waits for this, but a node drain does not.
+  minReadySeconds: 30
   # Logs are kept until a person deletes them.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
@@ -70,6 +71,8 @@ spec:
         prometheus.io/port: '8080'
     spec:
       automountServiceAccountToken: false
+      # Otherwise each Service sets variables: one named backup sets BACKUP_PORT to a URL.
+      enableServiceLinks: false
       # Covers preStop (5 s), draining the clients (4 s) and closing the replica.
       terminationGracePeriodSeconds: 25
       # One host that is lost must not take the majority along.
@@ -102,15 +105,16 @@ spec:
             # A pod that was removed and scaled down comes back with the next scale-up, also on its old volume.
             - --rejoin
             - --allow-admin
-            - --listen=0.0.0.0:7400
+            # [::] covers IPv4 and IPv6. On a kernel without IPv6, write 0.0.0.0 in all three flags.
+            - --listen=[::]:7400
             - --secret-file=/etc/graft/peers
             - --dir=/var/lib/graft/log
-            - --serve=0.0.0.0:7500
+            - --serve=[::]:7500
             - --token-file=/etc/graft/tokens
             # For HTTPS, create the secret graft-kv-tls and enable these two: docs/operations/kv-security.md.
             # - --serve-cert=/etc/graft-tls/tls.crt
             # - --serve-key=/etc/graft-tls/tls.key
-            - --http=0.0.0.0:8080
+            - --http=[::]:8080
             # Before you raise this, raise the heap and the memory, and enlarge each pod's claim with `kubectl patch pvc`.
             # Editing volumeClaimTemplates does not do that: docs/operations/deploying.md, "Sizing".
             - --max-size=224MiB
@@ -194,6 +198,7 @@ spec:
     - metadata:
         name: log
       spec:
+        # Before Kubernetes 1.32, use ReadWriteOnce: the kubelet can skip fsGroup for this mode, and the pod cannot write.
         accessModes: ['ReadWriteOncePod']
         resources:
           requests:

@@ -20,6 +20,8 @@ spec:
         prometheus.io/port: '8080'
     spec:
       automountServiceAccountToken: false
+      # Otherwise each Service sets variables: one named backup sets BACKUP_PORT to a URL.
+      enableServiceLinks: false
       # Longer than preStop (5 s) plus the time that work under lead() may take to end (drainTimeoutMs, 5 s).
       terminationGracePeriodSeconds: 20
       securityContext:

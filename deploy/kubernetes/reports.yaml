@@ -50,6 +50,8 @@ spec:
         prometheus.io/port: '8080'
     spec:
       automountServiceAccountToken: false
+      # Otherwise each Service sets variables: one named backup sets BACKUP_PORT to a URL.
+      enableServiceLinks: false
       # Must cover drainTimeoutMs plus electionTimeoutMaxMs twice, for preStop and for SIGTERM, and 2 s each for a stalled
       # driver and disk. With the defaults that is 16 s.
       terminationGracePeriodSeconds: 30
@@ -148,6 +150,7 @@ spec:
         name: graft
       spec:
         # Use a local or block device. On NFS, a dead host leaves a lock that you must remove by hand.
+        # Before Kubernetes 1.32, use ReadWriteOnce: the kubelet can skip fsGroup for this mode, and the pod cannot write.
         accessModes: ['ReadWriteOncePod']
         resources:
           requests:

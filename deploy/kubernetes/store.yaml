@@ -64,6 +64,8 @@ spec:
         prometheus.io/port: '8080'
     spec:
       automountServiceAccountToken: false
+      # Otherwise each Service sets variables: one named backup sets BACKUP_PORT to a URL.
+      enableServiceLinks: false
       # Covers preStop (5 s), open requests (10 s) and the minute that a host may need to hand over its groups.
       terminationGracePeriodSeconds: 80
       # Losing one machine must not cost the quorum, so each pod needs a machine of its own, and stays Pending without one.
@@ -166,6 +168,7 @@ spec:
         name: log
       spec:
         # Use a local or block device. On NFS, a dead host leaves a lock that you must remove by hand.
+        # Before Kubernetes 1.32, use ReadWriteOnce: the kubelet can skip fsGroup for this mode, and the pod cannot write.
         accessModes: ['ReadWriteOncePod']
         resources:
           requests:

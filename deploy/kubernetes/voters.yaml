@@ -48,6 +48,8 @@ spec:
         prometheus.io/port: '8080'
     spec:
       automountServiceAccountToken: false
+      # Otherwise each Service sets variables: one named backup sets BACKUP_PORT to a URL.
+      enableServiceLinks: false
       terminationGracePeriodSeconds: 10
       # One host that is lost must not take the majority along: no service would have a leader.
       # So each voter needs a host of its own, and stays Pending without one.
@@ -72,7 +74,8 @@ spec:
             - --id=$(POD_NAME)
             - --voters=graft-voters-0,graft-voters-1,graft-voters-2
             - --dir=/var/lib/graft/votes
-            - --http=0.0.0.0:8080
+            # [::] covers IPv4 and IPv6. On a kernel without IPv6, write 0.0.0.0.
+            - --http=[::]:8080
           env:
             - name: POD_NAME
               valueFrom:
@@ -122,6 +125,7 @@ spec:
     - metadata:
         name: votes
       spec:
+        # Before Kubernetes 1.32, use ReadWriteOnce: the kubelet can skip fsGroup for this mode, and the pod cannot write.
         accessModes: ['ReadWriteOncePod']
         resources:
           requests:

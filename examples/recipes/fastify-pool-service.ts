@@ -15,7 +15,7 @@ async function main(): Promise<void> {
   app.get('/', async () => ({ instance: pool.member, leads: pool.isLeader('reports') }));
   app.addHook('preClose', () => pool.close());
   stop = () => app.close();
-  await app.listen({ port: Number(PORT), host: '0.0.0.0' });
+  await app.listen({ port: Number(PORT), host: '::' }); // on a kernel without IPv6, '0.0.0.0'
 
   const sendReports = polling(60_000, async () => {
     app.log.info('reports are sent'); // your work here

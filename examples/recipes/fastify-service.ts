@@ -28,4 +28,4 @@ app.get('/ready', async (_request, reply) => reply.code(app.election.node?.leade
 app.get('/alive', async (_request, reply) => reply.code(app.election.node?.state === 'CLOSED' ? 503 : 200).send());
 
 process.on('SIGTERM', () => app.close());
-app.listen({ port: Number(PORT), host: '0.0.0.0' });
+app.listen({ port: Number(PORT), host: '::' }); // on a kernel without IPv6, '0.0.0.0'

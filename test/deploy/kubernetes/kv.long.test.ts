@@ -33,7 +33,7 @@ test('the manifests are valid, speak of the same pods and ports, and run graft k
   }
   expect(set.spec).toMatchObject({ serviceName: peers.metadata.name, replicas: 3, podManagementPolicy: 'Parallel' });
   expect(peers.spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
-  expect(args).toContain(`--serve=0.0.0.0:${clients.spec.ports[0].port}`);
+  expect(args).toContain(`--serve=[::]:${clients.spec.ports[0].port}`);
   expect(await read('docker/kv.Dockerfile')).toContain('ENTRYPOINT ["graft", "kv"]');
 });
 
@@ -76,7 +76,7 @@ async function podsOf(count: number) {
         .replace('$(POD_NAME)', `${set.metadata.name}-${pod}`)
         .replace('/var/lib/graft/log', join(folder, String(pod)))
         .replace('/etc/graft', folder)
-        .replace(/0\.0\.0\.0:(\d+)/, (_, port) => address(pod, port))
+        .replace(/\[::\]:(\d+)/, (_, port) => address(pod, port))
         // The name of the headless service stands for all pods.
         .replace(`//${peers.metadata.name}:7400`, `//${all.join(',http://')}`)
         .replace(podName, (_, other, port) => address(Number(other), port)),

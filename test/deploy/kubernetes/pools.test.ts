@@ -101,7 +101,7 @@ test('three voters as the manifest has them are ready once all have met, and the
       arg
         .replace('$(POD_NAME)', names[index] ?? '')
         .replace('/var/lib/graft', join(project.folder, names[index] ?? ''))
-        .replace(/0\.0\.0\.0:\d+/, `127.0.0.1:${ports.all[index]}`),
+        .replace(/\[::\]:\d+/, `127.0.0.1:${ports.all[index]}`),
     );
     return GraftProcess.start(['voters', ...args], { env: { NATS_URL: server.url } });
   };

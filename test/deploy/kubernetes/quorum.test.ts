@@ -49,3 +49,22 @@ test.each([
     expect(pod.terminationGracePeriodSeconds).toBeGreaterThan(5 + closingS);
   },
 );
+
+describe.each(
+  all.filter(({ spec }) => 'template' in spec).map(({ metadata, spec }) => ({ name: metadata.name, spec })),
+)('$name', ({ spec }) => {
+  const [{ args = [] }] = spec.template.spec.containers;
+
+  test('does not listen on IPv4 alone, where the probes of an IPv6 cluster would fail', () => {
+    expect(args.filter((arg) => arg.includes('0.0.0.0'))).toEqual([]);
+  });
+
+  test('gets no variables from Services, such as BACKUP_PORT from one named backup', () => {
+    expect(spec.template.spec.enableServiceLinks).toBe(false);
+  });
+});
+
+test('a rollout outwaits DNS caches of 30 s where peers find each other by name', () => {
+  const byName = ofKind('StatefulSet').filter(({ spec }) => JSON.stringify(spec).includes(`.${spec.serviceName}:`));
+  expect(byName.map(({ metadata, spec }) => [metadata.name, spec.minReadySeconds])).toEqual([['graft-kv', 30]]);
+});
