@@ -46,6 +46,7 @@ const FLAGS = {
   'pool-core': { type: 'boolean' },
   balance: { type: 'boolean' },
   unwell: { type: 'boolean' },
+  'slow-writes': { type: 'boolean' },
   help: { type: 'boolean' },
 } as const;
 
@@ -62,15 +63,19 @@ const SCENARIO_FLAGS = [
   'balance',
 ] as const;
 
+const PHASE_FLAGS = ['unwell', 'slow-writes'] as const;
+
 /** @throws UsageError which says what is wrong. */
 export function parseCommand(args: readonly string[]): Command {
   const values = parsed(args);
   const workers = whole('workers', values.workers, 1) ?? availableParallelism();
   const flag = SCENARIO_FLAGS.find((name) => values[name]) ?? 'nodes';
   const product = values.hosts && values.operator ? 'host-operator' : flag;
-  const worlds = values.unwell ? `unwell-${product}` : product;
+  const phases = PHASE_FLAGS.filter((name) => values[name]);
+  const worlds = [...phases, product].join('-');
   if (!(worlds in SCENARIOS)) {
-    throw new UsageError('--unwell goes alone, or with one of --pools, --jetstream, --replicas and --hosts');
+    const products = `--pools, ${phases[0] === 'unwell' ? '--jetstream, ' : ''}--replicas and --hosts`;
+    throw new UsageError(`--${phases[0]} goes alone, or with one of ${products}`);
   }
   if (values.help) return { worlds, kind: 'help' };
   if (values.ci) return { worlds, kind: 'ci', workers };

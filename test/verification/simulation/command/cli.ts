@@ -26,6 +26,8 @@ ${COMMAND} --ci                 runs a fixed range of seeds, and a range derived
 --balance        simulates a service with shards, and checks time to balance and moves
 --unwell         adds a phase in which some machines stay unwell, and the others must make progress;
                  for nodes, --pools, --jetstream, --replicas and --hosts
+--slow-writes    adds a failover while a majority writes slowly, and another when writes are fast again;
+                 for nodes, --pools, --replicas and --hosts
 --workers N      the number of processes; default: one per core
 
 Exit codes: 0 passed, 1 safety violation, 2 liveness violation, 3 crash, 4 usage error,

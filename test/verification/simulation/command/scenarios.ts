@@ -67,6 +67,10 @@ const poolCore = async () => (await import('../cores/scenarios.js')).POOL_CORE_S
 const unwellNodes = async () => (await import('../unwell/nodes.js')).UNWELL_NODES;
 const unwellPools = async () => (await import('../unwell/pools.js')).UNWELL_POOLS;
 const unwellJetStream = async () => (await import('../unwell/jetstream.js')).UNWELL_JETSTREAM;
+const slowNodes = async () => (await import('../unwell/nodes.js')).SLOW_NODES;
+const slowPools = async () => (await import('../unwell/pools.js')).SLOW_POOLS;
+const slowReplicas = async () => (await import('../unwell/replicas.js')).SLOW_REPLICAS;
+const slowHosts = async () => (await import('../unwell/hosts.js')).SLOW_HOSTS;
 
 export const SCENARIOS = {
   nodes: entry('', nodes, 50),
@@ -113,6 +117,26 @@ export const SCENARIOS = {
     ...entry('--unwell --jetstream', unwellJetStream, 10),
     ciSeeds: [{ from: 1, count: 150 }],
     comparedSeeds: 3,
+  },
+  'slow-writes-nodes': {
+    ...entry('--slow-writes', slowNodes, 25),
+    ciSeeds: [{ from: 1, count: 200 }],
+    comparedSeeds: 1,
+  },
+  'slow-writes-pools': {
+    ...entry('--slow-writes --pools', slowPools, 10),
+    ciSeeds: [{ from: 1, count: 40 }],
+    comparedSeeds: 1,
+  },
+  'slow-writes-replicas': {
+    ...entry('--slow-writes --replicas', slowReplicas, 10),
+    ciSeeds: [{ from: 1, count: 40 }],
+    comparedSeeds: 1,
+  },
+  'slow-writes-hosts': {
+    ...entry('--slow-writes --hosts', slowHosts, 10),
+    ciSeeds: [{ from: 1, count: 40 }],
+    comparedSeeds: 1,
   },
 };
 

@@ -70,7 +70,7 @@ export const EVERYWHERE: readonly string[] = ['g0', 'g1'];
 const PLACED: readonly string[] = ['p0', 'p1'];
 const IDS = ['a', 'b', 'c', 'd', 'e'];
 
-const DEFAULT_TIMINGS = { electionTimeoutMinMs: 500, electionTimeoutMaxMs: 1_000, heartbeatIntervalMs: 100 };
+export const DEFAULT_TIMINGS = { electionTimeoutMinMs: 500, electionTimeoutMaxMs: 1_000, heartbeatIntervalMs: 100 };
 /** With few beats for each lease, an idle phase costs little. */
 export const SPARSE_TIMINGS = {
   electionTimeoutMinMs: 2_000,

@@ -6,12 +6,14 @@ import { Simulation } from '../../../../src/testing/engine/simulation.js';
 import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
 import { CALL_TIMEOUT, type Handle, type HostMachine } from '../hosts/machine.js';
 import { RoutedCalls } from '../hosts/placement/routed-calls.js';
-import { drawHostPlan, type HostPlan } from '../hosts/plan.js';
+import { DEFAULT_TIMINGS, drawHostPlan, type HostPlan } from '../hosts/plan.js';
 import { HOST_SCENARIO } from '../hosts/scenario.js';
 import { HostWorld } from '../hosts/world.js';
 import { type Ailment, drawAilment } from './ailments.js';
 import { CallWatch } from './call-watch.js';
+import { leadershipOf } from './failovers.js';
 import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
+import { playSlowWritesPhase, slowWritesScenario, stallMs } from './slow-writes.js';
 
 // All times are in election timeouts.
 const WITHIN_TIMEOUTS = 100;
@@ -65,6 +67,10 @@ class UnwellHostWorld extends HostWorld {
 
   protected override async beforeHealing(playback: Playback): Promise<void> {
     await this.#createGroups(playback);
+    await this.playPhase(playback);
+  }
+
+  protected async playPhase(playback: Playback): Promise<void> {
     const findLeaderProblem = watchLeaders(() => [
       [CATALOGUE, this.#leaderOf(CATALOGUE)?.term],
       ...this.#watched.map((name) => [`group ${name}`, this.#leaderOf(name)?.term]),
@@ -162,3 +168,45 @@ export const UNWELL_HOSTS: typeof HOST_SCENARIO = {
     return { world, done: world.play(untilStep) };
   },
 };
+
+class SlowHostWorld extends UnwellHostWorld {
+  protected override playPhase(playback: Playback): Promise<void> {
+    const { founders, timings } = this.plan;
+    const leadership = (name: string) => {
+      const election = this.serving.map((machine) => electionOf(machine, name)).find((each) => each?.isLeader());
+      return election && leadershipOf(election);
+    };
+    // Without clients, the groups are asleep when they lose their leader.
+    const busy = this.plan.seed % 3 === 0 ? [] : this.serving;
+    for (const machine of busy) this.#runClient(machine).catch((cause) => this.abort(cause));
+    return playSlowWritesPhase(this, playback, {
+      voters: founders,
+      candidates: founders.length,
+      minTimeoutMs: timings.electionTimeoutMinMs,
+      maxTimeoutMs: timings.electionTimeoutMaxMs,
+      maxWriteMs: stallMs(timings.electionTimeoutMinMs),
+      leaders: () => new Map([CATALOGUE, ...this.names].map((name) => [name, leadership(name)])),
+      isDispensable: () => true,
+    });
+  }
+
+  /** Makes one call at a time, until its process ends. The calls may fail, but their history must be linearizable. */
+  async #runClient({ host, process }: HostMachine): Promise<void> {
+    const random = new PlanRandom(derivedRng(this.plan.seed, `slow client ${host.id}`));
+    while (!this.clients.isStopped && this.names.length > 0) {
+      const [handle, kind] = [host.peek(random.pick(this.names)), random.pick(['read', 'write', 'write'])];
+      if (handle) await this.clients.run(process, kind, () => this.clients[kind](handle));
+      await timePassed(process.clock, random.upTo(MAX_THINK_TIME * this.plan.timings.electionTimeoutMinMs));
+    }
+  }
+}
+
+export const SLOW_HOSTS = slowWritesScenario({
+  ...HOST_SCENARIO,
+  // The drawn timings are mostly so long that two writes fit into a timeout until the disk counts as stalled.
+  drawPlan: (seed: number) => ({ ...drawPlan(seed), ...(seed % 2 === 0 && { timings: DEFAULT_TIMINGS }) }),
+  start(plan, observers, untilStep) {
+    const world = new SlowHostWorld(plan, observers);
+    return { world, done: world.play(untilStep) };
+  },
+});

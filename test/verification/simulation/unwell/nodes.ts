@@ -9,6 +9,7 @@ import { networkFor } from '../pools/draw-plan.js';
 import { NODE_SCENARIO } from '../unequal-timings/nodes.js';
 import { drawAilment } from './ailments.js';
 import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
+import { playSlowWritesPhase, slowWritesScenario } from './slow-writes.js';
 
 /** An unwell leader can keep its lease for a while, and the election begins only when it has lost it. */
 const WITHIN_TIMEOUTS = 20;
@@ -50,3 +51,20 @@ export const UNWELL_NODES = {
   },
   start: nodeScenario(undefined, playPhase).start,
 };
+
+async function playSlowWrites(world: World, playback: Playback): Promise<void> {
+  const { plan } = world;
+  if (!quorumsOverlap(plan) || !clocksKeepTime(plan)) return;
+  const voters = plan.machines.filter(({ observer }) => !observer);
+  const candidates = voters.filter(({ priority }) => priority !== 0);
+  await playSlowWritesPhase(world, playback, {
+    voters: voters.map(({ id }) => id),
+    candidates: candidates.length,
+    minTimeoutMs: plan.timings.electionTimeoutMinMs,
+    maxTimeoutMs: plan.timings.electionTimeoutMaxMs,
+    leaders: () => new Map([['the cluster', world.leader && { id: world.leader.id, token: world.leader.term }]]),
+    isDispensable: () => voters.length > quorumSize(voters.length) && candidates.length > 1,
+  });
+}
+
+export const SLOW_NODES = slowWritesScenario({ ...UNWELL_NODES, start: nodeScenario(undefined, playSlowWrites).start });

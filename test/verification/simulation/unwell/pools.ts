@@ -8,6 +8,7 @@ import { drawPoolPlan } from '../pools/draw-plan.js';
 import { poolScenario } from '../pools/scenario.js';
 import { type Ailment, DISKLESS_AILMENTS, drawAilment } from './ailments.js';
 import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
+import { playSlowWritesPhase, slowWritesScenario } from './slow-writes.js';
 
 /** In multiples of `promiseMs`. A member that keeps falling ill gets its share back until its backoff outlasts its good spells. */
 const WITHIN_PROMISES = 100;
@@ -97,3 +98,24 @@ export const UNWELL_POOLS = {
   coverage: ailmentCoverage(),
   drawPlan: drawUnwellPoolPlan,
 };
+
+function playSlowWrites(world: PoolWorld, playback: Playback): Promise<void> {
+  const { members, voters, shards = 0, promiseMs } = world.plan;
+  const wanted = [...new Set(members.flatMap(({ elections }) => elections))];
+  const elections = [...wanted, ...Array.from({ length: shards }, (_, shard) => `shard.${shard}`)];
+  const leadershipOf = (election: string) => {
+    const leader = [...world.members.values()].find((member) => member.isLeader(election));
+    return leader && { id: leader.id, token: leader.program.fencingToken(election) };
+  };
+  return playSlowWritesPhase(world, playback, {
+    voters: voters.map(({ id }) => id),
+    candidates: members.length,
+    minTimeoutMs: promiseMs,
+    maxTimeoutMs: promiseMs,
+    leaders: () => new Map(elections.map((election) => [election, leadershipOf(election)])),
+    isDispensable: (lost) =>
+      wanted.every((election) => members.some(({ id, elections }) => id !== lost && elections.includes(election))),
+  });
+}
+
+export const SLOW_POOLS = slowWritesScenario({ ...poolScenario(playSlowWrites), drawPlan: drawUnwellPoolPlan });

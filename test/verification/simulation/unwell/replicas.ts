@@ -9,9 +9,11 @@ import { MAX_RECOVERY_MS, replicaScenario } from '../../../../src/testing/replic
 import { MapWorld, type StringMap } from '../replicas/map-world.js';
 import { type Ailment, drawAilment } from './ailments.js';
 import { CallWatch } from './call-watch.js';
+import { leadershipOf } from './failovers.js';
 import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
+import { playSlowWritesPhase, slowWritesScenario, stallMs } from './slow-writes.js';
 
-const TIMEOUT_MS = parseTimings({}).electionTimeoutMinMs;
+const { electionTimeoutMinMs: TIMEOUT_MS, electionTimeoutMaxMs: MAX_TIMEOUT_MS } = parseTimings({});
 const WITHIN_TIMEOUTS = 40;
 /** The `timeoutMs` of these replicas, with room for a slow clock. */
 const CALL_LIMIT_MS = 3_200;
@@ -33,7 +35,7 @@ class UnwellMapWorld extends MapWorld {
 
   override async play(untilStep: number): Promise<void> {
     const playback = new Playback(this, untilStep);
-    await playback.injectFaults(() => this.#playPhase(playback));
+    await playback.injectFaults(() => this.playPhase(playback));
     this.hasClients = false;
     await this.converge(playback);
     this.end();
@@ -50,15 +52,15 @@ class UnwellMapWorld extends MapWorld {
     return map;
   }
 
-  get #leader() {
+  protected get leader() {
     return this.machines.map(({ program }) => program?.replica).find((replica) => replica?.election.isLeader());
   }
 
-  async #playPhase(playback: Playback): Promise<void> {
+  protected async playPhase(playback: Playback): Promise<void> {
     this.heal();
     // A replica with a new disk is no part of a healthy quorum until it is promoted.
     await this.until(() => this.machines.every(({ isVoter, isReady }) => isVoter && isReady), MAX_RECOVERY_MS);
-    const findLeaderProblem = watchLeaders(() => [['the cluster', this.#leader?.election.term]]);
+    const findLeaderProblem = watchLeaders(() => [['the cluster', this.leader?.election.term]]);
     await playUnwellPhase(this, playback, {
       ids: this.machines.map(({ id }) => id),
       timeoutMs: TIMEOUT_MS,
@@ -73,9 +75,9 @@ class UnwellMapWorld extends MapWorld {
 
   #drawAilments(random: PlanRandom): readonly Ailment[] {
     const ids = this.machines.map(({ id }) => id);
-    const unwell = pickUnwell(random, ids, ids.length - quorumSize(ids.length), this.#leader?.id);
+    const unwell = pickUnwell(random, ids, ids.length - quorumSize(ids.length), this.leader?.id);
     this.#healthy = ids.filter((id) => !unwell.includes(id));
-    if (unwell.includes(this.#leader?.id)) this.note('a leader becomes unwell');
+    if (unwell.includes(this.leader?.id)) this.note('a leader becomes unwell');
     for (const id of this.#healthy) void this.#probe(id);
     return unwell.map((id) => drawAilment(random, id, TIMEOUT_MS));
   }
@@ -97,3 +99,24 @@ export const UNWELL_REPLICAS = {
   ),
   drawPlan,
 };
+
+class SlowMapWorld extends UnwellMapWorld {
+  protected override playPhase(playback: Playback): Promise<void> {
+    return playSlowWritesPhase(this, playback, {
+      voters: this.machines.map(({ id }) => id),
+      candidates: this.machines.length,
+      minTimeoutMs: TIMEOUT_MS,
+      maxTimeoutMs: MAX_TIMEOUT_MS,
+      maxWriteMs: stallMs(TIMEOUT_MS),
+      leaders: () => new Map([['the cluster', this.leader && leadershipOf(this.leader.election)]]),
+      isDispensable: () => true,
+      areVotersReady: () => this.machines.every(({ isVoter }) => isVoter),
+    });
+  }
+}
+
+export const SLOW_REPLICAS = slowWritesScenario({
+  ...replicaScenario((plan, observers) => new SlowMapWorld(plan, observers)),
+  // Half of the drawn plans have syncs of up to 300 ms, so their writes would never be fast.
+  drawPlan: (seed: number) => ({ ...drawPlan(seed), maxSyncMs: 8 }),
+});
