@@ -39,6 +39,7 @@ interface VoterPlace {
   alarm: number;
   /** False if writes are durable at once. */
   isDiskHeld: boolean;
+  syncMs?: number;
   writes: Extract<VoterEffect, { kind: 'write' }>[];
   durable: WriteNumber;
   held: Held[];
@@ -282,6 +283,12 @@ export class Stage {
     return this;
   }
 
+  /** From now on each sync of a voter takes this long, and covers the writes that were requested before it began. */
+  slowDisk(id: string, syncMs: number): this {
+    this.#voter(id).syncMs = syncMs;
+    return this;
+  }
+
   holdDisk(id: string): this {
     this.#voter(id).isDiskHeld = true;
     return this;
@@ -377,9 +384,10 @@ export class Stage {
     });
   }
 
-  #write(place: VoterPlace): void {
+  /** @param synced how many writes a slow sync has just made durable. */
+  #write(place: VoterPlace, synced = place.syncMs ? 0 : place.writes.length): void {
     if (!place.isDiskHeld) {
-      for (const { write, records } of place.writes.splice(0)) {
+      for (const { write, records } of place.writes.splice(0, synced)) {
         const { death } = place;
         if (death !== undefined) death.inWrites -= 1;
         if (death?.inWrites === 0) {
@@ -391,6 +399,7 @@ export class Stage {
         place.disk.push(...records);
         place.durable = write;
       }
+      if (place.writes.length > 0) this.#sync(place);
     }
     for (const effect of place.held.splice(0)) {
       if (effect.after > place.durable) place.held.push(effect);
@@ -400,6 +409,15 @@ export class Stage {
         this.#toVoters(place.machine, { kind: 'listMessage', message: effect.message });
       } else this.#toVoters(place.machine, { kind: 'introduction', introduction: effect.introduction });
     }
+  }
+
+  #sync(place: VoterPlace): void {
+    const { length } = place.writes;
+    place.isDiskHeld = true;
+    this.#timeline.in(place.syncMs ?? 0, () => {
+      place.isDiskHeld = false;
+      this.#write(place, length);
+    });
   }
 
   #tellMember(place: MemberPlace, command: MemberCommand): void {

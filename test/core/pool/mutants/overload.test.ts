@@ -46,11 +46,11 @@ describe('after a pause of all members', () => {
   });
 
   test('so are 1,000 shards, which are too many for one round of votes', () => {
-    expect(ledAfterPause(all, 4, {}, 1_000)).toBe(1 + ELECTIONS.length + 1_000);
+    expect(ledAfterPause(all, 5, {}, 1_000)).toBe(1 + ELECTIONS.length + 1_000);
   });
 
   test('mutant: none of those is led if voters invite without backoff', () => {
-    expect(ledAfterPause(all, 4, { makeVoter: (start) => new WithoutInvitationBackoff(start) }, 1_000)).toBe(0);
+    expect(ledAfterPause(all, 5, { makeVoter: (start) => new WithoutInvitationBackoff(start) }, 1_000)).toBe(0);
   });
 
   test('mutant: none is led if members send early heartbeats without limit', () => {

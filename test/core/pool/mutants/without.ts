@@ -444,6 +444,11 @@ export class WithEndlessCandidacies extends MemberRules {
   }
 }
 
+/** Without rule P6: a candidacy times out however late the votes have been. */
+export class WithoutWaitForSlowVotes extends MemberRules {
+  protected override onLateVote(): void {}
+}
+
 /** Without rule P6: a member says only once that it has given an election up. */
 export class WithGivingUpSaidOnce extends MemberRules {
   protected override mustSend(participation: Participation): boolean {
