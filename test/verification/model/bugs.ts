@@ -33,6 +33,7 @@ import {
   WithStoredGrantLoweredEarly,
   WithVoteGrantsPresumed,
 } from '../../core/election/mutants/without-grants.js';
+import { WithOldRoundKept } from '../../core/election/mutants/without-rounds.js';
 import type { MakeElector } from './opened-elector.js';
 
 /** A voter state that waits for its former self for ever. */
@@ -233,6 +234,12 @@ export const BUGS: readonly Bug[] = [
     rule: 7,
     make: (start) => new WithGrantBeforeWrite(start),
     configuration: 'longer-restarts',
+  },
+  {
+    name: 'round and tally kept when a candidate asks again',
+    rule: 5,
+    make: (start) => new WithOldRoundKept(start),
+    configuration: 'repeated-rounds',
   },
 ];
 

@@ -154,6 +154,19 @@ const C_TAKES_OVER: readonly PreludeStep[] = [
   deliver('a', 'c', 'timeoutNow'),
 ];
 
+const B_GRANTS_PRE_VOTE_TO_C = [wake('c'), deliver('c', 'b', 'preVoteRequest'), deliver('b', 'c', 'voteResponse')];
+/**
+ * The designated successor c got no response in term 2, so it waits longer in term 3 (rule 5, slow writes). b has voted
+ * for it there, and its lease grant has expired.
+ */
+const C_WAITS_FOR_VOTES: readonly PreludeStep[] = [
+  ...C_TAKES_OVER.slice(0, -2),
+  ...[TICK, wake('a'), deliver('a', 'c', 'heartbeat')],
+  ...[TICK, TICK, ...B_GRANTS_PRE_VOTE_TO_C],
+  ...[TICK, TICK, ...B_GRANTS_PRE_VOTE_TO_C],
+  ...[deliver('c', 'b', 'voteRequest'), TICK, TICK, TICK],
+];
+
 /** What CI explores, to the end, every time. */
 export const CI_CONFIGURATIONS: readonly Configuration[] = [
   {
@@ -283,6 +296,26 @@ export const CI_CONFIGURATIONS: readonly Configuration[] = [
     rejects: [[], ['c'], []],
     prelude: C_TAKES_OVER,
     bounds: { ...LEAST, terms: 3, transfers: 1, steps: 11 },
+  },
+  {
+    ...PLAIN,
+    name: 'repeated-rounds',
+    purpose: 'c asks again in the same term, and the vote and lease grant of b for its first round are still in flight',
+    preVote: true,
+    heirs: true,
+    symmetric: false,
+    prelude: C_WAITS_FOR_VOTES,
+    bounds: { ...LEAST, terms: 4, heartbeats: 2, steps: 9 },
+  },
+  {
+    ...WITNESS,
+    name: 'late-rounds',
+    purpose: 'with pre-votes, writes that outlast a round, so that candidates ask again in the same term',
+    preVote: true,
+    lateWrites: true,
+    lateTimers: false,
+    continued: false,
+    bounds: { ...LEAST, steps: 24 },
   },
   {
     ...WITNESS,
