@@ -122,7 +122,7 @@ const longAlone = [
 ];
 /** Long tests that only compute, in simulated time. */
 const longAtAnySpeed = [
-  'test/compatibility/mixed-{hosts,schedules}.long.test.ts',
+  'test/compatibility/mixed-{elections,hosts,schedules}.long.test.ts',
   'test/core/**/*.long.test.ts',
   'test/deploy/prometheus/schedules.long.test.ts',
   'test/host/{placement/*,unequal-timings}.long.test.ts',
