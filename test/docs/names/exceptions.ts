@@ -15,7 +15,7 @@ const BY_ORIGIN = {
   'Next.js': 'NEXT_MANUAL_SIG_HANDLE',
   NestJS: 'Logger',
   Jest: 'jest.useFakeTimers()',
-  Kubernetes: 'LeaseDuration OnDelete emptyDir failureThreshold',
+  Kubernetes: 'LeaseDuration OnDelete emptyDir enableServiceLinks failureThreshold minReadySeconds',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
   'croner and SQL': 'BIGINT Cron()',
   'Go graft': `AsyncError Close ClusterInfo CurrentState CurrentTerm() ErrClusterName ErrClusterSize ErrHandlerReq ErrLogCorrupt

@@ -41,7 +41,7 @@ export type AnswerOutcome = 'none' | 'late' | 'renewed' | 'newEpoch';
 
 /** A member's intervals, derived from the voters' responses. */
 export interface Pace extends PoolIntervals {
-  /** The duration of a lease, and the maximum candidacy timeout (rule P5, lease; rule P6, both sides know the same). */
+  /** The duration of a lease, and of a candidacy unless votes are slow (rule P5, lease; rule P6, both sides know the same). */
   readonly leaseMs: number;
 }
 
