@@ -61,7 +61,7 @@ export const saveSnapshotCommand: Command = {
   examples: [
     'graft snapshot save flags.snapshot -c flags',
     'graft snapshot save last.snapshot -c flags --from b --stale',
-    'graft snapshot save tenant.snapshot -c shop --group tenant-17',
+    'graft snapshot save tenant-17-$(date +%s).snapshot -c shop --group tenant-17',
   ],
   flags: [
     {
