@@ -30,7 +30,8 @@ export function serveBackups({ host, directory, port, log = console.log }) {
         : {
             status: 404,
             body: {
-              message: 'use POST /backup/NAME or POST /restore/NAME, with only letters, digits, _, . and - in NAME',
+              message:
+                'use POST /backup/NAME or POST /restore/NAME, with only ASCII letters, digits, _, . and - in NAME',
             },
           };
     if (status !== 404) log(`${action} ${name}: ${status} ${JSON.stringify(body)}`);

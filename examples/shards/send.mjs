@@ -3,7 +3,7 @@ import { Pool } from 'graft-election/pool';
 import { connect } from 'nats';
 
 const [tenant = '7', text = 'hello'] = process.argv.slice(2);
-if (!/^[\w-]{1,64}$/.test(tenant)) throw new Error("a tenant's name is 1 to 64 letters, digits, '_' and '-'");
+if (!/^[\w-]{1,64}$/.test(tenant)) throw new Error("a tenant's name is 1 to 64 ASCII letters, digits, '_' and '-'");
 
 const connection = await connect({ servers: process.env.NATS_URL ?? 'nats://127.0.0.1:4222' });
 await connection.jetstream().publish(`jobs.${tenant}`, text);

@@ -3,7 +3,7 @@ import { describe, isClusterName, isNodeId, MAX_NAME_LENGTH } from '../../base/n
 
 export type { WriteNumber } from '../../base/messages.js';
 
-/** A validated pool name: 1 to 128 letters, digits, `_` and `-`, so that it is a single subject token. */
+/** A validated pool name: 1 to 128 ASCII letters, digits, `_` and `-`, so that it is a single subject token. */
 export type PoolName = string & { readonly [poolNameBrand]: true };
 declare const poolNameBrand: unique symbol;
 
@@ -40,7 +40,7 @@ export function parsePoolName(text: unknown, what = 'pool'): PoolName {
   if (isPoolName(text)) return text;
   throw new GraftError(
     'INVALID_OPTION',
-    `${what} is ${describe(text)}: a pool's name is 1 to ${MAX_NAME_LENGTH} letters, digits, '_' and '-'`,
+    `${what} is ${describe(text)}: a pool's name is 1 to ${MAX_NAME_LENGTH} ASCII letters, digits, '_' and '-'`,
   );
 }
 
@@ -49,7 +49,7 @@ export function parseElectionName(text: unknown, what = 'election'): ElectionNam
   if (isElectionName(text)) return text;
   throw new GraftError(
     'INVALID_OPTION',
-    `${what} is ${describe(text)}: an election's name is letters, digits, '_' and '-', with dots between tokens, ` +
+    `${what} is ${describe(text)}: an election's name is ASCII letters, digits, '_' and '-', with dots between tokens, ` +
       `${MAX_NAME_LENGTH} characters at most`,
   );
 }

@@ -79,7 +79,7 @@ export interface Shards {
 export interface NamedShards extends Omit<Shards, 'shards'> {
   /**
    * At most 1000 different names, in any order, each of 1 to 64 printable ASCII characters without spaces. Shard
-   * `acme.com` is the election `<name>.acme.com`. If `name` has a dot, only letters, digits, `_` and `-` are allowed.
+   * `acme.com` is the election `<name>.acme.com`. If `name` has a dot, only ASCII letters, digits, `_` and `-` are allowed.
    * The list may be empty, and `Pool.setShards` changes it.
    */
   readonly shards: readonly string[];
@@ -128,7 +128,7 @@ export function withShardNames(group: ShardGroup, given: readonly string[]): Sha
     if (stored !== name && group.group.includes('.')) {
       throw invalid(
         `shards[${index}] is ${describe(name)}: the group's name ${group.group} has a dot, so a shard's name may have only ` +
-          "letters, digits, '_' and '-'. Use a group without a dot",
+          "ASCII letters, digits, '_' and '-'. Use a group without a dot",
       );
     }
     if (stored.length > room) {

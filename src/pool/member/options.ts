@@ -31,7 +31,7 @@ export interface KeeperOptions {
    */
   readonly jetstream?: NatsSource | BucketDriver | undefined;
   /**
-   * The name of that bucket: letters, digits, `_` and `-`. It is created if it does not exist. Any number of pools may
+   * The name of that bucket: ASCII letters, digits, `_` and `-`. It is created if it does not exist. Any number of pools may
    * share one. Default `graft-pools`.
    */
   readonly bucket?: string | undefined;
@@ -57,12 +57,12 @@ export interface KeeperOptions {
 /** The options of `Pool.join`. */
 export interface PoolOptions extends KeeperOptions {
   /**
-   * The pool's name, the same in every instance of the service: 1 to 128 letters, digits, `_` and `-`. Elections in
+   * The pool's name, the same in every instance of the service: 1 to 128 ASCII letters, digits, `_` and `-`. Elections in
    * different pools are independent, even if they have the same name.
    */
   readonly name: string;
   /**
-   * This instance's name, for operators: 1 to 128 letters, digits, `_` and `-`. It need not be unique. Default: the
+   * This instance's name, for operators: 1 to 128 ASCII letters, digits, `_` and `-`. It need not be unique. Default: the
    * host name and the process id, which is omitted if it is 1, as in a container.
    */
   readonly member?: string | undefined;

@@ -262,7 +262,7 @@ export class Pool implements AsyncDisposable {
    * Takes part in an election, and runs `work` only while this member leads it, as `Node.lead` does. The member takes
    * part as long as any `lead()` for this election is pending.
    *
-   * @param election its name within the pool: letters, digits, `_` and `-`, with dots between tokens.
+   * @param election its name within the pool: ASCII letters, digits, `_` and `-`, with dots between tokens.
    * @returns a promise that resolves when the pool has closed, and rejects with the reason of `signal` if that aborts.
    *   In both cases the work has returned by then.
    * @throws GraftError `POOL_CLOSED` if the pool is already closed; `WORK_FAILED` if the work throws; `DRIVER_CLOSED`
