@@ -87,6 +87,7 @@ spec:
             - name: NATS_URL
               value: nats://nats:4222
             - name: LOG
+              # This file holds the vote, so move it if you change the name.
               value: /var/lib/graft/graft.json
             # The root file system is read-only, so SQLite would otherwise keep its temporary files in memory.
             - name: SQLITE_TMPDIR
