@@ -6,6 +6,7 @@ import type { NatsConnectionLike, NatsStatusLike } from './connection-like.js';
 const MAX_ERROR_AGE_MS = 1_000;
 /** Bounds the distinct reasons that are reported in one outage, since a server could send any number. */
 const MAX_REASONS = 8;
+const MONITOR = Symbol('graft-election connection monitor');
 
 /** Describes a connection that is closed permanently. */
 interface ConnectionEnd {
@@ -40,6 +41,18 @@ export class ConnectionMonitor {
   #isWatching = false;
   #isUp = true;
   #lastError: { readonly failure: ClientFailure; readonly atMs: number } | undefined;
+
+  /**
+   * The monitor that all users of a lent connection share, stored in a hidden property of it. Neither client package can
+   * remove a listener, so one monitor for each user would stay in memory until the connection closes.
+   */
+  static of(connection: NatsConnectionLike): ConnectionMonitor {
+    const stored: unknown = Reflect.getOwnPropertyDescriptor(connection, MONITOR)?.value;
+    if (stored instanceof ConnectionMonitor) return stored;
+    const monitor = new ConnectionMonitor(connection);
+    Reflect.defineProperty(connection, MONITOR, { value: monitor, configurable: true });
+    return monitor;
+  }
 
   constructor(connection: NatsConnectionLike) {
     this.#connection = connection;

@@ -20,8 +20,8 @@ export interface LinkedConnection {
  * const bills = await Node.start({ rpc: new NatsRpcDriver(link), ...others });
  * ```
  *
- * A node on a link uses less memory than one that is given the connection itself: the connection is monitored once for
- * all nodes, and each needs two subscriptions instead of eight.
+ * A node on a link uses less memory than one that is given the connection itself: it needs two subscriptions instead of
+ * eight.
  *
  * A connection that is passed in still belongs to the caller. If the link opens its own, it does so for its first user,
  * and closes it with the last.
@@ -95,7 +95,7 @@ export class NatsLink {
   /** Dials for as long as the link has users. Each of them has its own timeout. */
   async #open({ retry }: { readonly retry: boolean }): Promise<LinkedConnection> {
     const source = this.#source;
-    if (isNatsConnection(source)) return { connection: source, monitor: new ConnectionMonitor(source) };
+    if (isNatsConnection(source)) return { connection: source, monitor: ConnectionMonitor.of(source) };
     this.#dialing = new AbortController();
     const failed = retry ? (error: GraftError) => this.#onDialFailed(error) : undefined;
     const connection = await OwnConnection.open({ source, signal: this.#dialing.signal, failed });

@@ -60,9 +60,9 @@ describe.each(CLIENTS)('a link over a connection of $name', ({ connect }) => {
     await Promise.all(nodes.map(({ driver }) => driver.close()));
   });
 
-  test('control: a connection that is handed over is followed by each node, with six subscriptions each', async () => {
+  test('control: on a connection that is handed over, each node has six subscriptions', async () => {
     const { nodes, calls } = await groups((connection) => connection);
-    expect(calls).toEqual({ subscriptions: 6 * GROUPS, followers: GROUPS });
+    expect(calls).toEqual({ subscriptions: 6 * GROUPS, followers: 1 });
     await Promise.all(nodes.map(({ driver }) => driver.close()));
   });
 });

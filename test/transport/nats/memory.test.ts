@@ -89,4 +89,18 @@ describe.each(CLIENTS)('an open connection of $name', ({ connect }) => {
     const link = new NatsLink(await lend());
     await expectCollected(() => USERS.node(link));
   });
+
+  test('gets no further listeners from further nodes, and looks unchanged', async () => {
+    const connection = await lend();
+    const spies = [vi.spyOn(connection, 'status'), vi.spyOn(connection, 'closed')];
+    const keys = Reflect.ownKeys({ ...connection });
+    for (let job = 0; job < 3; job++) await USERS.node(connection);
+    expect(spies.map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
+    expect(Reflect.ownKeys({ ...connection })).toEqual(keys);
+  });
+
+  test('still serves nodes if it accepts no new properties', async () => {
+    const connection = Object.preventExtensions(await lend());
+    await expectCollected(() => USERS.node(connection));
+  });
 });
