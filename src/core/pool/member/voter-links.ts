@@ -97,6 +97,13 @@ export class VoterLinks {
     return this.#sent.sentAtMs(frame);
   }
 
+  /** The time since this heartbeat was sent. If it is too old to be remembered, that is estimated from the later ones. */
+  ageMs(frame: FrameNumber, nowMs: number): number {
+    const { nextFrame } = this;
+    const known = Math.max(frame, nextFrame - FRAMES_KEPT);
+    return ((nowMs - this.sentAtMs(known)) * (nextFrame - frame)) / (nextFrame - known);
+  }
+
   /** The time between this heartbeat and the next. It is `idleMs` at most, and while the next one has not been sent. */
   intervalAfter(frame: FrameNumber): number {
     const intervalMs = this.sentAtMs(frame + 1) - this.sentAtMs(frame);

@@ -46,6 +46,10 @@ describe('a member that stops receiving in its candidacy', () => {
   test('frees them after twice the delay, if a vote has been late', () => {
     expect(heldMs(stageWith(800).startMembers('m1').run(1_000))).toBeLessThan(2 * 800 + 500);
   });
+
+  test('also if that vote answers a heartbeat whose send time is forgotten', () => {
+    expect(heldMs(stageWith(6_000).startMembers('m1').run(6_500))).toBeLessThan(2.5 * 6_000);
+  });
 });
 
 test('after a long stall of all disks, a split vote ends with an ordinary candidacy', () => {
