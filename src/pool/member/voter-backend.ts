@@ -244,7 +244,7 @@ class SilenceWatch {
     const names = (those: readonly AnsweringVoter[]) => those.map(({ voter }) => voter).join(', ') || 'none';
     return (
       `too few voters answer pool ${this.#pool} to elect anybody: ${names(answering)} of ${names(voters)}; check that ` +
-      "the others are running, and this member's connection"
+      "the others are running, that their writes are not slow, and this member's connection"
     );
   }
 }
