@@ -169,7 +169,9 @@ export class LeaderWatch {
 
   #causes(): readonly string[] {
     if (this.#options.settings.observer) return ['this node is an observer, and observers never vote or lead'];
-    return [this.#slowWrites(), this.#isRecent('veto') ? VETO : '', this.#ownReason()].filter((cause) => cause !== '');
+    // A correct hook rejects candidates too, so it explains nothing unless there is a quorum to elect one.
+    const isVetoed = this.#isRecent('veto') && this.#options.elector.electorate.isQuorumWithout(this.#silent);
+    return [this.#slowWrites(), isVetoed ? VETO : '', this.#ownReason()].filter((cause) => cause !== '');
   }
 
   #slowWrites(): string {

@@ -52,6 +52,15 @@ describe('grantVote', () => {
     expect(noLeaderOf(told)).toMatch(/may lead; this node has priority 0/);
   });
 
+  test('is not named while a majority is silent, since a correct hook rejects some candidates too', async () => {
+    const sim = new Sim([...'abcde']);
+    const { notices, logger } = recordNotices();
+    await sim.start('a', { logger, handler: { grantVote: () => false } });
+    await sim.start('b');
+    await sim.clock.advance(3_100);
+    expect(notices.map(({ text }) => text)).toEqual(['no leader yet: waiting for voters c, d, e']);
+  });
+
   test.each(['a', 'unlisted'])('is not named for a request from %s, which gets no vote anyway', async (candidate) => {
     const sim = new Sim();
     const told = Object.assign(new Recorder(), { grantVote: () => false });
