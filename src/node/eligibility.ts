@@ -89,8 +89,9 @@ export class Eligibility {
   }
 
   /**
-   * A closing node may still wait for a successor or for its writes. If it took over meanwhile, it would close as a candidate
-   * or a new leader, and the others would wait for an election timeout. A leader stays eligible until it steps down.
+   * A closing node may still wait for its writes. If it took over meanwhile, it would close as a candidate or a new leader,
+   * and the others would wait for an election timeout. A leader without a successor stays eligible until it steps down.
+   * One with a successor calls this after the transfer, since a witness grants no lease with its vote (rule 8).
    */
   noteClosing(): void {
     this.#isClosing = true;

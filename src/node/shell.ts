@@ -459,10 +459,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     await this.leaderTasks.stop(`node ${this.settings.id} is closing`, failure);
     // Without a successor, only this leader can complete the pending calls, so it steps down after them.
     const transfers = this.fencingToken !== undefined && failure === undefined && this.elector.mayHandOver();
-    if (transfers) {
-      this.eligibility.noteClosing();
-      await this.stepDown(this.term);
-    }
+    if (transfers) await this.stepDown(this.term);
     await this.leadershipTransfer.settled();
     const calls = failure === undefined ? this.finishCalls() : undefined;
     if (calls !== undefined) {

@@ -307,8 +307,8 @@ export class ReplicaControl {
     const { elector, eligibility, leadershipTransfer, term } = this.shell;
     this.shell.parts.beforeClose();
     if (!elector.heirs().some(isReachable)) return;
-    eligibility.noteClosing();
     await leadershipTransfer.stepDown(term);
+    eligibility.noteClosing();
   }
 
   /** Waits for the outcomes of this replica's commands. A host calls it while its links can still deliver commits. */

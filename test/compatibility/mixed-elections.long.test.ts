@@ -122,6 +122,7 @@ const FAULTS = {
   'a killed leader': (world) => world.kill(world.leaders[0]),
   'a killed leader and successor': (world) => [world.successor, world.leaders[0]].map((each) => world.kill(each)),
   'a transfer': (world) => void world.leaders[0].node.stepDown(),
+  'a closed leader': (world) => void world.leaders[0].node.close(),
   'a partition': async (world) => {
     world.network.isolate(world.leaders[0].id);
     await world.clock.advance(2_000);

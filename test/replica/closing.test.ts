@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { VoterRole } from '../../src/core/election/voter-role.js';
 import { Replica } from '../../src/host/index.js';
 import { LocalGroups } from '../../src/host/local/local-groups.js';
 import { Eligibility } from '../../src/node/eligibility.js';
@@ -134,6 +135,28 @@ describe('close() stops waiting for writes', () => {
     const outcome = replica.propose('order').catch(({ code }) => code);
     await replica.close();
     expect(await outcome).toBe('OUTCOME_UNKNOWN');
+  });
+});
+
+// Otherwise the successor has no lease yet when the followers resend their writes, which then wait for their retry.
+describe('a leader that closes still grants its successor a lease with its vote', () => {
+  async function grantsOf(clock, closing) {
+    const spy = vi.spyOn(VoterRole.prototype, 'grantLeaseWithVote');
+    onTestFinished(() => spy.mockRestore());
+    await clock.settled(closing.close());
+    return new Set(spy.mock.results.map(({ value }) => value));
+  }
+
+  test('as a replica', async () => {
+    const { world, replica } = await startCluster('leader');
+    expect(await grantsOf(world.clock, replica)).toEqual(new Set([true]));
+  });
+
+  test('as a host', async () => {
+    const hosts = await Hosts.start();
+    const [name] = await hosts.create(1);
+    await hosts.untilResting();
+    expect(await grantsOf(hosts.clock, hosts.host(hosts.leadersOf(name)[0]))).toEqual(new Set([true]));
   });
 });
 
