@@ -108,7 +108,8 @@ test('a follower whose first change of members was never committed catches up wh
   const allowElections = cluster.drop(
     ({ from, message }) => message.kind === (from === b ? 'voteRequest' : 'preVoteRequest'),
   );
-  await cluster.until(() => b.status.term > term + 4);
+  // It waits four times as long for votes after each one (rule 5, slow writes).
+  await cluster.until(() => b.status.term > term + 4, 120_000);
   allowElections();
   const heal = cluster.cutOff(b);
   await cluster.elect(c);
