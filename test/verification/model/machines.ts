@@ -256,7 +256,7 @@ export class Machines {
       const end = write === 'done' ? ({ kind: 'persisted', write: 1 } as const) : ({ kind: 'persistFailed' } as const);
       return machine.elector.handle({ ...NOW, ...end }).effects;
     }
-    if (input !== RESTART) return machine.elector.handle(this.#inputOf(machine.voter, input)).effects;
+    if (input !== RESTART) return effectsOfInput(machine.elector, this.#inputOf(machine.voter, input));
     const restarted = this.#started(machine.voter, machine.elector.incarnation + 1, machine.disk);
     machine.elector = restarted.elector;
     return machine.elector.handle({ ...NOW, kind: 'start' }).effects;
@@ -341,4 +341,20 @@ export class Machines {
         return message;
     }
   }
+}
+
+/**
+ * A voter recognizes a retry by the round of the request that it granted, but the network renumbers rounds as they end.
+ * That only matters for a lease grant, which only the first round of a term asks for. So the voter sees one number for the
+ * requests that ask for a lease and another for the rest, and its response gets the network's number back.
+ */
+function effectsOfInput(elector: Elector, input: Input): readonly Effect[] {
+  if (input.kind !== 'message' || input.message.kind !== 'voteRequest') return elector.handle(input).effects;
+  const { round, standBy } = input.message;
+  const { effects } = elector.handle({ ...input, message: { ...input.message, round: standBy ? 2 : 3 } });
+  return effects.map((effect) =>
+    effect.kind === 'send' && effect.message.kind === 'voteResponse'
+      ? { ...effect, message: { ...effect.message, round } }
+      : effect,
+  );
 }

@@ -354,6 +354,8 @@ class Replay {
     // A presence never arrives, since no two processes share an id here.
     if (!('round' in message && 'round' in told)) return message.kind === 'timeoutNow';
     if (message.incarnation !== told.incarnation) return false;
+    // Of the rounds of one term, only the first asks for a lease.
+    if (message.kind === 'voteRequest' && told.kind === 'voteRequest' && message.standBy !== told.standBy) return false;
     if (message.kind === 'heartbeat' || message.kind === 'heartbeatResponse') {
       return message.round === told.round;
     }
