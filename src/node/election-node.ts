@@ -78,8 +78,9 @@ export interface ElectionNode extends AsyncDisposable {
    *
    * On an observer the work never runs, and the process gets the warning `NEVER_LEADS`.
    *
-   * @returns a promise that resolves when the node has closed and another one leads. It rejects with the reason of
-   *   `signal` when that aborts. In both cases the work has returned first. It never settles while the node is closing.
+   * @returns a promise that resolves when the node has closed, which includes any handover (see {@link close}). It
+   *   rejects with the reason of `signal` when that aborts. In both cases the work has returned first. It never settles
+   *   while the node is closing.
    * @throws GraftError `NODE_CLOSED` if the node is already closed; `WORK_FAILED`, unless `retry` is given;
    *   `DRIVER_CLOSED` if the node closed because its driver was given a connection that is permanently closed;
    *   `INTERNAL` if it closed because of a bug in this library; `INVALID_OPTION`.
@@ -97,8 +98,9 @@ export interface ElectionNode extends AsyncDisposable {
    */
   transfer(options?: TransferOptions): Promise<NodeId>;
   /**
-   * Gives up leadership: like {@link transfer}, but also if there is no successor. Resolves when another leader is
-   * known, or after `electionTimeoutMaxMs` without one. Does nothing on a node that does not lead.
+   * Gives up leadership: like {@link transfer}, but also if there is no successor. With a successor, it resolves when
+   * another leader is known, or after `electionTimeoutMaxMs` without one. Without a successor, it resolves as soon as
+   * this node has stepped down. Does nothing on a node that does not lead.
    */
   stepDown(waiting?: Waiting): Promise<void>;
   /**
