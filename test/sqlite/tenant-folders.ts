@@ -37,7 +37,7 @@ function storedHost() {
 const isOriginal = (folder) => readdirSync(join(folder, 'tenants/acme')).includes('marker');
 
 async function renameFolders(folder) {
-  const { path, text } = await readPage('docs/operations/group-databases.md');
+  const { path, text } = await readPage('docs/operations/upgrading-older-releases.md');
   writeFileSync(
     join(folder, 'rename.mjs'),
     codeBlocks(path, text).find(({ code }) => code.includes('renameSync')).code,
