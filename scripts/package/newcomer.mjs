@@ -22,8 +22,7 @@ export async function prepareNewcomer(folder, tarball, server) {
 }
 
 export async function checkAsNewcomer(user, server) {
-  const commonJs = only(/^<!-- runs: as CommonJS -->\n```js\n(.*?)^```$/ms, PROJECTS);
-  user.write('service.cjs', commonJs.replace(ADDRESS, server.url));
+  user.write('service.cjs', asCommonJs(firstProgram(server).program));
   await check('the first program runs as CommonJS, as in docs/reference/compatibility.md', () =>
     oneLeads(user.path('service.cjs'), ['a', 'b', 'c'], user.folder),
   );
@@ -32,6 +31,12 @@ export async function checkAsNewcomer(user, server) {
   );
   await checkBundlers(user);
   await checkJest(user, server);
+}
+
+/** Converts a program as docs/reference/compatibility.md says: `require`, and an async function around `await`. */
+function asCommonJs(program) {
+  const body = program.replace(/^import (.*) from (.*);$/gm, 'const $1 = require($2);');
+  return `async function main() {\n${body}}\n\nmain();\n`;
 }
 
 async function makeBundles(user, server) {

@@ -29,9 +29,7 @@ async function runAlone(project: UserProject, code: string): Promise<RunningServ
     .replace("['a', 'b', 'c']", "['a']")
     .replace(/name: '\w+/, `$&-${crypto.randomUUID()}`)
     .replace('nats://127.0.0.1:4222', server.urls.join())
-    .replace('/var/lib/reports', '.')
-    // The library under test has no CommonJS build.
-    .replace(/^const (.*) = require\((.*)\)/gm, 'import $1 from $2');
+    .replace('/var/lib/reports', '.');
   const program = await project.program('service', local);
   return Object.assign(new RunningService(program, ['a'], cwd, REPEATED_SIGNALS), { cwd });
 }
@@ -52,7 +50,6 @@ test.concurrent.for([
   { page: 'docs/guide/pools.md', part: 'nightly-report', prints: /leads with token/ },
   { page: 'docs/guide/pools.md', part: 'shards: 12', prints: /owns shard/ },
   { page: 'docs/guide/schedules.md', part: 'pool.schedule', prints: /runs next at/ },
-  { page: 'docs/reference/compatibility.md', part: 'require(', prints: /^a leads term/m },
 ])(
   '$page, $part: writes no file that nodemon watches, and exits by itself when its signal arrives twice',
   async ({ page, part, given = '', prints, signal = 'SIGTERM' }, { expect }) => {

@@ -7,8 +7,8 @@ import { readPage, readPages } from './pages.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
 
-/** The README, and the pages for users. `npm run check:package` compiles and runs the CommonJS code. */
-const PAGES = /^(?:README|docs\/(?:guide|operations|reference)\/(?!compatibility))/;
+/** The README, and the pages for users. */
+const PAGES = /^(?:README|docs\/(?:guide|operations|reference)\/)/;
 /** test/transport/suite.test.ts runs the example driver with the conformance suite. */
 const DRIVER_EXAMPLE = /EventHubRpcDriver/;
 
