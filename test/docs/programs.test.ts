@@ -53,7 +53,10 @@ describe('the code of the pages for users', () => {
   test('compiles under strict options, against the types of this library', async () => {
     await using project = await UserProject.create();
     // The long tests of SQLite install drizzle, and compile its example.
-    const checked = programs.filter(({ code }) => !code.includes("from 'drizzle-orm/"));
+    // The README's handler is a fragment without types, which readme.test.ts compiles as a `Handler`.
+    const checked = programs.filter(
+      ({ code, mark }) => !code.includes("from 'drizzle-orm/") && mark !== 'runs: in service.mjs',
+    );
     expect(await project.complaints(asFiles(checked))).toBe('');
   });
 

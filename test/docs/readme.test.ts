@@ -11,10 +11,10 @@ import { UserProject } from './user-project.js';
 
 const { path, text } = await readPage('README.md');
 
-const [election, splitTest] = codeBlocks(path, text).filter(({ language }) => language === 'js');
+const [election, handler, splitTest] = codeBlocks(path, text).filter(({ language }) => language === 'js');
 
 describe('the README', () => {
-  test('begins with the two programs of examples/election', async () => {
+  test('has the two programs of examples/election', async () => {
     const example = (name) => readFile(new URL(`../../examples/election/${name}`, import.meta.url), 'utf8');
     expect([election.code, splitTest.code]).toEqual([await example('service.mjs'), await example('split.test.mjs')]);
   });
@@ -70,6 +70,58 @@ describe('the README', () => {
     expect(new Set([killed.id, retired.id, last.id]).size).toBe(3);
   });
 });
+
+describe("the README's handler", () => {
+  test('is a Handler', async () => {
+    expect(handler.mark).toBe('runs: in service.mjs');
+    await using project = await UserProject.create();
+    const typed = handler.code.replace('const handler =', "export const handler: import('graft-election').Handler =");
+    expect(await project.complaints(new Map([['handler.ts', typed]]))).toBe('');
+  });
+
+  test('rejects a candidate whose data is behind, elects one with equal data, and prints states and errors', async () => {
+    await using server = await NatsServer.start();
+    await using project = await UserProject.create();
+    const start = await serviceWith(handler.code, project, server);
+    await using witness = start('b', 10);
+    await vi.waitFor(() => expect(witness.output).toContain('graft reports/b'), 20_000);
+    await using behind = start('a', 9);
+    // Only c is named, so b has answered, and its vote would have made a quorum.
+    await vi.waitFor(() => expect(behind.output).toContain('no leader yet: waiting for voter c'), 20_000);
+    expect(behind.output).toMatch(/^FOLLOWER -> PRE_CANDIDATE$/m);
+
+    await using current = start('c', 10);
+    await current.prints(/^CANDIDATE -> LEADER$/m);
+    expect(behind.output).not.toContain('-> CANDIDATE');
+
+    await server.kill();
+    await vi.waitFor(() => expect(current.output).toMatch(/^DRIVER_DISCONNECTED \S/m), 20_000);
+    expect(await current.end('SIGTERM'), current.output).toBe(0);
+  });
+
+  test('mutant: without grantVote, the candidate whose data is behind leads', async () => {
+    await using server = await NatsServer.start();
+    await using project = await UserProject.create();
+    const start = await serviceWith(handler.code.replace(/^ {2}grantVote.*\n/m, ''), project, server);
+    await using _witness = start('b', 10);
+    await using behind = start('a', 9);
+    await behind.prints(/^CANDIDATE -> LEADER$/m);
+  });
+});
+
+/**
+ * Changes service.mjs as the README says, and returns a function that starts it. Voter `b` becomes a witness, so that
+ * the handler decides who leads, and not a race between timers.
+ */
+async function serviceWith(handlerCode: string, project: UserProject, server: NatsServer) {
+  const code = election.code
+    .replace('const handler = new ChanHandler();\n', () => handlerCode)
+    .replace(/^for await .*/ms, '')
+    .replace('Node.start({', "$& ...(id === 'b' && { priority: 0 }),");
+  const program = await project.program('service', code);
+  return (id: string, version: number) =>
+    new RunningService(program, [id], project.folder, { NATS_URL: server.url, DATA_VERSION: String(version) });
+}
 
 interface Reign {
   readonly id: 'a' | 'b' | 'c';
