@@ -17,6 +17,9 @@ const FIRST_RESULTS = {
   Replica: '.Replica.html',
 };
 
+/** A laptop's window, and the narrowest one that has two sidebars. */
+const DESKTOP_WIDTHS = [1280, 1500];
+
 /** Uses the search, the sidebar and a link to source code, as a reader would. */
 export async function checkInBrowser(output) {
   const browser = await chromium.launch({ executablePath: (await ensureChromium()).path });
@@ -50,6 +53,11 @@ export async function checkInBrowser(output) {
     }
 
     await page.goto(home);
+    for (const width of DESKTOP_WIDTHS) {
+      await page.setViewportSize({ width, height: 800 });
+      assert.deepEqual(await clippedListings(page), [], `the README's code is clipped at ${width} pixels`);
+    }
+
     await search('ReplicatedMap', '.ReplicatedMap.html');
     await page.locator('.imports').getByText("import { ReplicatedMap } from 'graft-election/replica';").waitFor();
     await follow('.site-menu', 'examples/index.html');
@@ -70,6 +78,15 @@ export async function checkInBrowser(output) {
     await browser.close();
     server.close();
   }
+}
+
+/** Returns the first line of each listing that has to be scrolled sideways. */
+async function clippedListings(page) {
+  const listings = page.locator('.col-content pre');
+  await listings.first().waitFor();
+  return await listings.evaluateAll((all) =>
+    all.filter((pre) => pre.scrollWidth > pre.clientWidth).map((pre) => pre.innerText.split('\n')[0]),
+  );
 }
 
 const BROKEN_PROJECT = {
