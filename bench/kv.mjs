@@ -6,6 +6,7 @@ import { measureLocks } from './kv/locks.mjs';
 import { measureFromNode, measureKill } from './kv/node-case.mjs';
 import { inOtherBuild, measureRates, rateRows } from './kv/rates.mjs';
 import { BareServers, Etcd, FloorServers, KvOverHttp, KvOverNats } from './kv/systems.mjs';
+import { etcd3Version, recordVersions } from './versions.mjs';
 
 const GO_CASES = ['rates', 'watchers', 'crowd'];
 export const KV_CASES = ['node', 'kill', ...GO_CASES, 'locks'];
@@ -27,7 +28,9 @@ export const kv = {
     if (cases.includes('kill')) results.push(await measureKill(options));
     if (cases.some((name) => GO_CASES.includes(name))) results.push(await measureFromGo({ ...options, cases }));
     if (cases.includes('locks')) results.push(await measureLocks(options));
-    return { rows: results.flatMap(({ rows }) => rows), notes: results.flatMap(({ notes }) => notes) };
+    const rows = results.flatMap((result) => result.rows);
+    recordVersions(etcd3Version(rows));
+    return { rows, notes: results.flatMap(({ notes }) => notes) };
   },
 };
 

@@ -1,25 +1,28 @@
 // `npm run bench`: the benchmarks, by name or all of them; `npm run bench -- --help` says more.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { ensureDependencies } from '../scripts/install/ensure-dependencies.mjs';
 import { measuredLibrary } from './library.mjs';
 import { machine } from './machine.mjs';
-import { meetsAim, table } from './report.mjs';
+import { meetsAim, setUp, table } from './report.mjs';
+import { defaultFiles, saveRun } from './results.mjs';
+import { commonVersions, withVersions } from './versions.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 
 const USAGE = `npm run bench -- [NAME ...] [options]
 
-Runs the benchmarks NAME, or all, prints a table for each and writes all figures as JSON.
+Runs the benchmarks NAME, or all, prints a table for each and writes all figures as JSON. Both name the release,
+the commit, the machine and the versions of the software that was used.
 
   --list            the benchmarks, and what each measures
   --tiny            as little as shows that they run: the figures mean nothing
   --seed N          where everything random comes from (default 1)
-  --json FILE       where the figures go (default .cache/bench/latest.json)
+  --json FILE       where the figures go (default: a new file in .cache/bench/runs, and .cache/bench/latest.json)
   --compare FILE    the JSON of an earlier run, to compare with
-  --beside FOLDER   the dist/ of another build, for the benchmarks "pairs", "kv", "routine" and "slow-writes"
+  --beside FOLDER   the dist/ of another build, for the benchmarks "pairs", "idle", "kv", "routine" and "slow-writes"
   --help
 
 For the benchmark "pairs":
@@ -32,7 +35,7 @@ For the benchmark "routine":
   --case NAME       only this case; may be repeated: election, pool, map, sqlite, tenants, kv, run
 
 For the benchmark "groups":
-  --case NAME       only this case; may be repeated: create, idle, restart, busy, read, cold, new, kill, down, spread
+  --case NAME       only this case; may be repeated: create, idle, restart, busy, read, cold, new, kill, down, spread, used
   --groups N        how many groups (default 3000); also for "placement" (default 900)
   --without-peers   leaves out dragonboat and the separate replicas
   --profile FOLDER  writes a CPU profile of each host for each case there
@@ -46,7 +49,7 @@ async function main() {
       list: { type: 'boolean' },
       tiny: { type: 'boolean', default: false },
       seed: { type: 'string', default: '1' },
-      json: { type: 'string', default: join(project, '.cache/bench/latest.json') },
+      json: { type: 'string' },
       compare: { type: 'string' },
       beside: { type: 'string' },
       case: { type: 'string', multiple: true },
@@ -76,7 +79,10 @@ async function main() {
     tiny: values.tiny,
     beside: values.beside && resolve(values.beside),
     ...(await caseOptions(values, chosen)),
-    file: resolve(values.json),
+    files:
+      values.json === undefined
+        ? defaultFiles(join(project, '.cache/bench'), [...positionals, ...(values.case ?? [])])
+        : [resolve(values.json)],
     kept: values.compare === undefined ? {} : readKept(values.compare),
   });
 }
@@ -97,35 +103,34 @@ async function caseOptions({ case: cases, groups, 'without-peers': withoutPeers,
   return { cases, groups: count, withoutPeers, profiles: profile && resolve(profile) };
 }
 
-async function runAll(benchmarks, { file, kept, ...options }) {
+async function runAll(benchmarks, { files, kept, ...options }) {
   const { seed, tiny } = options;
   const library = await measuredLibrary({ tiny });
   const facts = machine();
-  console.log(
-    Object.entries(facts)
-      .map(([name, value]) => `${name} ${value}`)
-      .join(', '),
-  );
+  const common = await commonVersions(options.beside);
   const results = {};
+  const save = () => saveRun(files, { machine: facts, args: process.argv.slice(2), seed, tiny, results });
   let failures = 0;
   for (const { name, about, run } of benchmarks) {
     console.log(`\n${name}: ${about}`);
     try {
-      const { rows, notes = [] } = await run({ ...options, library, progress });
+      const { result, versions } = await withVersions(common, () => run({ ...options, library, progress }));
+      const { rows, notes = [] } = result;
       progress();
-      results[name] = { rows, notes };
+      results[name] = { rows, notes, versions };
       console.log(table(rows, kept[name]?.rows));
       for (const note of notes) console.log(note);
+      console.log(setUp(facts, versions));
     } catch (error) {
       progress();
       failures += 1;
       console.error(error);
     }
+    // After each benchmark, so that an interrupted run keeps what it has measured.
+    save();
   }
-  mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, `${JSON.stringify({ machine: facts, seed, tiny, results }, null, 2)}\n`);
   const missed = Object.values(results).flatMap(({ rows }) => rows.filter((row) => meetsAim(row) === false));
-  console.log(`\n${file}\n${missed.length} aims missed, ${failures} benchmarks failed`);
+  console.log(`\n${files.join('\n')}\n${missed.length} aims missed, ${failures} benchmarks failed`);
   return failures === 0 ? 0 : 1;
 }
 

@@ -29,6 +29,20 @@ export function table(rows, kept = []) {
   return [line(head), line(widths.map((width) => '-'.repeat(width))), ...cells.map(line)].join('\n');
 }
 
+/**
+ * Says what a table was measured on, so that it can be copied without the rest of the output.
+ * @param {import('./machine.mjs').Machine} machine
+ * @param {import('./versions.mjs').Versions} versions
+ */
+export function setUp({ release, commit, modified, cpu, memoryGb, system, load, date }, versions) {
+  const software = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
+  return [
+    `source: release ${release}, commit ${commit}${modified ? ' (modified)' : ''}`,
+    `machine: ${cpu}, ${memoryGb} GB, ${system}, load ${load} on ${date}`,
+    `versions: ${software.join(', ')}`,
+  ].join('\n');
+}
+
 /** Tells whether a figure reaches its aim; `undefined` if it has none. */
 export function meetsAim({ value, aim }) {
   if (aim === undefined) return undefined;

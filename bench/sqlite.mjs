@@ -6,6 +6,7 @@ import { builtPackage } from '../scripts/build/built-package.mjs';
 import { ensureSqlite, installSqliteExample } from '../scripts/ensure-sqlite.mjs';
 import { Trio } from './replica/trio.mjs';
 import { inTurns, median } from './statistics.mjs';
+import { recordVersions, sqliteVersions } from './versions.mjs';
 
 const MEMBER = fileURLToPath(new URL('sqlite/member.mjs', import.meta.url));
 const COMMAND = [process.execPath, '--max-old-space-size=256', '--no-warnings', MEMBER];
@@ -21,6 +22,7 @@ export const sqlite = {
     const sizes = tiny ? TINY : { ...FULL, largeMb: Number(process.env.GRAFT_SQLITE_MB ?? FULL.largeMb) };
     if (!(sizes.largeMb >= 2)) throw new Error(`GRAFT_SQLITE_MB is ${process.env.GRAFT_SQLITE_MB}: give at least 2`);
     const packages = { library: await builtPackage(), sqlite: await ensureSqlite({ optimized: !tiny }) };
+    recordVersions(sqliteVersions(packages.sqlite));
     const folder = mkdtempSync(join(tmpdir(), 'graft-bench-'));
     try {
       installSqliteExample(folder, packages);

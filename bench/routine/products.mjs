@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ensureSqlite } from '../../scripts/ensure-sqlite.mjs';
 import { freePort, freePorts } from '../../scripts/harness/ports.mjs';
 import { urlOf } from '../membership/clusters.mjs';
+import { recordVersions, sqliteVersions } from '../versions.mjs';
 import { GRAFT } from './deployment.mjs';
 
 const IDS = ['a', 'b', 'c'];
@@ -56,7 +57,9 @@ async function deployMap(deployment) {
 }
 
 async function deploySqlite(deployment) {
-  deployment.link('better-sqlite3', await ensureSqlite());
+  const sqlite = await ensureSqlite();
+  recordVersions(sqliteVersions(sqlite));
+  deployment.link('better-sqlite3', sqlite);
   const services = await startReplicas(deployment, 'sqlite-service.mjs', { workload: 'onSqlite(replica)' });
   return [() => saveBackup(deployment), ...(await clusterSteps(deployment, services))];
 }

@@ -1,8 +1,9 @@
 // `npm run bench` with its options. That every benchmark runs is shown by every-benchmark.long.test.ts.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { cpus, release, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import manifest from '../../package.json' with { type: 'json' };
 import { builtPackage } from '../../scripts/build/built-package.mjs';
 import { bench } from './bench-process.js';
 
@@ -20,6 +21,24 @@ describe('npm run bench', () => {
       code: 2,
       said: expect.stringContaining('--compare is nope'),
     });
+  });
+
+  test('prints and writes the source, the machine and the versions with a result', async () => {
+    const file = join(folder, 'set-up.json');
+    const { said } = await bench('handover', '--tiny', '--json', file);
+    const { machine, args, results } = JSON.parse(await readFile(file, 'utf8'));
+    expect(args).toEqual(['handover', '--tiny', '--json', file]);
+    expect(machine).toMatchObject({
+      release: manifest.version,
+      commit: expect.stringMatching(/^[\da-f]{7,}$/),
+      modified: expect.any(Boolean),
+      cpu: expect.stringContaining(cpus()[0].model.trim()),
+      system: expect.stringContaining(release()),
+    });
+    const { versions } = results.handover;
+    expect(versions).toEqual({ 'Node.js': process.versions.node, 'nats-server': expect.stringMatching(/^2\.\d+/) });
+    expect(said).toContain(`release ${manifest.version}, commit ${machine.commit}`);
+    for (const fact of [machine.cpu, machine.system, ...Object.values(versions)]) expect(said).toContain(fact);
   });
 
   test('says which aims are met, and compares with an earlier run', async () => {

@@ -23,6 +23,7 @@ describe.each([0, 1])('npm run bench, half %i', (half) => {
     const { said } = await run;
     const { machine, results } = JSON.parse(await readFile(file, 'utf8'));
     expect(machine.node).toBe(process.version);
+    expect('SQLite' in results[name].versions).toBe(name === 'sqlite' || name === 'routine');
     expect(results[name].rows.length).toBeGreaterThan(0);
     for (const { figure, value } of results[name].rows) {
       expect(Number.isFinite(value), `${figure}: ${value}`).toBe(true);
