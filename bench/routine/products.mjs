@@ -125,7 +125,7 @@ async function choosePeers(deployment) {
 function withWorkload(call) {
   return [
     [/from '@prometheus-io\/client';/, "from 'prom-client'; import * as workload from './workload.mjs';"],
-    [/^process\.once\('SIGTERM'/m, `workload.${call};\n$&`],
+    [/^stop = /m, `workload.${call};\n$&`],
   ];
 }
 
