@@ -9,18 +9,19 @@ const BY_ORIGIN = {
     nohup`,
   HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT Via proxy_pass',
   TLS: 'CERT_HAS_EXPIRED clientAuth serverAuth socket.authorizationError tlsClientError',
-  gRPC: 'NOT_SERVING ServerCredentials.createSsl() Watch forceShutdown tryShutdown',
-  NATS: `allow_responses credsAuthenticator() domain max_bytes max_subscriptions response_type sync_interval tls_first
+  gRPC: 'ServerCredentials.createSsl() forceShutdown tryShutdown',
+  NATS: `allow_responses credsAuthenticator() domain max_subscriptions response_type sync_interval tls_first
     urls`,
   'Next.js': 'NEXT_MANUAL_SIG_HANDLE',
   NestJS: 'Logger',
   Jest: 'jest.useFakeTimers()',
-  Kubernetes: 'LeaseDuration OnDelete emptyDir enableServiceLinks failureThreshold minReadySeconds',
+  Kubernetes:
+    'LeaseDuration OnDelete ReadWriteOnce ReadWriteOncePod emptyDir enableServiceLinks failureThreshold minReadySeconds',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
   'croner and SQL': 'BIGINT Cron()',
   'Go graft': `AsyncError Close ClusterInfo CurrentState CurrentTerm() ErrClusterName ErrClusterSize ErrHandlerReq ErrLogCorrupt
     ErrLogNoExist ErrLogNoState ErrLogReq ErrRpcDriverReq GrantVote HeartBeat Init Leader() New() NewChanHandler() NewMockRpc()
-    NewNatsRpc() NewNatsRpcFromConn() RPCDriver RequestVote SendVoteResponse`,
+    NewChanHandlerWithStateMachine NewNatsRpc() NewNatsRpcFromConn() RPCDriver RequestVote SendVoteResponse`,
   SQLite: `ANALYZE ATTACH BEGIN COMMIT CURRENT_TIMESTAMP RAISE() REINDEX ROLLBACK SQLITE_TMPDIR VACUUM datetime() dbstat graft_migrations last_insert_rowid()
     localtime now randomblob() sqlite_version() state.db unixepoch() utc INTEGER WITH pragma_table_info`,
   'drizzle, and code in the SQLite guide':
@@ -30,7 +31,7 @@ const BY_ORIGIN = {
     'Acme BACKUP_DIR BACKUP_PORT DIR.SUFFIX LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu x x.b',
   'ours, but described as removed or internal': 'VoteRequest.leadershipTransfer d0ad369 d0b6a89',
   'ours, in input or output that has no public type':
-    'CRON_TZ GraftPoolSchedule GraftWarning TZ current err err.cause periods reigns rejects replica.map ttl yes',
+    'CRON_TZ GraftPoolSchedule GraftWarning TZ current err err.cause periods reigns rejects ttl yes',
 };
 
 export const EXCEPTIONS: readonly string[] = Object.values(BY_ORIGIN).join(' ').split(/\s+/);
