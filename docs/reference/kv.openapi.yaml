@@ -57,6 +57,7 @@ paths:
           description: The value.
           headers:
             graft-fence: { $ref: "#/components/headers/Fence" }
+            graft-leader: { $ref: "#/components/headers/Leader" }
             ETag: { $ref: "#/components/headers/ETag" }
             graft-expires-at-ms: { $ref: "#/components/headers/ExpiresAt" }
             graft-unapplied-entries: { $ref: "#/components/headers/Unapplied" }
@@ -282,6 +283,9 @@ components:
     Fence:
       description: The first part of a write id. In a cluster with write ids, the response to every request that was carried out has it.
       schema: { type: string, pattern: '^[0-9]+$' }
+    Leader:
+      description: 1 if the node leads, and otherwise 0. It is only a hint, which the response to every request that was carried out has from release 1.2 on.
+      schema: { type: string, enum: ["0", "1"] }
     MapVersion:
       description: The version of the map at this read, for since.
       required: true
@@ -318,6 +322,7 @@ components:
       description: NO_SUCH_KEY.
       headers:
         graft-fence: { $ref: "#/components/headers/Fence" }
+        graft-leader: { $ref: "#/components/headers/Leader" }
       content: &error
         application/json:
           schema: { $ref: "#/components/schemas/Error" }
@@ -361,10 +366,10 @@ components:
       pattern: '^[0-9]{1,16}\.[A-Za-z0-9_-]{16,64}\.[1-9][0-9]{0,14}$'
       examples: [538100702.0f8fad5b-d9cb-469f-a165-70867728950e.1]
       description: |
-        A write with an id may be sent again, unchanged, to any node. It is applied once, and each copy gets the original result, also
+        A write with an id may be sent again, unchanged, to any node. It is applied once, and each attempt gets the original result, also
         if that was `CONDITION_FAILED` or `NO_SUCH_KEY`. The id is `FENCE.WRITER.SERIAL`:
 
-        - `FENCE` is the header `graft-fence` of a recent response, from before the first copy. Without that header, ids are off.
+        - `FENCE` is the header `graft-fence` of a recent response, from before the first attempt. Without that header, ids are off.
         - `WRITER` is a random name, such as a UUID, under which one write is made at a time.
         - `SERIAL` rises with each write of that writer. The cluster keeps only a writer's last result.
 
@@ -387,8 +392,8 @@ components:
         | 410 `VERSION_TOO_OLD` | the writer has gone on to a higher serial, or the cluster no longer knows the writes since the fence |
         | 501 `UPGRADE_NEEDED` | ids are off; see `graft kv --write-ids` |
 
-        **An error says nothing about earlier copies.** If one of them got no response, it may have been applied. Keep the id after a 429 or 503
-        too, since a gateway may have sent a copy of its own.
+        **An error says nothing about earlier attempts.** If one of them got no response, it may have been applied. Keep the id after a 429 or 503
+        too, since a gateway may have sent an attempt of its own.
     KeyVersion:
       type: object
       required: [key, version]

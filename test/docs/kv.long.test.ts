@@ -178,6 +178,11 @@ describe("the guide's Python client loses a response, and another client writes 
     expect(await outcomeOf()).toEqual(["{'version': 1}", 'done']);
   });
 
+  test('it writes 100 kB of Cyrillic', async () => {
+    const outcome = await outcomeOf((code) => code.replace('"queued"', '"\\u044f" * 50_000'));
+    expect(outcome).toEqual(["{'version': 1}", 'done']);
+  });
+
   test('mutant: without the id, it overwrites the later write', async () => {
     expect(await outcomeOf((code) => code.replace('"id": write_id, ', ''))).toEqual(["{'version': 3}", 'queued']);
   });

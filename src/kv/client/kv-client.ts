@@ -5,7 +5,8 @@
 // KvEndpoints   chooses the node, and decides what may be retried
 // WriteCopies   gives a write its id, and tracks the copies that were sent
 // KvQueue       decides which calls are in flight
-// KvEndpoint    one node, and where its address leads
+// KvEndpoint    one node
+// kv-checks.ts  which requests reach it
 // KvBatches     lets concurrent calls to one node share a request
 // KvExchange    one request and its response
 // KvTransport   connections, on `fetch` or `node:http`
@@ -15,7 +16,7 @@
 import { GraftError } from '../../base/errors.js';
 import { isRecord } from '../../base/json.js';
 import { describe } from '../../base/names.js';
-import { checkOptions, invalidOption, milliseconds, type OptionTable } from '../../base/options.js';
+import { checkOptions, invalidOption, milliseconds, type OptionTable, oneOf } from '../../base/options.js';
 import { KeyUpdates } from '../../runtime/key-updates.js';
 import {
   LIST_OPTIONS,
@@ -73,13 +74,24 @@ export interface KvClientOptions {
   readonly tls?: Omit<HttpTlsOptions, 'names' | 'members'> | undefined;
   /** How long a request may take, including its retries. Default 15 000. */
   readonly timeoutMs?: number | undefined;
+  /**
+   * For endpoints that are the nodes themselves. Makes calls faster: the client uses `node:http`, and moves to the endpoint
+   * that leads. Proxies, wrappers and mocks of `fetch` then do not apply. Default false.
+   */
+  readonly direct?: boolean | undefined;
 }
 
 /** Longer than a node waits for a leader, so that its `NO_LEADER` arrives before a write has to count as unknown. */
 export const KV_TIMEOUT_MS = 15_000;
 const MAX_KEYS_READ_ALONE = 1_024;
 
-const OPTIONS: OptionTable<KvClientOptions> = { endpoints: true, token: true, tls: true, timeoutMs: milliseconds(1) };
+const OPTIONS: OptionTable<KvClientOptions> = {
+  endpoints: true,
+  token: true,
+  tls: true,
+  timeoutMs: milliseconds(1),
+  direct: oneOf(true, false),
+};
 
 /**
  * A client of `graft kv`, with the methods of `ReplicatedMap`. Values are strings, and reads are linearizable.
@@ -115,7 +127,7 @@ export class KvClient implements AsyncDisposable {
       );
     const tls = options.tls === undefined ? undefined : new KvTls(options.tls);
     const urls = endpoints.map((address, at) => parseEndpoint(`endpoints[${at}]`, address, tls));
-    this.#endpoints = new KvEndpoints(urls, new KvTransport(token?.trim(), tls), timeoutMs);
+    this.#endpoints = new KvEndpoints(urls, new KvTransport(token?.trim(), tls, options), timeoutMs);
     this.#keys = new KeyFallbacks(this.#endpoints, this);
     this.#updates = new KeyUpdates({ clock: kvClock, rng: { next: Math.random }, timeoutMs });
   }

@@ -8,7 +8,9 @@ import { formatWriteId } from '../protocol/write-id.js';
 import { type BatchCall, batchOfOne } from './kv-batches.js';
 import { kvClock } from './kv-clock.js';
 import type { KvEndpoint } from './kv-endpoint.js';
+import type { KvWrite } from './kv-endpoints.js';
 import type { KvAttempt, KvOperation } from './kv-exchange.js';
+import type { KvHttpRequest } from './kv-transport.js';
 
 /** The most that an id of this client adds to a JSON body, with the text of a batch around it. */
 const ID_BYTES = 64;
@@ -143,6 +145,35 @@ export class WriteCopies<Result> {
     this.#writer ??= this.#idleWriters.pop() ?? { name: randomBytes(12).toString('base64url'), serial: 0 };
     return formatWriteId({ fence, writer: this.#writer.name, serial: ++this.#writer.serial });
   }
+}
+
+/** Chooses the request for the next copy of a write, by what the endpoint takes. */
+export async function nextCopy<Result>(
+  { batched, unbatched, byPath }: KvWrite<Result>,
+  copies: WriteCopies<Result>,
+  endpoint: KvEndpoint,
+  attempt: KvAttempt,
+): Promise<KvOperation<Result>> {
+  const { checks } = endpoint;
+  const repetition = copies.repetition();
+  if (repetition !== undefined) {
+    await checkKey(repetition, endpoint, attempt);
+    if (await checks.passesIdOf(repetition, attempt)) return repetition;
+    throw new KvFailure('refused', 'DRIVER_FAILED', 'its gateway drops the query, and so the id of the write');
+  }
+  const passesTxn = batched !== undefined && (await checks.passesTxn(byPath, attempt));
+  if (passesTxn && endpoint.batches.isAnnounced && fitsBatch(batched))
+    return batchOfOne(copies.identifyInBatch(batched, endpoint));
+  const request = passesTxn || byPath === undefined ? unbatched() : byPath();
+  await checkKey(request, endpoint, attempt);
+  const losesId = endpoint.fence !== undefined && !(await checks.passesIdOf(request, attempt));
+  return losesId ? request : copies.identify(request, endpoint);
+}
+
+async function checkKey(request: KvHttpRequest, { checks }: KvEndpoint, attempt: KvAttempt): Promise<void> {
+  if (await checks.passesKeyOf(request, attempt)) return;
+  const problem = `its gateway merges slashes or resolves dots in paths, so this ${request.method} would change another key`;
+  throw new KvFailure('refused', 'DRIVER_FAILED', `${problem}: let it pass %2F unchanged`);
 }
 
 /** Whether a batch has room for the call, its id, and the text around them. */

@@ -11,10 +11,11 @@ import {
 } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import { KvFailure, silenceFailure } from '../protocol/kv-protocol.js';
-import { type BatchCall, batchOfOne } from './kv-batches.js';
+import type { BatchCall } from './kv-batches.js';
+import { BATCHED_PROBE } from './kv-checks.js';
 import { kvClock } from './kv-clock.js';
-import { fitsBatch, WriteCopies, type Writer, writeInDoubt } from './kv-copies.js';
-import { BATCHED_PROBE, KvEndpoint } from './kv-endpoint.js';
+import { nextCopy, WriteCopies, type Writer, writeInDoubt } from './kv-copies.js';
+import { KvEndpoint } from './kv-endpoint.js';
 import type { KvAttempt, KvOperation } from './kv-exchange.js';
 import { KvQueue, type QueuedKvCall } from './kv-queue.js';
 import { isStream, type KvTransport } from './kv-transport.js';
@@ -29,6 +30,8 @@ const FIRST_SILENCE_MS = 2_000;
 /** How long a response vouches for its node. Far less than the keep-alive timeout of a node or a gateway. */
 const HEALTHY_MS = 1_000;
 const BACKOFF = { firstMs: 50, maxMs: 1_000, resetAfterMs: Infinity };
+/** How often a direct client looks for the leader, while it uses a follower. */
+const SEARCH_EVERY_MS = 1_000;
 const WARN_EVERY_MS = 60_000;
 const IDS_ADVICE =
   '. The client repeats such writes safely once all nodes run with --write-ids, and any gateway passes the header graft-fence: see docs/operations/upgrading.md#write-ids';
@@ -42,7 +45,9 @@ interface CallOptions<Result> extends Waiting {
 
 export interface KvWrite<Result> extends CallOptions<Result> {
   /** Returns its request for an endpoint that cannot take it in a batch. */
-  unbatched(endpoint: KvEndpoint, attempt: KvAttempt): KvOperation<Result> | Promise<KvOperation<Result>>;
+  readonly unbatched: () => KvOperation<Result>;
+  /** Returns its request for an endpoint that does not pass `/txn`, if it has one. */
+  readonly byPath?: (() => KvOperation<Result>) | undefined;
 }
 
 type KvCall<Result> = (KvOperation<Result> & CallOptions<Result>) | KvWrite<Result>;
@@ -76,6 +81,7 @@ export class KvEndpoints {
   readonly #idleWriters: Writer[] = [];
   #writesReady: Promise<unknown> | undefined;
   #warnedAtMs = -Infinity;
+  #searchedAtMs = -Infinity;
 
   constructor(urls: readonly string[], transport: KvTransport, timeoutMs: number) {
     this.#endpoints = new Map(urls.map((url) => [url, new KvEndpoint(url, transport, this.closed)]));
@@ -131,6 +137,7 @@ export class KvEndpoints {
       ),
       copies: new WriteCopies(this.#idleWriters, { takesId: !renewal?.isRepeatable }),
     };
+    const isSearching = this.#searchLeader(pending);
     try {
       // This always yields, so that the first of several calls that are made together does not seem alone.
       await ('unbatched' in call && this.#writesReady && untilAborted(this.#writesReady, stop));
@@ -155,7 +162,7 @@ export class KvEndpoints {
       pending.queue?.leave(pending);
       pending.copies.release();
       // Only after a failure can there be another copy in flight, or a failover that a late response has overtaken.
-      if (pending.failures.size > 0 || renewal?.isRepeatable) stop.abort();
+      if (pending.failures.size > 0 || renewal?.isRepeatable || isSearching) stop.abort();
     }
   }
 
@@ -164,8 +171,7 @@ export class KvEndpoints {
     const endpoint = this.#endpoints.get(url);
     if (endpoint === undefined) return;
     endpoint.respondedAtMs = -Infinity;
-    this.#endpoints.delete(url);
-    this.#endpoints.set(url, endpoint);
+    this.#moveToEnd(endpoint);
   }
 
   /** Warns at most once a minute, however many watchers wait. */
@@ -179,6 +185,28 @@ export class KvEndpoints {
     this.#closing.abort(new GraftError('DRIVER_CLOSED', 'the client is closed: create a new one'));
     for (const stop of this.#pending) stop.abort();
     this.#transport.close();
+  }
+
+  #moveToEnd(endpoint: KvEndpoint): void {
+    this.#endpoints.delete(endpoint.url);
+    this.#endpoints.set(endpoint.url, endpoint);
+  }
+
+  /**
+   * Probes the other endpoints while a call goes to a follower, and puts the leader first. Returns whether it does. No call
+   * waits for these probes, so a frozen node costs nothing. They end with the call, so they keep no process alive.
+   */
+  #searchLeader({ silenceMs, stop, startMs }: KvAttempt & QueuedKvCall): boolean {
+    if (!this.#transport.isDirect || startMs - this.#searchedAtMs < SEARCH_EVERY_MS) return false;
+    const [first, ...others] = this.#endpoints.values();
+    if (first?.leads !== false) return false;
+    this.#searchedAtMs = startMs;
+    const preferIfLeader = async (endpoint: KvEndpoint): Promise<void> => {
+      await endpoint.probe({ silenceMs, stop });
+      if (endpoint.leads) for (const other of this.all) if (other !== endpoint) this.#moveToEnd(other);
+    };
+    void Promise.allSettled(others.map(preferIfLeader));
+    return true;
   }
 
   #errorOf<Result>({ copies, failures, stop }: PendingCall<Result>, error: unknown): unknown {
@@ -237,7 +265,8 @@ export class KvEndpoints {
       const all = [...failures.values()];
       const isRefused = all.some(({ kind }) => kind === 'refused') && all.every(({ kind }) => kind !== 'transient');
       if (isRefused && !(copies.hasId && copies.inFlight > 0)) throw notServed(failures, 'the request was refused');
-      if (all.some(({ code }) => code === 'NO_ANSWER'))
+      // The quick refusal of a node that is closing has the same code, but does not show that the timeout is too short.
+      if (all.some(({ code, isDefinite }) => code === 'NO_ANSWER' && !isDefinite))
         pending.silenceMs = Math.min(2 * pending.silenceMs, this.#timeoutMs);
       await sleepUnlessAborted(kvClock, backoff.next(0) * (0.5 + Math.random() / 2), stop);
     }
@@ -291,14 +320,15 @@ export class KvEndpoints {
   ): Promise<Result> {
     const { call, stop, copies } = pending;
     const attempt = { silenceMs, stop };
-    await endpoint.checkPath(attempt);
+    await endpoint.checks.checkAddress(attempt);
     const isCold = performance.now() - endpoint.respondedAtMs > HEALTHY_MS;
     if (!('unbatched' in call)) {
       // A stream that times out loses its connection and the handshake with it, whereas a probe keeps it for the retry.
       if (isCold && this.#transport.hasTls && isStream(call)) await endpoint.probe(attempt);
       return await endpoint.send(call, attempt);
     }
-    if (isCold || call.renewal?.isRepeatable === false) await endpoint.probe(attempt);
+    if (isCold && call.batched !== undefined) await endpoint.checks.probeWithTxn(attempt);
+    else if (isCold || call.renewal?.isRepeatable === false) await endpoint.probe(attempt);
     const operation = await nextCopy(call, copies, endpoint, attempt);
     return await this.#write(pending, endpoint, silenceMs, (write) => endpoint.send(operation, write));
   }
@@ -358,24 +388,6 @@ function moveTo<Result>(queue: KvQueue, pending: PendingCall<Result>): Promise<v
   pending.queue?.leave(pending);
   pending.queue = queue;
   return queue.enter(pending);
-}
-
-async function nextCopy<Result>(
-  { batched, unbatched }: KvWrite<Result>,
-  copies: WriteCopies<Result>,
-  endpoint: KvEndpoint,
-  attempt: KvAttempt,
-): Promise<KvOperation<Result>> {
-  const repetition = copies.repetition();
-  if (repetition !== undefined) {
-    if (await endpoint.passesIdOf(repetition, attempt)) return repetition;
-    throw new KvFailure('refused', 'DRIVER_FAILED', 'its gateway drops the query, and so the id of the write');
-  }
-  if (batched && endpoint.batches.isAnnounced && fitsBatch(batched) && (await endpoint.passesTxn(attempt)))
-    return batchOfOne(copies.identifyInBatch(batched, endpoint));
-  const request = await unbatched(endpoint, attempt);
-  const losesId = endpoint.fence !== undefined && !(await endpoint.passesIdOf(request, attempt));
-  return losesId ? request : copies.identify(request, endpoint);
 }
 
 function reasonsOf(failures: ReadonlyMap<string, KvFailure>): string {

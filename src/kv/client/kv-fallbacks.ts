@@ -14,8 +14,8 @@ import {
   readKvVersion,
   responseFailure,
 } from '../protocol/kv-protocol.js';
-import { writeInDoubt } from './kv-copies.js';
-import type { KvEndpoints, KvWrite } from './kv-endpoints.js';
+import { fitsBatch, writeInDoubt } from './kv-copies.js';
+import type { KvEndpoints } from './kv-endpoints.js';
 import type { KvOperation } from './kv-exchange.js';
 import { nextCommit } from './kv-watcher.js';
 import { batchedWrite, type KeyResult, type KeyWrite, keyRequest, transactionJson, writeByPath } from './kv-writes.js';
@@ -71,12 +71,13 @@ export class KeyFallbacks {
     const [startMs, hasPath] = [performance.now(), !isDotSegment(key)];
     if (hasPath && startMs - this.#upgradeNeededAtMs < RECHECK_MS && !this.#hasIds)
       return await this.#writeByPath(write);
-    const unbatched: KvWrite<KeyResult | TransactionResult>['unbatched'] = async (endpoint, attempt) => {
-      const request = transactionRequest(transactionJson(version === undefined ? [] : [{ key, version }], [write]));
-      return !hasPath || (await endpoint.passesTxn(attempt)) ? request : keyRequest(write);
-    };
+    const unbatched = (): KvOperation<TransactionResult> =>
+      transactionRequest(transactionJson(version === undefined ? [] : [{ key, version }], [write]));
+    const byPath = hasPath ? (): KvOperation<KeyResult> => keyRequest(write) : undefined;
     try {
-      const result = await this.#endpoints.call({ batched, unbatched, signal });
+      // Throws if it is too large, since no check of /txn should delay or fail a write that cannot go there.
+      if (!fitsBatch(batched)) unbatched();
+      const result = await this.#endpoints.call<KeyResult | TransactionResult>({ batched, unbatched, byPath, signal });
       this.#hasWritten = true;
       return result;
     } catch (error) {
@@ -93,9 +94,13 @@ export class KeyFallbacks {
     }
   }
 
-  /** A caller with a short timeout never sees that error, and could otherwise write nothing while a member is down. */
+  /**
+   * A caller with a short timeout never sees that error, and could otherwise write nothing while a member is down. A node that
+   * takes batches needs no upgrade for a set, so there the timeout had another cause.
+   */
   #mayHaveMissedUpgradeNeeded(startMs: number): boolean {
-    return !this.#hasWritten && !this.#hasGateway && performance.now() - startMs < UPGRADE_RESPONSE_MS;
+    const hasOldNode = this.#endpoints.all.some(({ checks }) => checks.hasOldNode);
+    return hasOldNode && !this.#hasWritten && !this.#hasGateway && performance.now() - startMs < UPGRADE_RESPONSE_MS;
   }
 
   /** Behind a gateway it always has a condition, which a second copy fails. That looks like any other conflict. */

@@ -2,7 +2,7 @@ import { type ClientRequest, Agent as HttpAgent, request as httpRequest } from '
 import { Agent as HttpsAgent } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { type SecureContext, TLSSocket } from 'node:tls';
-import { causeText, directCause, isError } from '../../base/errors.js';
+import { causeText, directCause, fullCauseText, isError } from '../../base/errors.js';
 import { isRecord } from '../../base/json.js';
 import { onAbort } from '../../runtime/timeouts.js';
 import { endpointOf } from '../../transport/peers/addresses.js';
@@ -30,9 +30,10 @@ const MAX_ABANDONED_READS = 8;
 
 /**
  * Sends the requests of one client. It prefers `fetch`, so that a program's proxy, global dispatcher, instrumentation and
- * mocks apply. `fetch` takes no certificates and blocks some ports, so those requests use `node:http`.
+ * mocks apply. `fetch` takes no certificates and blocks some ports, so those requests use `node:http`, as does a direct client.
  */
 export class KvTransport {
+  readonly isDirect: boolean;
   readonly #authorization: { readonly authorization?: string };
   readonly #tls: KvTls | undefined;
   readonly #blockedEndpoints = new Set<string>();
@@ -41,7 +42,8 @@ export class KvTransport {
   readonly #https = guardIdleSockets(new HttpsAgent({ ...KEEP_ALIVE, maxCachedSessions: 0 }));
   #abandonedReads = 0;
 
-  constructor(token?: string, tls?: KvTls) {
+  constructor(token?: string, tls?: KvTls, { direct = false }: { readonly direct?: boolean | undefined } = {}) {
+    this.isDirect = direct;
     this.#authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
     this.#tls = tls;
   }
@@ -52,7 +54,7 @@ export class KvTransport {
 
   /** Rejects with an error for {@link connectionFailure}. Following a redirect could repeat a write, so none is followed. */
   async send(endpoint: string, request: KvHttpRequest, signal: AbortSignal): Promise<KvHttpResponse> {
-    if (this.#tls === undefined && !this.#blockedEndpoints.has(endpoint)) {
+    if (!this.isDirect && this.#tls === undefined && !this.#blockedEndpoints.has(endpoint)) {
       try {
         return await this.#fetch(endpoint, request, signal);
       } catch (error) {
@@ -201,7 +203,14 @@ export function connectionFailure(error: unknown): KvFailure {
     const problem = 'the response is not HTTP/1.1, so this may be a peer port of gRPC or NATS';
     return new KvFailure('refused', 'DRIVER_FAILED', `${problem}: give the node's --serve address`);
   }
-  return new KvFailure('transient', 'DRIVER_FAILED', text);
+  return new KvFailure('transient', 'DRIVER_FAILED', proxyRefusal(error) ?? text);
+}
+
+/** `fetch` reports a refused tunnel as a cancelled request. Only the status of its cause is shown, so never a proxy's login. */
+function proxyRefusal(error: unknown): string | undefined {
+  const status = /Proxy response \((\d{3})\)/.exec(fullCauseText(error))?.[1];
+  const advice = 'exempt this address from the proxy, as with NO_PROXY';
+  return status && `the proxy of fetch has refused the connection with status ${status}: ${advice}`;
 }
 
 function isConnectError(error: unknown): boolean {

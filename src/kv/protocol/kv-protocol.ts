@@ -23,6 +23,8 @@ export const MAX_BATCH_CALLS = 128;
 export const MAX_BATCH_VALUE_LENGTH = 16_384;
 /** A node that takes batches has this header in its responses. */
 export const BATCH_HEADER = 'graft-batch';
+/** `1` if the node led when it responded, and otherwise `0`. It is only a hint. */
+export const LEADER_HEADER = 'graft-leader';
 
 /** A node closes the connection under a body that is too large, which would look like an unknown outcome. */
 export function checkBodySize(name: string, text: string, maxBytes: number): string {

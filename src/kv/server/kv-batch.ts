@@ -1,11 +1,12 @@
 // A batch is a list of independent calls in one request. Each is parsed into the request that it stands for, and is carried out
 // by the same code. Its result is a line of the response, which is sent as soon as it is known.
 import type { ServerResponse } from 'node:http';
+import type { MapStore } from '../../replica/map/map-store.js';
 import { MAX_BATCH_VALUE_LENGTH } from '../protocol/kv-protocol.js';
 import { badRequest, KvError } from './kv-error.js';
 import { NO_PRECONDITIONS } from './kv-preconditions.js';
 import type { KvBatchCall, KvBatchRequest } from './kv-request.js';
-import { type Fenced, setFence } from './kv-response.js';
+import { setStoreHeaders } from './kv-response.js';
 import { type KvCapacity, STREAM_HEADERS } from './kv-streams.js';
 import { readFields, readKey, readTransaction, readWrite, readWriteId } from './kv-transaction.js';
 import { lineOf } from './line-writer.js';
@@ -39,15 +40,15 @@ function readCall(call: unknown): KvBatchCall {
 export class BatchResponse {
   readonly #response: ServerResponse;
   readonly #capacity: KvCapacity;
-  readonly #map: Fenced;
+  readonly #store: MapStore<string>;
   /** The outcomes that wait for their turn to be sent. */
   readonly #ready: (readonly [index: number, outcome: CallResult | KvError])[] = [];
   #wake: (() => void) | undefined;
   #unanswered = 0;
   #valuesBytes = 0;
 
-  constructor(response: ServerResponse, capacity: KvCapacity, map: Fenced) {
-    this.#map = map;
+  constructor(response: ServerResponse, capacity: KvCapacity, store: MapStore<string>) {
+    this.#store = store;
     this.#response = response;
     this.#capacity = capacity;
   }
@@ -75,7 +76,7 @@ export class BatchResponse {
   #sendReady(): void {
     // An error status would claim that no call was applied, so nothing that can throw comes before this. The headers wait
     // until now so that a node that has begun to drain can still add `connection: close`.
-    if (!this.#response.headersSent) setFence(this.#response, this.#map).writeHead(200, STREAM_HEADERS);
+    if (!this.#response.headersSent) setStoreHeaders(this.#response, this.#store).writeHead(200, STREAM_HEADERS);
     const ready = this.#ready.splice(0);
     this.#unanswered -= ready.length;
     if (this.#response.destroyed) return;

@@ -2,14 +2,10 @@
 // pass their headers in one list: after any `setHeader`, Node.js validates and stores each header twice.
 import type { ServerResponse } from 'node:http';
 import type { MapEntry } from '../../replica/map/map-state.js';
+import type { MapStore } from '../../replica/map/map-store.js';
 import { JSON_TYPE } from '../../transport/http/protocol.js';
-import { BATCH_HEADER } from '../protocol/kv-protocol.js';
+import { BATCH_HEADER, LEADER_HEADER } from '../protocol/kv-protocol.js';
 import { FENCE_HEADER } from '../protocol/write-id.js';
-
-/** The source of the fence for write ids. */
-export interface Fenced {
-  readonly fence: number | undefined;
-}
 
 /** What a response says about a key. */
 interface KeyState {
@@ -27,8 +23,15 @@ export function setCommonHeaders(response: ServerResponse): ServerResponse {
 }
 
 /** Call it once the request is carried out. Before that, a node that has just started may not know that ids are on. */
-export function setFence(response: ServerResponse, map: Fenced | undefined): ServerResponse {
-  return map?.fence === undefined || response.headersSent ? response : response.setHeader(FENCE_HEADER, map.fence);
+export function setStoreHeaders(response: ServerResponse, store: MapStore<string> | undefined): ServerResponse {
+  if (store === undefined || response.headersSent) return response;
+  const { fence } = store.machine;
+  if (fence !== undefined) response.setHeader(FENCE_HEADER, fence);
+  return response.setHeader(LEADER_HEADER, leaderHint(store));
+}
+
+function leaderHint({ replica }: MapStore<string>): string {
+  return replica.election.state === 'LEADER' ? '1' : '0';
 }
 
 /** For an error or a 304. */
@@ -41,26 +44,27 @@ export function setKeyHeaders(response: ServerResponse, { version, expiresAtMs }
 export function answerValue(
   response: ServerResponse,
   { value, version, expiresAtMs }: MapEntry<unknown>,
-  map: Fenced,
+  store: MapStore<string>,
 ): void {
   const isText = typeof value === 'string';
   const body = isText ? value : JSON.stringify(value);
-  const headers = headersFor(isText ? 'text/plain; charset=utf-8' : JSON_TYPE, body, version, map);
+  const headers = headersFor(isText ? 'text/plain; charset=utf-8' : JSON_TYPE, body, version, store);
   if (expiresAtMs !== undefined) headers.push('graft-expires-at-ms', `${expiresAtMs}`);
   // Node.js joins a string to the headers, and writes a Buffer as a piece of its own.
   response.writeHead(200, headers).end(body);
 }
 
-export function answerChanged(response: ServerResponse, state: KeyState, map: Fenced): void {
+export function answerChanged(response: ServerResponse, state: KeyState, store: MapStore<string>): void {
   const body = `${JSON.stringify(state)}\n`;
-  response.writeHead(200, headersFor(JSON_TYPE, body, state.version, map)).end(body);
+  response.writeHead(200, headersFor(JSON_TYPE, body, state.version, store)).end(body);
 }
 
 /** Returns names and values in turn. */
-function headersFor(type: string, body: string, version: number | undefined, { fence }: Fenced): string[] {
+function headersFor(type: string, body: string, version: number | undefined, store: MapStore<string>): string[] {
+  const { fence } = store.machine;
   const headers = ['cache-control', 'no-store', 'x-content-type-options', 'nosniff', BATCH_HEADER, '1'];
   if (fence !== undefined) headers.push(FENCE_HEADER, `${fence}`);
   if (version !== undefined) headers.push('etag', `"${version}"`);
-  headers.push('content-type', type, 'content-length', `${Buffer.byteLength(body)}`);
+  headers.push(LEADER_HEADER, leaderHint(store), 'content-type', type, 'content-length', `${Buffer.byteLength(body)}`);
   return headers;
 }

@@ -9,7 +9,7 @@ import { asKeyCommand, commandFor } from './kv-commands.js';
 import { badRequest, KvError, nodeBusy } from './kv-error.js';
 import { answerIfUnmodified, asOneCondition, conditionFailed, failedPrecondition } from './kv-preconditions.js';
 import type { KvBatchCall, KvChangeRequest, KvGetRequest, KvStreamRequest } from './kv-request.js';
-import { answerChanged, answerValue, setCommonHeaders, setFence, setKeyHeaders } from './kv-response.js';
+import { answerChanged, answerValue, setCommonHeaders, setKeyHeaders, setStoreHeaders } from './kv-response.js';
 import { type KvCapacity, KvStreams } from './kv-streams.js';
 
 /** How often a write with a list of ETags is proposed, while other writes keep changing its key. */
@@ -29,8 +29,8 @@ export class KvRoutes {
     this.#streams = new KvStreams(store, capacity);
   }
 
-  get fence(): number | undefined {
-    return this.#store.machine.fence;
+  get store(): MapStore<string> {
+    return this.#store;
   }
 
   /**
@@ -61,7 +61,7 @@ export class KvRoutes {
     const found = await this.#read(request, signal);
     if (failedPrecondition(preconditions, found.version) === undefined)
       return this.#respond(() => this.#sendValue(response, found));
-    setKeyHeaders(setFence(setCommonHeaders(response), this), found);
+    setKeyHeaders(setStoreHeaders(setCommonHeaders(response), this.#store), found);
     await this.#respond(() => answerIfUnmodified(preconditions, found.version, response));
   }
 
@@ -75,7 +75,7 @@ export class KvRoutes {
     const { unsent } = this.#capacity;
     const isShort = typeof entry.value === 'string' && entry.value.length <= SHORT_VALUE_LENGTH;
     if (!isShort && unsent.untilRoom !== undefined) throw nodeBusy('too many responses are waiting for slow readers');
-    answerValue(response, entry, this);
+    answerValue(response, entry, this.#store);
     if (!isShort) unsent.count(response);
   }
 
@@ -109,7 +109,7 @@ export class KvRoutes {
 
   async #change(request: KvChangeRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
     const { version, expiresAtMs } = await this.#write(request, signal);
-    return this.#respond(() => answerChanged(response, { key: request.key, version, expiresAtMs }, this));
+    return this.#respond(() => answerChanged(response, { key: request.key, version, expiresAtMs }, this.#store));
   }
 
   async #write(request: KvChangeRequest, signal: AbortSignal): Promise<CallResult> {
@@ -143,7 +143,7 @@ export class KvRoutes {
 
   async #transact(command: TransactionCommand<string>, response: ServerResponse, signal: AbortSignal): Promise<void> {
     const result = await this.#commit(command, signal);
-    return this.#respond(() => answerJson(setFence(response, this), result));
+    return this.#respond(() => answerJson(setStoreHeaders(response, this.#store), result));
   }
 
   async #commit(command: TransactionCommand<string>, signal: AbortSignal): Promise<CallResult> {

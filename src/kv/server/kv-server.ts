@@ -10,7 +10,7 @@ import { BATCH_CALL_BYTES, BatchResponse } from './kv-batch.js';
 import { badRequest, KvError } from './kv-error.js';
 import { type KvLimits, kvLimits } from './kv-limits.js';
 import { type KvBatchRequest, type KvRequest, readKvRequest } from './kv-request.js';
-import { setCommonHeaders, setFence } from './kv-response.js';
+import { setCommonHeaders, setStoreHeaders } from './kv-response.js';
 import { KvRoutes } from './kv-routes.js';
 import type { KvCapacity } from './kv-streams.js';
 import { Turns } from './turns.js';
@@ -105,7 +105,9 @@ export class KvServer implements AsyncDisposable {
       });
     } catch (error) {
       buffer.release();
-      await turns.responses.run(() => sendError(request, setFence(response, this.#routes), KvError.of(error)));
+      await turns.responses.run(() =>
+        sendError(request, setStoreHeaders(response, this.#routes?.store), KvError.of(error)),
+      );
     }
   }
 
@@ -123,7 +125,7 @@ export class KvServer implements AsyncDisposable {
     const held = new BodyBuffer(this.#bodyBudget);
     held.reserve(batch.bodyBytes + batch.calls.length * BATCH_CALL_BYTES);
     try {
-      await new BatchResponse(setCommonHeaders(response), this.#capacity, routes).answer(batch, (call) => {
+      await new BatchResponse(setCommonHeaders(response), this.#capacity, routes.store).answer(batch, (call) => {
         this.#access.authorize(permission, call);
         return routes.carryOut(call, signal);
       });

@@ -14,7 +14,7 @@ import { KvError, nodeBusy } from './kv-error.js';
 import type { KvLimits } from './kv-limits.js';
 import { answerIfUnmodified } from './kv-preconditions.js';
 import type { KvStreamRequest } from './kv-request.js';
-import { setFence } from './kv-response.js';
+import { setStoreHeaders } from './kv-response.js';
 import { LineWriter, lineOf } from './line-writer.js';
 import type { Turns } from './turns.js';
 
@@ -223,7 +223,7 @@ class KvStream implements IdleWatcher {
   /** Writes the head of the response, and returns whether lines follow. */
   #begin(): boolean {
     const { request, response, store } = this.#parts;
-    setFence(response, store.machine);
+    setStoreHeaders(response, store);
     if (answerIfUnmodified(request.preconditions, 'unversioned', response)) return false;
     response.writeHead(200, STREAM_HEADERS);
     return !request.isHead;

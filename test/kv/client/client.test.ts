@@ -115,7 +115,7 @@ describe('a write', () => {
     const first = await gateway(port, rejects(status, code), /^POST/);
     const kv = clientOf([first, server]);
     expect([await kv.set('k', 'v'), await kv.set('k', 'w')]).toEqual([1, 2]);
-    expect(first.requests).toEqual(['GET /kv/graft-probe', 'GET /txn', 'POST /txn']);
+    expect(first.requests).toEqual(['GET /txn', 'POST /txn']);
   });
 
   test('goes to the next node if its connection is refused', async () => {
@@ -124,7 +124,8 @@ describe('a write', () => {
       port,
       (response) => {
         first.server.close();
-        rejects(405, 'WRONG_METHOD')(response.setHeader('connection', 'close'));
+        response.writeHead(200, { connection: 'close', 'content-type': 'application/x-ndjson' });
+        response.end('{"index":0,"status":404,"error":"NO_SUCH_KEY"}\n');
       },
       /^GET \/txn/,
     );
@@ -137,7 +138,8 @@ describe('a write', () => {
       const { server, port } = await serve();
       const first = await gateway(port, fault);
       expect(await clientOf([first, server]).set('k', 'v')).toBe(1);
-      expect(first.requests).toEqual(['GET /kv/graft-probe']);
+      expect(first.requests.filter((line) => !line.startsWith('GET'))).toEqual([]);
+      expect(first.requests[0]).toBe('GET /txn');
     },
   );
 

@@ -18,9 +18,10 @@ export const rejects =
   (response) =>
     response.writeHead(status).end(JSON.stringify({ error, message: 'as told' }));
 
-/** The client's check of the route writes nothing, so the tests treat it as a read. */
+/** The client's checks of the route write nothing, so the tests treat them as reads. */
+export const CHECKS = ['{"batch":[]}', '{"batch":[{"get":"graft-probe"}]}'];
 export const methodOf = ({ method, headers }: IncomingMessage) =>
-  method === 'POST' && headers['content-length'] === `${'{"batch":[]}'.length}` ? 'GET' : method;
+  method === 'POST' && CHECKS.some(({ length }) => headers['content-length'] === `${length}`) ? 'GET' : method;
 
 interface GatewayOptions {
   readonly tls?: ServerOptions;

@@ -1,8 +1,10 @@
 // What gateways do to KvClient, and addresses that lead elsewhere. Real gateways are in gateways.long.test.ts.
 import { once } from 'node:events';
 import { createServer as createHttp2Server } from 'node:http2';
+import { createServer } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { inspect } from 'node:util';
+import { getGlobalDispatcher, ProxyAgent, setGlobalDispatcher } from 'undici';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { recordWarnings } from '../../support/warnings.js';
 import { serve } from '../server/served-map.js';
@@ -99,6 +101,66 @@ test('keys pass a gateway that rejects encoded slashes and merges others', async
     expect(await kv.get(key)).toBe(key);
   }
   expect(await kv.renew('jobs/7', { ttlMs: 60_000 })).toBe(true);
+});
+
+describe('a gateway merges slashes, and forwards only /kv', () => {
+  async function setUp() {
+    const { port, apply, machine } = await serve({ machineVersion: 4 });
+    const node = await gateway(port, notFound, /^\w+ (?!\/kv)/);
+    node.server.prependListener('request', (request) => {
+      request.url = request.url.replaceAll('%2F', '/').replace(/\/+/g, '/');
+    });
+    apply({ key: 'a/b', value: 'other' });
+    return { kv: clientOf([node]), machine };
+  }
+
+  test.each([
+    ['set', (kv) => kv.set('a//b', 'v')],
+    ['delete', (kv) => kv.delete('/a/b')],
+    ['renew', (kv) => kv.renew('a//b', { ttlMs: 1_000 })],
+  ])('%s fails before it changes another key', async (_, write) => {
+    const { kv, machine } = await setUp();
+    expect(await failureOf(write(kv))).toMatch(/^DRIVER_FAILED .*another key: let it pass %2F/);
+    expect(machine.get('a/b')).toEqual({ key: 'a/b', value: 'other', version: 1 });
+  });
+
+  test('a key with dots, which it leaves alone, is written', async () => {
+    const { kv, machine } = await setUp();
+    await kv.set('a/../b/', 'v');
+    expect(machine.get('a/../b/').value).toBe('v');
+  });
+});
+
+test('without ids, 503 for /txn fails a write with advice, and 403 lets it pass', async () => {
+  const page = (status: number) => (response) => response.writeHead(status).end();
+  const node = await gateway((await serve()).port, page(503), /^\w+ \/txn/);
+  const kv = clientOf([node], { timeoutMs: 3_000 });
+  expect(await failureOf(kv.set('k', 'v'))).toMatch(/^DRIVER_FAILED .*POST \/txn.*status 503.*respond with 403/);
+  node.fault = page(403);
+  expect(await kv.set('k', 'v')).toBe(1);
+});
+
+test("a first write takes one request more than a later one, also with the probe's key in the map", async () => {
+  const { port, apply } = await serve({ machineVersion: 4 });
+  apply({ key: 'graft-probe', value: 'v' });
+  const node = await gateway(port, relay);
+  await clientOf([node]).set('k', 'v');
+  expect(node.requests).toEqual(['GET /txn', 'POST /txn']);
+});
+
+test('a proxy that refuses the address is named with its status, and without its login', async () => {
+  const proxy = createServer((socket) => socket.on('error', () => undefined).end('HTTP/1.1 403 No\r\n\r\n'));
+  onTestFinished(() => void proxy.close());
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const [{ server }, before] = [await serve(), getGlobalDispatcher()];
+  setGlobalDispatcher(new ProxyAgent(`http://user:secret@127.0.0.1:${proxy.address().port}`));
+  onTestFinished(() => setGlobalDispatcher(before));
+  const error = await clientOf([server], { timeoutMs: 2_000 })
+    .set('k', 'v')
+    .catch((thrown) => thrown);
+  expect(error).toMatchObject({ code: 'DRIVER_FAILED', message: expect.stringMatching(/proxy.* 403.*NO_PROXY/) });
+  expect(inspect(error, { depth: 9 })).not.toContain('secret');
+  expect(await clientOf([server], { direct: true }).set('k', 'v')).toBe(1);
 });
 
 test.each(['k', 'txn'])('an endpoint that ends in /kv keeps its meaning and warns, beside the key %s', async (key) => {

@@ -1,20 +1,22 @@
-// KvClient with silent nodes and too many calls, in simulated time. A replacement of `fetch` stands for the nodes.
+// KvClient with silent nodes and too many calls, in simulated time. A replacement of `fetch` stands for nodes without batches.
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { kvClock } from '../../../src/kv/client/kv-clock.js';
 import { KvQueue } from '../../../src/kv/client/kv-queue.js';
 import { systemClock } from '../../../src/runtime/clock.js';
-import { clientOf } from './gateway.js';
+import { CHECKS, clientOf } from './gateway.js';
 
 const NEVER = 1e9;
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const newNode = (port: number) => ({ url: `http://127.0.0.1:${port}`, delayMs: 1, writes: 0, error: undefined });
 let nodes: ReturnType<typeof newNode>[];
 
-function responseOf(method: string, path: string, error: string | undefined) {
+const isWrite = ({ method, body }) => method !== 'GET' && !CHECKS.includes(body);
+
+function responseOf(init, path: string, error: string | undefined) {
   if (error !== undefined) return [503, { error, message: 'as told' }];
-  if (method !== 'GET') return [200, { key: 'k', version: 1 }];
+  if (isWrite(init)) return [200, { key: 'k', version: 1 }];
   if (path === '/changes') return [200, { version: 1, changes: [{ key: 'k', value: 'v' }] }, 'application/x-ndjson'];
-  return path === '/txn' ? [405, { error: 'WRONG_METHOD' }] : [404, { error: 'NO_SUCH_KEY' }];
+  return path === '/txn' ? [400, { error: 'BAD_REQUEST' }] : [404, { error: 'NO_SUCH_KEY' }];
 }
 
 beforeEach(() => {
@@ -22,11 +24,11 @@ beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setImmediate', 'performance'] });
   // The client's timers would also fire in real time, so the results would depend on the machine's speed.
   for (const name of Object.keys(kvClock)) vi.spyOn(kvClock, name).mockImplementation(systemClock[name]);
-  vi.spyOn(globalThis, 'fetch').mockImplementation(async (url, { method }) => {
+  vi.spyOn(globalThis, 'fetch').mockImplementation(async (url, init) => {
     const node = nodes.find((each) => url.startsWith(each.url));
-    if (method !== 'GET') node.writes += 1;
+    if (isWrite(init)) node.writes += 1;
     await new Promise((resolve) => setTimeout(resolve, node.delayMs));
-    const [status, body, type = 'application/json'] = responseOf(method, new URL(url).pathname, node.error);
+    const [status, body, type = 'application/json'] = responseOf(init, new URL(url).pathname, node.error);
     return new Response(`${JSON.stringify(body)}\n`, { status, headers: { 'content-type': type } });
   });
   return () => void vi.useRealTimers().restoreAllMocks();
@@ -120,7 +122,9 @@ test.each([
 ])('after its first transaction has timed out in %i ms, a client sets with %s', async (timeoutMs, method) => {
   const kv = clientOf(nodes, { timeoutMs });
   const respond = fetch.getMockImplementation();
-  fetch.mockImplementation((url, init) => (init.method === 'POST' ? new Promise(() => undefined) : respond(url, init)));
+  fetch.mockImplementation((url, init) =>
+    init.method === 'POST' && isWrite(init) ? new Promise(() => undefined) : respond(url, init),
+  );
   expect(await outcomeAfter(timeoutMs, kv.set('k', 'v'))).toBe('OUTCOME_UNKNOWN');
   await outcomeAfter(20, kv.set('k', 'v'));
   expect(fetch.mock.lastCall[1].method).toBe(method);

@@ -1,5 +1,6 @@
 import { onTestFinished, vi } from 'vitest';
 import type { KvClient } from '../../../src/client/index.js';
+import { CHECKS } from './gateway.js';
 
 export interface SentBatch {
   readonly url: string;
@@ -7,11 +8,11 @@ export interface SentBatch {
   status?: number;
 }
 
-/** Records the batches that pass through `fetch`, except for empty ones. */
+/** Records the batches that pass through `fetch`, except for empty ones and the first probe of a write. */
 export function recordBatches(): SentBatch[] {
   const [send, batches] = [fetch, [] as SentBatch[]];
   globalThis.fetch = async (url, init) => {
-    if (!init?.body?.startsWith('{"batch":[{')) return await send(url, init);
+    if (!init?.body?.startsWith('{"batch":[{') || CHECKS.includes(init.body)) return await send(url, init);
     const batch: SentBatch = { url, calls: JSON.parse(init.body).batch };
     batches.push(batch);
     const response = await send(url, init);

@@ -12,13 +12,15 @@ const CALLERS = [0, 1, 2, 3];
 
 interface WorkloadOptions extends Pick<KvClientOptions, 'tls' | 'timeoutMs'> {
   readonly gateways?: readonly { url: string }[];
+  /** Whether the client with this index has the option `direct`. */
+  readonly isDirect?: (at: number) => boolean;
   /** Adds a client and a watcher of an earlier release. */
   readonly OldClient?: typeof KvClient;
 }
 
 /** Runs the workload of the map's simulations, with a client and a watcher that begin at each node, and one for each gateway. */
 export async function startWorkload(nodes: readonly { url: string }[], options: WorkloadOptions = {}) {
-  const { gateways = [], OldClient, tls, timeoutMs = 8_000 } = options;
+  const { gateways = [], OldClient, isDirect, tls, timeoutMs = 8_000 } = options;
   const orders = [
     ...nodes.map((_, at) => [...nodes.slice(at), ...nodes.slice(0, at)]),
     ...gateways.map((each) => [each]),
@@ -35,7 +37,9 @@ export async function startWorkload(nodes: readonly { url: string }[], options: 
   });
   const clientAt = (at: number, limitMs = timeoutMs) => {
     const Client = (at === orders.length - 1 && OldClient) || KvClient;
-    const client = new Client({ endpoints: orders[at % orders.length].map(({ url }) => url), tls, timeoutMs: limitMs });
+    const endpoints = orders[at % orders.length].map(({ url }) => url);
+    const direct = Client === KvClient ? isDirect?.(at) : undefined;
+    const client = new Client({ endpoints, tls, timeoutMs: limitMs, direct });
     onTestFinished(() => client.close());
     return client;
   };

@@ -1,5 +1,6 @@
 // Rule 53, write ids: when the client repeats a write, and under which id. lost-responses.test.ts has the ordinary case.
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { EndpointChecks } from '../../../src/kv/client/kv-checks.js';
 import { WriteCopies } from '../../../src/kv/client/kv-copies.js';
 import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
 import { MAX_TRANSACTION_BYTES } from '../../../src/kv/protocol/kv-protocol.js';
@@ -58,7 +59,7 @@ describe('a gateway forwards only /kv, and drops the query', () => {
   });
 
   test('mutant: if the write relies on an id in its query, it overwrites the later write', async () => {
-    vi.spyOn(KvEndpoint.prototype, 'passesIdOf').mockResolvedValue(true);
+    vi.spyOn(EndpointChecks.prototype, 'passesIdOf').mockResolvedValue(true);
     expect(await afterLostResponse((kv) => kv.set('k', '2'))).toEqual(['no error', '2']);
   });
 });
@@ -152,7 +153,8 @@ test.each([403, 503])('an invisible proxy that refuses POST with %i still takes 
 });
 
 test('one failure of the check of /txn does not turn writes into PUTs', async () => {
-  const { first, kv, writesTo } = await setUp('node');
+  const { first, writesTo } = await setUp('node');
+  const kv = clientOf([first]);
   first.fault = (response, forward) => {
     if (response.req.method !== 'POST') return transparent(response, forward);
     first.fault = transparent;

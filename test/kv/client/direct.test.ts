@@ -1,0 +1,79 @@
+// The option `direct`. Each endpoint is a proxy for one map, and gives the hint that a test sets.
+import { expect, test, vi } from 'vitest';
+import { KvClient } from '../../../src/client/index.js';
+import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
+import { serve } from '../server/served-map.js';
+import { clientOf, frozen, gateway, movableClock, relay } from './gateway.js';
+
+async function setUp(hints: (string | undefined)[], direct = true) {
+  const { port } = await serve({ machineVersion: 4 });
+  const withHint = (at: number) => async (response, forward) => {
+    const answer = await forward();
+    delete answer.headers['graft-leader'];
+    if (hints[at] !== undefined) answer.headers['graft-leader'] = hints[at];
+    return relay(response, async () => answer);
+  };
+  const nodes = await Promise.all(hints.map((_, at) => gateway(port, withHint(at))));
+  const [kv, advance] = [clientOf(nodes, { direct, timeoutMs: 60_000 }), movableClock()];
+  /** Writes after a pause, and returns the index of the endpoint that has got the write. */
+  const write = async (): Promise<number> => {
+    advance(1_000);
+    for (const { requests } of nodes) requests.length = 0;
+    await kv.set('k', 'v');
+    return nodes.findIndex(({ requests }) => requests.includes('POST /txn'));
+  };
+  const untilUsing = (at: number) => vi.waitUntil(async () => (await write()) === at, { timeout: 30_000, interval: 1 });
+  return { kv, nodes, write, untilUsing };
+}
+
+test('a direct client moves to the leader, and follows it, without fetch', async () => {
+  using fetched = vi.spyOn(globalThis, 'fetch');
+  const hints = ['0', '0', '1'];
+  const { write, untilUsing } = await setUp(hints);
+  expect(await write()).toBe(0);
+  await untilUsing(2);
+  hints.splice(1, 2, '1', '0');
+  await untilUsing(1);
+  expect(fetched).not.toHaveBeenCalled();
+});
+
+test.each([
+  ['without the option', ['0', '1'], false],
+  ['at the leader', ['1', '1'], true],
+  ['at a node that gives no hint', [undefined, '1'], true],
+])('%s, a client contacts no other endpoint', async (_, hints, direct) => {
+  const { nodes, write } = await setUp(hints, direct);
+  for (let round = 0; round < 5; round++) expect([await write(), nodes[1].requests]).toEqual([0, []]);
+});
+
+test('a frozen endpoint delays no call, and its probe ends with the call', async () => {
+  const { nodes, write, untilUsing } = await setUp(['0', '1', '1']);
+  nodes[1].fault = frozen;
+  await write();
+  using probes = vi.spyOn(KvEndpoint.prototype, 'probe');
+  expect(await write()).toBe(0);
+  const [{ stop }] = probes.mock.calls[probes.mock.contexts.findIndex(({ url }) => url === nodes[1].url)];
+  expect(stop.aborted).toBe(true);
+  await untilUsing(2);
+});
+
+test('while no endpoint leads, each is probed at most once a second', async () => {
+  const { kv, nodes } = await setUp(['0', '0']);
+  using probes = vi.spyOn(KvEndpoint.prototype, 'probe');
+  vi.mocked(performance.now).mockReturnValue(performance.now());
+  for (let round = 0; round < 20; round++) await kv.get('k');
+  expect(probes.mock.contexts.map(({ url }) => url)).toEqual([nodes[1].url]);
+});
+
+test('each kind of response says whether the node leads', async () => {
+  const { open, replica } = await serve();
+  const requests = [['PUT /kv/k', 'v'], ['GET /kv/k'], ['GET /kv/missing'], ['GET /kv'], ['POST /txn', '{"batch":[]}']];
+  for (const [state, hint] of Object.entries({ FOLLOWER: '0', LEADER: '1' })) {
+    replica.election.state = state;
+    for (const request of requests) expect((await open(...request)).resume().headers['graft-leader']).toBe(hint);
+  }
+});
+
+test('the option is a boolean', () => {
+  expect(() => new KvClient({ endpoints: ['a:1'], direct: 'false' })).toThrow('direct is "false": give true or false');
+});
