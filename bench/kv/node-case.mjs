@@ -15,11 +15,12 @@ const SERVICE = fileURLToPath(new URL('node-service.mjs', import.meta.url));
 const TAKES_ORDERS = { messages: 'json-lines', stderr: 'inherit' };
 /** The least ratio of `KvClient`'s rate to that of etcd3, by the number of outstanding calls. */
 const CLIENT_AIMS = { 16: 2, 256: 4 };
+const DIRECT = 'KvClient, direct';
 
 const KILLS = { full: { runs: 3, ms: 8_000, killAtMs: 2_000 }, tiny: { runs: 1, ms: 300, killAtMs: 100 } };
 
-const kvClient = (folder) =>
-  new ClientService(new KvOverHttp(join(folder, 'cli/main.js')), { kind: 'KvClient', folder });
+const kvClient = (folder, options) =>
+  new ClientService(new KvOverHttp(join(folder, 'cli/main.js')), { kind: 'KvClient', folder, ...options });
 
 async function findEtcd3(tiny) {
   const whyNoEtcd = reasonAgainstEtcd(tiny);
@@ -35,6 +36,7 @@ export async function measureKill({ library, beside, tiny, progress }) {
   const { runs, ...times } = KILLS[tiny ? 'tiny' : 'full'];
   const systems = {
     KvClient: () => kvClient(library.folder),
+    [DIRECT]: () => kvClient(library.folder, { direct: true }),
     ...(beside && { [inOtherBuild('KvClient')]: () => kvClient(beside) }),
     ...(etcdClient && { etcd: etcdClient }),
   };
@@ -56,7 +58,7 @@ export async function measureKill({ library, beside, tiny, progress }) {
   const rows = names
     .filter((name) => name !== 'etcd')
     .flatMap((name) => [
-      row(name, 'failed calls', 'failed', '', name === 'KvClient' ? { atMost: 0 } : undefined),
+      row(name, 'failed calls', 'failed', '', ['KvClient', DIRECT].includes(name) ? { atMost: 0 } : undefined),
       row(name, 'longest call', 'longestMs', 'ms'),
     ]);
   const failures = names.map(
@@ -70,6 +72,8 @@ export async function measureFromNode({ library, beside, tiny, progress }) {
   const systems = {
     ReplicatedMap: new MapServices(library.folder),
     KvClient: kvClient(library.folder),
+    [DIRECT]: kvClient(library.folder, { direct: true }),
+    [`${DIRECT}, leader first`]: kvClient(library.folder, { direct: true, usesLeader: true }),
     ...(beside && {
       [inOtherBuild('ReplicatedMap')]: new MapServices(beside),
       [inOtherBuild('KvClient')]: kvClient(beside),
@@ -84,7 +88,11 @@ export async function measureFromNode({ library, beside, tiny, progress }) {
       const { levels, notes: added } = await measureRates(Object.keys(systems), load, { operation, tiny, progress });
       notes.push(...added);
       for (const level of levels) {
-        const aimOf = (name) => (name === 'KvClient' ? CLIENT_AIMS[level.outstanding] : undefined);
+        const isLoneWrite = operation === 'writes' && level.outstanding === 1;
+        const aimOf = (name) => {
+          if (name === 'KvClient') return CLIENT_AIMS[level.outstanding];
+          return isLoneWrite && name.startsWith(DIRECT) ? 1 : undefined;
+        };
         rows.push(...rateRows(level, { etcdTitle, aimOf }));
       }
     }
@@ -105,7 +113,7 @@ class ClientService {
     this.#config = config;
   }
 
-  async start({ usesLeader = false } = {}) {
+  async start({ usesLeader = this.#config.usesLeader } = {}) {
     await this.#servers.start();
     // KvClient uses the first endpoint. Its rate must not depend on who has won the election.
     const leader = await this.#servers.leadingMember();

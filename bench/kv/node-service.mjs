@@ -6,7 +6,7 @@ import { takeOrders } from '../replica/orders.mjs';
 import { sendRequests } from './clients.mjs';
 
 /** `folder` is a build of this library, or the package etcd3. */
-const { kind, folder, endpoints, id, peers, directory } = JSON.parse(process.argv[2]);
+const { kind, folder, endpoints, direct, id, peers, directory } = JSON.parse(process.argv[2]);
 const entryPoint = (name) => import(pathToFileURL(join(folder, name, 'index.js')).href);
 
 const STORES = {
@@ -19,7 +19,7 @@ const STORES = {
 
   async KvClient() {
     const { KvClient } = await entryPoint('client');
-    return new KvClient({ endpoints });
+    return new KvClient({ endpoints, direct });
   },
 
   etcd3() {
