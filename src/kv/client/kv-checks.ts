@@ -11,11 +11,13 @@ import type { KvHttpRequest } from './kv-transport.js';
 export const PROBE_KEY = 'graft-probe';
 export const BATCHED_PROBE = batchedGet(PROBE_KEY);
 /** A node refuses this id, whatever the method. */
-const INVALID_QUERY = `/kv/${PROBE_KEY}?id=probe`;
+const INVALID_QUERY = '?id=probe';
 /** After this time, the client asks again what a gateway forwards. */
 const RECHECK_MS = 60_000;
 /** While the check of `/txn` keeps failing, writes that have another form do not repeat it more often than this. */
 const FAILING_RECHECK_MS = 1_000;
+/** Nor do they wait for it if its last error took longer than a round trip, as when HAProxy first tries to connect. */
+const SLOW_ERROR_MS = 250;
 
 interface Check extends KvHttpRequest {
   readonly passes: (body: string, response: KvExchange) => boolean;
@@ -31,14 +33,16 @@ export class EndpointChecks {
   /** Whether a node of release 0.5 or older has responded to the check of `/txn`. */
   hasOldNode = false;
   readonly #endpoint: Pick<KvEndpoint, 'url' | 'fence' | 'send' | 'probe'>;
+  readonly #closed: AbortSignal;
   #txn: Verdict = { passes: true, recheckAtMs: -Infinity };
-  readonly #txnFailures = { count: 0, atMs: -Infinity };
+  readonly #txnFailures = { count: 0, atMs: -Infinity, isSlow: false };
   #hasAskedTxn = false;
   /** By the name of the check, of which there are twelve. */
   readonly #verdicts = new Map<string, Verdict>();
   #isAddressChecked = false;
 
-  constructor(endpoint: Pick<KvEndpoint, 'url' | 'fence' | 'send' | 'probe'>) {
+  constructor(endpoint: Pick<KvEndpoint, 'url' | 'fence' | 'send' | 'probe'>, closed: AbortSignal) {
+    this.#closed = closed;
     this.#endpoint = endpoint;
   }
 
@@ -80,9 +84,7 @@ export class EndpointChecks {
       if (await this.#askTxn(attempt)) return true;
     } catch (cause) {
       if (await this.#avoidsFailingTxn(byPath, attempt)) return false;
-      if (!(cause instanceof KvFailure) || cause.code !== 'DRIVER_FAILED') throw cause;
-      const advice = 'If a gateway blocks that request, let it respond with 403, which cannot be an outage';
-      throw new KvFailure(cause.kind, cause.code, `the check of POST /txn failed: ${cause.message}. ${advice}`, cause);
+      throw cause;
     }
     // An outage or a retired token may have come between the two requests.
     await this.#endpoint.probe(attempt);
@@ -96,7 +98,7 @@ export class EndpointChecks {
   async passesIdOf({ method }: KvHttpRequest, attempt: KvAttempt): Promise<boolean> {
     // A renewal would fail without its query, which also has its lifetime.
     if (method === 'POST' || method === 'PATCH') return true;
-    return await this.#verdict('query', { path: INVALID_QUERY, passes: isBadRequest }, attempt);
+    return await this.#verdict('query', { path: `/kv/${PROBE_KEY}${INVALID_QUERY}`, passes: isBadRequest }, attempt);
   }
 
   /**
@@ -105,10 +107,13 @@ export class EndpointChecks {
    */
   async passesKeyOf({ path }: KvHttpRequest, attempt: KvAttempt): Promise<boolean> {
     if (!path.includes('%2F')) return true;
-    const segments = path.replace(/^\/kv\/|(?:%2F)?(?:\?.*)?$/g, '').split('%2F');
-    const key = [PROBE_KEY, ...['', '.', '..'].filter((each) => segments.includes(each)), PROBE_KEY].join('/');
+    const own = decodeURIComponent(path.replace(/^\/kv\/|\?.*/g, ''));
+    const unusual = ['', '.', '..'].filter((each) => own.replace(/\/$/, '').split('/').includes(each));
+    const shape = [PROBE_KEY, ...unusual, PROBE_KEY].join('/');
+    // A gateway may pass only some prefixes. The node's error would cut a longer name, and escape other characters.
+    const key = /^(?:[\w-]+\/?)*/.exec(own.slice(0, 64))?.[0] + shape;
     const passes = (body: string): boolean => !body.includes('"NO_SUCH_KEY"') || body.includes(key);
-    return await this.#verdict(key, { path: `/kv/${encodeURIComponent(key)}`, passes }, attempt);
+    return await this.#verdict(shape, { path: `/kv/${encodeURIComponent(key)}`, passes }, attempt);
   }
 
   /**
@@ -116,21 +121,36 @@ export class EndpointChecks {
    * is as good in both cases: its method, id, condition and key all reach the node.
    */
   async #avoidsFailingTxn(byPath: (() => KvHttpRequest) | undefined, attempt: KvAttempt): Promise<boolean> {
-    const { count, atMs } = this.#txnFailures;
-    const isFailing = count > 1 && performance.now() - atMs < FAILING_RECHECK_MS;
-    if (!isFailing || byPath === undefined || this.#endpoint.fence === undefined) return false;
+    const failures = this.#txnFailures;
+    const isDue = performance.now() - failures.atMs >= FAILING_RECHECK_MS;
+    if (failures.count < 2 || (isDue && !failures.isSlow) || this.#endpoint.fence === undefined) return false;
+    if (byPath === undefined) return false;
+    if (isDue) {
+      failures.atMs = performance.now();
+      void Promise.allSettled([this.#askTxn({ silenceMs: attempt.silenceMs, stop: this.#closed })]);
+    }
     const request = byPath();
     if (!(await this.passesIdOf(request, attempt)) || !(await this.passesKeyOf(request, attempt))) return false;
-    const { method, headers = {} } = request;
+    return await this.#passesMethodOf(request, attempt);
+  }
+
+  /** Sends an invalid id and condition for a neighbouring key, since a gateway may allow writes only under some prefix. */
+  async #passesMethodOf({ method, path, headers = {} }: KvHttpRequest, attempt: KvAttempt): Promise<boolean> {
     const error = Object.keys(headers).length > 0 ? 'If-Match' : '"BAD_REQUEST"';
     const passes = (body: string): boolean => isBadRequest(body) && body.includes(error);
-    const check = { method, path: INVALID_QUERY, headers: { 'if-match': 'probe' }, passes };
+    const check = {
+      method,
+      path: `${path.split('?')[0]}-${PROBE_KEY}${INVALID_QUERY}`,
+      headers: { 'if-match': 'probe' },
+      passes,
+    };
     return await this.#verdict(`${method} ${error}`, check, attempt);
   }
 
   /** Sends a batch without writes, which an older node rejects. The caller decides what a refusal means. */
   async #askTxn(attempt: KvAttempt, read?: BatchCall<unknown>): Promise<boolean> {
     this.#hasAskedTxn = true;
+    const startMs = performance.now();
     const passes: Check['passes'] = (body, response) => {
       if (response.hasLines) read?.read(fieldsOf(tryParseJson(body)));
       this.hasOldNode = response.status === 400 && isBadRequest(body);
@@ -141,6 +161,7 @@ export class EndpointChecks {
     } catch (cause) {
       this.#txnFailures.count += 1;
       this.#txnFailures.atMs = performance.now();
+      this.#txnFailures.isSlow = performance.now() - startMs > SLOW_ERROR_MS;
       throw cause;
     }
     this.#txn = { passes: true, recheckAtMs: Infinity };
@@ -156,9 +177,14 @@ export class EndpointChecks {
   }
 
   #ask({ passes, ...request }: Check, attempt: KvAttempt): Promise<boolean> {
+    const withAdvice = (cause: KvFailure): never => {
+      if (cause.code !== 'DRIVER_FAILED') throw cause;
+      const advice = `If that blocks ${request.method ?? 'GET'} ${request.path}, let it respond with 403, which cannot be an outage`;
+      throw new KvFailure(cause.kind, cause.code, `${cause.message}. ${advice}`, cause);
+    };
     const read = async (response: KvExchange): Promise<boolean> => {
       const { status } = response;
-      if (status >= 500 || status === 408 || status === 429) await response.json();
+      if (status >= 500 || status === 408 || status === 429) await response.json().catch(withAdvice);
       return passes(await response.text(), response);
     };
     return this.#endpoint.send({ ...request, read }, attempt);

@@ -24,7 +24,7 @@ type Health = 'up' | 'slow' | 'down';
 export class KvEndpoint {
   readonly url: string;
   readonly batches: KvBatches;
-  readonly checks = new EndpointChecks(this);
+  readonly checks: EndpointChecks;
   /** The time of the last success, unless a failure has followed. */
   respondedAtMs = -Infinity;
   /** Whether a response has had a header that only gateways add. Some add none. */
@@ -43,6 +43,7 @@ export class KvEndpoint {
     this.#closed = closed;
     this.url = url;
     this.batches = new KvBatches(url, transport, (exchange) => this.#noteHeaders(exchange));
+    this.checks = new EndpointChecks(this, closed);
     this.#transport = transport;
   }
 

@@ -7,7 +7,7 @@ import { inspect } from 'node:util';
 import { getGlobalDispatcher, ProxyAgent, setGlobalDispatcher } from 'undici';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { recordWarnings } from '../../support/warnings.js';
-import { serve } from '../server/served-map.js';
+import { serve, until } from '../server/served-map.js';
 import { clientOf, type Fault, failureOf, gateway, methodOf, movableClock, rejects, relay } from './gateway.js';
 
 const LONG = { timeoutMs: 600_000 };
@@ -103,10 +103,10 @@ test('keys pass a gateway that rejects encoded slashes and merges others', async
   expect(await kv.renew('jobs/7', { ttlMs: 60_000 })).toBe(true);
 });
 
-describe('a gateway merges slashes, and forwards only /kv', () => {
+describe('a gateway merges slashes, and forwards only some keys', () => {
   async function setUp() {
     const { port, apply, machine } = await serve({ machineVersion: 4 });
-    const node = await gateway(port, notFound, /^\w+ (?!\/kv)/);
+    const node = await gateway(port, notFound, /^\w+ (?!\/kv\/(?:a\/|graft-probe(?:$|\?)))/);
     node.server.prependListener('request', (request) => {
       request.url = request.url.replaceAll('%2F', '/').replace(/\/+/g, '/');
     });
@@ -116,7 +116,7 @@ describe('a gateway merges slashes, and forwards only /kv', () => {
 
   test.each([
     ['set', (kv) => kv.set('a//b', 'v')],
-    ['delete', (kv) => kv.delete('/a/b')],
+    ['delete', (kv) => kv.delete('a///b')],
     ['renew', (kv) => kv.renew('a//b', { ttlMs: 1_000 })],
   ])('%s fails before it changes another key', async (_, write) => {
     const { kv, machine } = await setUp();
@@ -135,9 +135,53 @@ test('without ids, 503 for /txn fails a write with advice, and 403 lets it pass'
   const page = (status: number) => (response) => response.writeHead(status).end();
   const node = await gateway((await serve()).port, page(503), /^\w+ \/txn/);
   const kv = clientOf([node], { timeoutMs: 3_000 });
-  expect(await failureOf(kv.set('k', 'v'))).toMatch(/^DRIVER_FAILED .*POST \/txn.*status 503.*respond with 403/);
+  expect(await failureOf(kv.set('k', 'v'))).toMatch(/^DRIVER_FAILED .*status 503.*POST \/txn.*respond with 403/);
   node.fault = page(403);
   expect(await kv.set('k', 'v')).toBe(1);
+});
+
+describe('with ids, the check of /txn keeps failing', () => {
+  const unavailable: Fault = (response) => response.writeHead(503).end();
+  async function setUp(fault: Fault, only = /^\w+ \/txn/) {
+    const node = await gateway((await serve({ machineVersion: 4 })).port, fault, only);
+    const kv = clientOf([node], LONG);
+    /** Returns the method of the write. */
+    const write = () =>
+      kv.set('app/k', 'v').then(() => node.requests.findLast((line) => !/^GET/.test(line)).split(' ')[0]);
+    return { node, write };
+  }
+
+  test('writes use PUT, but not the first one after the errors', async () => {
+    using now = vi.spyOn(performance, 'now').mockReturnValue(0);
+    const { node, write } = await setUp(unavailable);
+    expect(await write()).toBe('PUT');
+    node.fault = relay;
+    now.mockReturnValue(1_000);
+    expect(await write()).toBe('POST');
+  });
+
+  test('if its error is slow, later writes do not wait for the next check', async () => {
+    const advance = movableClock();
+    const { node, write } = await setUp((response) => {
+      advance(500);
+      return unavailable(response);
+    });
+    expect(await write()).toBe('PUT');
+    const held = [];
+    node.fault = (...args) => held.push(args);
+    advance(1_000);
+    expect(await write()).toBe('PUT');
+    await until(() => held.length > 0);
+    expect(held[0][0].destroyed).toBe(false);
+    node.fault = relay;
+    relay(...held[0]);
+    await until(async () => (await write()) === 'POST');
+  });
+
+  test('a gateway may limit writes to a prefix', async () => {
+    const { write } = await setUp(unavailable, /^(?!GET \/kv|\w+ \/kv\/app\/)/);
+    expect(await write()).toBe('PUT');
+  });
 });
 
 test("a first write takes one request more than a later one, also with the probe's key in the map", async () => {
