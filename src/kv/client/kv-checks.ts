@@ -4,8 +4,7 @@ import { fieldsOf, tryParseJson } from '../../base/json.js';
 import { warn } from '../../runtime/warnings.js';
 import { KvFailure } from '../protocol/kv-protocol.js';
 import { type BatchCall, batchedGet, batchRequest } from './kv-batches.js';
-import type { KvEndpoint } from './kv-endpoint.js';
-import type { KvAttempt, KvExchange } from './kv-exchange.js';
+import type { KvAttempt, KvExchange, KvOperation } from './kv-exchange.js';
 import type { KvHttpRequest } from './kv-transport.js';
 
 export const PROBE_KEY = 'graft-probe';
@@ -18,6 +17,13 @@ const RECHECK_MS = 60_000;
 const FAILING_RECHECK_MS = 1_000;
 /** Nor do they wait for it if its last error took longer than a round trip, as when HAProxy first tries to connect. */
 const SLOW_ERROR_MS = 250;
+
+interface CheckedEndpoint {
+  readonly url: string;
+  readonly fence: number | undefined;
+  send<Result>(operation: KvOperation<Result>, attempt: KvAttempt): Promise<Result>;
+  probe(attempt: KvAttempt): Promise<void>;
+}
 
 interface Check extends KvHttpRequest {
   readonly passes: (body: string, response: KvExchange) => boolean;
@@ -32,7 +38,7 @@ interface Verdict {
 export class EndpointChecks {
   /** Whether a node of release 0.5 or older has responded to the check of `/txn`. */
   hasOldNode = false;
-  readonly #endpoint: Pick<KvEndpoint, 'url' | 'fence' | 'send' | 'probe'>;
+  readonly #endpoint: CheckedEndpoint;
   readonly #closed: AbortSignal;
   #txn: Verdict = { passes: true, recheckAtMs: -Infinity };
   readonly #txnFailures = { count: 0, atMs: -Infinity, isSlow: false };
@@ -41,7 +47,7 @@ export class EndpointChecks {
   readonly #verdicts = new Map<string, Verdict>();
   #isAddressChecked = false;
 
-  constructor(endpoint: Pick<KvEndpoint, 'url' | 'fence' | 'send' | 'probe'>, closed: AbortSignal) {
+  constructor(endpoint: CheckedEndpoint, closed: AbortSignal) {
     this.#closed = closed;
     this.#endpoint = endpoint;
   }

@@ -8,7 +8,6 @@ import { formatWriteId } from '../protocol/write-id.js';
 import { type BatchCall, batchOfOne } from './kv-batches.js';
 import { kvClock } from './kv-clock.js';
 import type { KvEndpoint } from './kv-endpoint.js';
-import type { KvWrite } from './kv-endpoints.js';
 import type { KvAttempt, KvOperation } from './kv-exchange.js';
 import type { KvHttpRequest } from './kv-transport.js';
 
@@ -25,6 +24,15 @@ const INCONCLUSIVE: readonly GraftErrorCode[] = ['NO_LEADER', 'NOT_LEADER', 'NO_
 export interface Writer {
   readonly name: string;
   serial: number;
+}
+
+/** The requests that can carry one write. */
+export interface WriteForms<Result> {
+  readonly batched?: BatchCall<Result> | undefined;
+  /** Returns its request for an endpoint that cannot take it in a batch. */
+  readonly unbatched: () => KvOperation<Result>;
+  /** Returns its request for an endpoint that does not pass `/txn`, if it has one. */
+  readonly byPath?: (() => KvOperation<Result>) | undefined;
 }
 
 /** The copies that one call has sent of its write. */
@@ -149,7 +157,7 @@ export class WriteCopies<Result> {
 
 /** Chooses the request for the next copy of a write, by what the endpoint takes. */
 export async function nextCopy<Result>(
-  { batched, unbatched, byPath }: KvWrite<Result>,
+  { batched, unbatched, byPath }: WriteForms<Result>,
   copies: WriteCopies<Result>,
   endpoint: KvEndpoint,
   attempt: KvAttempt,

@@ -14,7 +14,7 @@ import { KvFailure, silenceFailure } from '../protocol/kv-protocol.js';
 import type { BatchCall } from './kv-batches.js';
 import { BATCHED_PROBE } from './kv-checks.js';
 import { kvClock } from './kv-clock.js';
-import { nextCopy, WriteCopies, type Writer, writeInDoubt } from './kv-copies.js';
+import { nextCopy, WriteCopies, type WriteForms, type Writer, writeInDoubt } from './kv-copies.js';
 import { KvEndpoint } from './kv-endpoint.js';
 import type { KvAttempt, KvOperation } from './kv-exchange.js';
 import { KvQueue, type QueuedKvCall } from './kv-queue.js';
@@ -43,12 +43,7 @@ interface CallOptions<Result> extends Waiting {
   readonly renewal?: { readonly silenceMs: number; readonly isRepeatable: boolean };
 }
 
-export interface KvWrite<Result> extends CallOptions<Result> {
-  /** Returns its request for an endpoint that cannot take it in a batch. */
-  readonly unbatched: () => KvOperation<Result>;
-  /** Returns its request for an endpoint that does not pass `/txn`, if it has one. */
-  readonly byPath?: (() => KvOperation<Result>) | undefined;
-}
+export type KvWrite<Result> = CallOptions<Result> & WriteForms<Result>;
 
 type KvCall<Result> = (KvOperation<Result> & CallOptions<Result>) | KvWrite<Result>;
 
