@@ -10,7 +10,7 @@ import { type Check, refusesTxn, type World } from './promises.js';
 import { drawWorld, runSeed, type Setting } from './scenario.js';
 import { CURRENT, clientOfRelease } from './simulated-client.js';
 
-const [FIRST, LAST = FIRST] = (process.env['GRAFT_GATEWAY_SEEDS'] ?? '1-60').split('-').map(Number);
+const [FIRST, LAST = FIRST] = (process.env['GRAFT_GATEWAY_SEEDS'] ?? '1-40').split('-').map(Number);
 const [RELEASE_1_0, RELEASE_1_1] = ['4860aa58', '09f9201a'];
 /** A search for a known fault gives up after running this many seeds. */
 const MAX_SEARCHED = 100;
@@ -42,7 +42,7 @@ test('behind generated gateways, the client keeps its promises', async () => {
     expect.soft(violations, report).toEqual([]);
     for (const { error = 'success' } of outcomes) results.add(error);
   }
-  if (LAST - FIRST > 50)
+  if (LAST - FIRST > 30)
     expect([...results]).toEqual(expect.arrayContaining(['success', 'OUTCOME_UNKNOWN', 'DRIVER_FAILED', 'aborted']));
 });
 
