@@ -91,12 +91,12 @@ test.concurrent.for([
   { what: 'loses it with the default', isAdvised: false },
 ])('a ThreadedNode $what', async ({ isAdvised }, { expect }) => {
   const { path, text } = await readPage('docs/guide/elections.md');
-  const [advice] = /(?<=`)mainThreadTimeoutMs: \w+/.exec(text);
+  const [advice] = /(?<=`)thread: \{.*?\}/.exec(text);
   const code = (await listing(path, 'ThreadedNode.start'))
     .replace(/, credentialsFile: '.*?'/, '')
     // A busy machine must not end the lease.
     .replace("id: 'a',", "$& timings: 'relaxed',")
-    .replace(/mainThreadTimeoutMs: \w+/, isAdvised ? advice : '');
+    .replace(/thread: \{.*?\},/, isAdvised ? `${advice},` : '');
   await using project = await UserProject.create();
   await using service = await runAlone(project, code + BREAKPOINT);
   const [, leads] = await service.prints(/^leads after the breakpoint: (\w+)$/m);
