@@ -36,6 +36,14 @@ describe(`worlds ${first} to ${first + count - 1}: safe under all faults, and wi
   );
 });
 
+test.each([1663, 1934, 2565, 4448])(
+  'seed %i: the sole founder of a set that has grown moves to an empty disk',
+  (seed) => {
+    const report = new PoolWorld({ seed }).run();
+    expect(report.violation, describeCoreFailure(report)).toBeUndefined();
+  },
+);
+
 test('a seed decides everything in a world: two runs are the same', () => {
   expect(new PoolWorld({ seed: 7 }).run()).toEqual(new PoolWorld({ seed: 7 }).run());
 });

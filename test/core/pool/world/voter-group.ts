@@ -49,6 +49,7 @@ export class VoterGroup {
     const { invariants, timeline, random } = this.#options;
     invariants.note('a disk is lost');
     machine.loseDisk();
+    this.#preventSecondSet(machine);
     timeline.in(random() * 500, () => machine.start());
   }
 
@@ -57,7 +58,9 @@ export class VoterGroup {
     // A single voter has nobody who could tell the new machine that it must not begin alone.
     if (!this.#isWhole() || this.present.length < 2 || !this.present.includes(machine)) return;
     this.#options.invariants.note('a voter moves');
-    this.#add(machine.id, `${machine.id}-${this.machines.length}`).start();
+    const moved = this.#add(machine.id, `${machine.id}-${this.machines.length}`);
+    this.#preventSecondSet(moved);
+    moved.start();
   }
 
   /** One voter more, or one fewer. */
@@ -73,6 +76,15 @@ export class VoterGroup {
     invariants.note('a voter is added');
     const id = `v${this.machines.length + 10}`;
     this.#add(id, id).start();
+  }
+
+  /**
+   * A sole founder with an empty disk founds another set if it reaches nobody, unless its state is `existing` ("A second
+   * cluster is founded" in docs/internals/assumptions.md). One of several founders needs no such protection.
+   */
+  #preventSecondSet(machine: VoterMachine): void {
+    const isSoleFounder = this.#options.settingsOf(machine.id).voters.length === 1;
+    if (isSoleFounder) machine.configure({ initialClusterState: 'existing' });
   }
 
   #isWhole(): boolean {
