@@ -42,7 +42,10 @@ export const snapshotCommand: Command = {
     'For all groups of a cluster of hosts, call host.backup() and host.restoreAll() in your program.',
     'Each has its own --help. See docs/operations/backups.md and docs/operations/recovery.md.',
   ],
-  examples: ['graft snapshot save flags.snapshot -c flags', 'graft snapshot restore flags.snapshot --dir ./a --id a'],
+  examples: [
+    'graft snapshot save flags-$(date +%s).snapshot -c flags',
+    'graft snapshot restore flags.snapshot --dir ./a --id a',
+  ],
   flags: [],
   takesWords: true,
   exits: [],
@@ -59,8 +62,8 @@ export const saveSnapshotCommand: Command = {
     'A host of many groups serves one at a time, and needs --group. It fetches a group that is on other hosts.',
   ],
   examples: [
-    'graft snapshot save flags.snapshot -c flags',
-    'graft snapshot save last.snapshot -c flags --from b --stale',
+    'graft snapshot save flags-$(date +%s).snapshot -c flags',
+    'graft snapshot save stale-$(date +%s).snapshot -c flags --from b --stale',
     'graft snapshot save tenant-17-$(date +%s).snapshot -c shop --group tenant-17',
   ],
   flags: [

@@ -79,6 +79,12 @@ describe('graft', () => {
     }
   });
 
+  test.each([['snapshot'], ['snapshot save']])('the examples of %s give each backup a new name', async (command) => {
+    const { stdout } = await graftHere([...command.split(' '), '--help']);
+    const examples = stdout.split('Examples:')[1].match(/graft snapshot save .*/g);
+    expect(examples.filter((example) => !example.includes('$(date'))).toEqual([]);
+  });
+
   test.each([
     [[], /Commands:/],
     [['frobnicate'], /no command "frobnicate"/],
