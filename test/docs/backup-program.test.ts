@@ -69,16 +69,17 @@ test('the backup program takes no snapshot if its folder is missing, since SQLit
 
 /** Stand-ins for the commands that would fetch a backup. They deliver the file `$SOURCE`. */
 const SERVERS = `
+  umask 022
   kubectl() { if [ "$1" = cp ]; then cp "$SOURCE" "$3"; else cat "$SOURCE"; fi; }
   curl() { if [ "$2" = -o ]; then cp "$SOURCE" "$3"; fi; }
-  graft() { if [ "$2" = save ]; then cp "$SOURCE" "$3"; else command graft "$@"; fi; }`;
+  graft() { if [ "$2" = save ]; then install -m 600 "$SOURCE" "$3"; else command graft "$@"; fi; }`;
 
 test.concurrent.for([
   { page: 'docs/operations/backups.md', part: 'graft snapshot save' },
   { page: 'docs/operations/backups.md', part: 'kubectl exec' },
   { page: 'docs/operations/backups.md', part: 'kubectl cp' },
   { page: 'examples/README.md', part: '7502/backup' },
-])('$page, $part: a second run keeps the first backup, and a corrupt one fails', async ({ page, part }, { expect }) => {
+])('$page, $part: backups are private and kept, and a corrupt one fails', async ({ page, part }, { expect }) => {
   await using project = await UserProject.create();
   await using command = await InstalledCommand.create();
   const script = (await listing(page, part)).replace('node_modules/.bin/', '');
@@ -94,6 +95,7 @@ test.concurrent.for([
     await run(BACKUP);
     expect(await readdir(cwd)).toHaveLength(2);
   }, 20_000);
+  for (const name of await readdir(cwd)) expect((await stat(join(cwd, name))).mode & 0o077, name).toBe(0);
   const corrupt = join(project.folder, 'corrupt');
   await writeFile(corrupt, (await readFile(BACKUP)).subarray(0, 100));
   await expect(run(corrupt)).rejects.toMatchObject({ code: 7 });
