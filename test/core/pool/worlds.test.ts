@@ -44,6 +44,12 @@ test.each([1663, 1934, 2565, 4448])(
   },
 );
 
+test('a sole founder that moves and reaches nobody reports that, and founds no set', () => {
+  const report = new PoolWorld({ seed: 394, voters: 1 }).run();
+  expect(report.violation, describeCoreFailure(report)).toBeUndefined();
+  expect([...report.seen.keys()]).toContain('CLUSTER_NOT_FOUND');
+});
+
 test('a seed decides everything in a world: two runs are the same', () => {
   expect(new PoolWorld({ seed: 7 }).run()).toEqual(new PoolWorld({ seed: 7 }).run());
 });

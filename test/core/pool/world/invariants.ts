@@ -51,7 +51,8 @@ export class PoolInvariants extends Checks {
 
   /** Tells whether a report with this code is justified. */
   expects(code: string): boolean {
-    if (code === 'CLUSTER_NOT_FOUND') return this.seen.has('all volumes are missing');
+    if (code === 'CLUSTER_NOT_FOUND')
+      return this.seen.has('all volumes are missing') || this.seen.has('the sole founder has an empty disk');
     return code === 'FOREIGN_VOTER' && this.hasForeignSet;
   }
 

@@ -83,8 +83,10 @@ export class VoterGroup {
    * cluster is founded" in docs/internals/assumptions.md). One of several founders needs no such protection.
    */
   #preventSecondSet(machine: VoterMachine): void {
-    const isSoleFounder = this.#options.settingsOf(machine.id).voters.length === 1;
-    if (isSoleFounder) machine.configure({ initialClusterState: 'existing' });
+    const { settingsOf, invariants } = this.#options;
+    if (settingsOf(machine.id).voters.length > 1) return;
+    invariants.note('the sole founder has an empty disk');
+    machine.configure({ initialClusterState: 'existing' });
   }
 
   #isWhole(): boolean {
