@@ -44,7 +44,7 @@ export const snapshotCommand: Command = {
   ],
   examples: [
     'graft snapshot save flags-$(date +%s).snapshot -c flags',
-    'graft snapshot restore flags.snapshot --dir ./a --id a',
+    'graft snapshot restore flags-1767225600.snapshot --dir ./a --id a',
   ],
   flags: [],
   takesWords: true,
