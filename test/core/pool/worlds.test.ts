@@ -41,6 +41,7 @@ test.each([1663, 1934, 2565, 4448])(
   (seed) => {
     const report = new PoolWorld({ seed }).run();
     expect(report.violation, describeCoreFailure(report)).toBeUndefined();
+    expect([...report.seen.keys()]).toContain('the sole founder has an empty disk');
   },
 );
 
