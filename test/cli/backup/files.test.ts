@@ -34,6 +34,12 @@ test('symbolic links are followed and stay, also dangling ones, and other hard l
   expect(await readdir(path('disk'))).toEqual(['deep', 'real']);
 });
 
+test('only the owner can read a backup', async () => {
+  const { path, save } = await servedMap();
+  expect(await save('x')).toMatchObject({ code: 0 });
+  expect((await stat(path('x'))).mode & 0o777).toBe(0o600);
+});
+
 test('a timeout names --timeout, unless it is one of the member', async () => {
   const { save } = await servedMap();
   using create = vi.spyOn(Backups.prototype, 'create');
