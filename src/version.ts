@@ -1,2 +1,2 @@
 /** The version of this package, as nodes tell it; a test holds it equal to package.json. */
-export const VERSION = '1.2.0';
+export const VERSION = '2.0.0';

@@ -11,7 +11,17 @@ import { madeOnce } from './compiled-once.mjs';
 const project = join(import.meta.dirname, '../..');
 
 /** The commit of each release, oldest first. */
-export const RELEASES = ['d0ad369', '03c27d7', '413ddf5', 'd0b6a89', '9d60578c', '23bc9617', '4860aa58', '09f9201a'];
+export const RELEASES = [
+  'd0ad369',
+  '03c27d7',
+  '413ddf5',
+  'd0b6a89',
+  '9d60578c',
+  '23bc9617',
+  '4860aa58',
+  '09f9201a',
+  'b059ac5f',
+];
 
 /**
  * Builds a release with its own lock file and build script, once for each checkout.
