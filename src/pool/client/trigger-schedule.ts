@@ -20,7 +20,7 @@ export async function triggerInPool(client: PoolClient, pool: PoolName, call: Tr
     const found = overview.elections.find((each) => each.election === election);
     if (found?.leader !== undefined && found.session !== undefined) {
       hasSeenLeader = true;
-      return { member: found.leader, session: found.session, term: found.term, leaseLeftMs: found.promiseLeftMs };
+      return { member: found.leader, session: found.session, term: found.term };
     }
     if (found === undefined && !hasSeenLeader) checkName(overview, election);
     throw new GraftError('NO_LEADER', `nobody leads schedule ${election} in pool ${pool}: see graft status`);

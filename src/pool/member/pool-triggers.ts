@@ -77,12 +77,11 @@ export class PoolTriggers {
   }
 
   #forward(call: TriggerCall & { readonly schedule: ElectionName }, sender: TriggerSender): Promise<Date> {
-    const { member, leaders, schedules } = this.#deps;
+    const { leaders, schedules } = this.#deps;
     const { schedule, signal } = call;
     const findLeader = async () => {
       const leader = await untilAborted(leaders.leaderOf(schedule, { fresh: true }), signal);
-      // A lookup can name a crashed leader until somewhat after its lease has ended.
-      if (leader !== undefined) return { ...leader, leaseLeftMs: 2 * member.leaseMs };
+      if (leader !== undefined) return leader;
       const advice = 'check its name, and that a member which is not drained has called schedule()';
       throw new GraftError('NO_LEADER', `nobody leads schedule ${schedule}: ${advice}`);
     };

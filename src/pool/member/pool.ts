@@ -189,8 +189,7 @@ export class Pool implements AsyncDisposable {
    * first call for an election asks the voters or the bucket. Later ones read a cache, which is kept up to date until
    * the election has not been asked about for a minute.
    *
-   * @throws GraftError `NO_ANSWER` if the voters or the bucket do not respond; `PEER_TOO_OLD` if the voters run release
-   *   0.2; `POOL_CLOSED`; `INVALID_OPTION`.
+   * @throws GraftError `NO_ANSWER` if the voters or the bucket do not respond; `POOL_CLOSED`; `INVALID_OPTION`.
    */
   async leaderOf(election: string, options: LeaderOfOptions = {}): Promise<LeaderHint | undefined> {
     const name = parseGivenElection(election);
@@ -203,7 +202,7 @@ export class Pool implements AsyncDisposable {
    * Yields the current leader of each election, and then every change, as {@link Pool.leaderOf} would report it. A slow
    * reader skips to the latest leader. The iteration ends when the pool closes, and throws when `signal` aborts.
    *
-   * @throws GraftError `POOL_FULL` beyond 10000 watched elections; `PEER_TOO_OLD`; `POOL_CLOSED`; `INVALID_OPTION`.
+   * @throws GraftError `POOL_FULL` beyond 10000 watched elections; `POOL_CLOSED`; `INVALID_OPTION`.
    */
   watchLeaders(elections: string | readonly string[], options: Waiting = {}): AsyncIterableIterator<LeaderChange> {
     const names = Array.from(Array.isArray(elections) ? elections : [elections], (each) => parseGivenElection(each));
@@ -329,7 +328,7 @@ export class Pool implements AsyncDisposable {
    *
    * @returns the run's `scheduledAt`, once the request is durable. It does not wait for the run.
    * @throws GraftError `OUTCOME_UNKNOWN` or the reason of `signal`, after which the run may still start. Nothing was
-   *   recorded after `NO_LEADER`, `NOT_LEADER`, `NO_ANSWER`, `PEER_TOO_OLD`, `DRIVER_FAILED`, `SCHEDULE_BLOCKED`, `BUSY`,
+   *   recorded after `NO_LEADER`, `NOT_LEADER`, `NO_ANSWER`, `DRIVER_FAILED`, `SCHEDULE_BLOCKED`, `BUSY`,
    *   `INVALID_OPTION` or `POOL_CLOSED`.
    */
   async trigger(name: string, options: Waiting = {}): Promise<Date> {

@@ -172,18 +172,6 @@ describe('leaderOf', () => {
     await expect(next).rejects.toThrow('enough');
   });
 
-  test('fails clearly with voters that do not know lookups', async () => {
-    const sim = new PoolSim();
-    await sim.startVoters();
-    // Release 03c27d7 skips the fields of a lookup.
-    const rpc = tapped(sim, (sent) => (sent.kind === 'question' ? { kind: 'question', asker: sent.asker } : sent));
-    const { pool, errors } = await sim.join('a', { rpc });
-    const tooOld = { code: 'PEER_TOO_OLD', message: expect.stringContaining('upgrade the voters') };
-    await expect(sim.run(pool.leaderOf(ELECTION))).rejects.toMatchObject(tooOld);
-    await expect(sim.run(pool.watchLeaders(ELECTION).next())).rejects.toMatchObject(tooOld);
-    expect(errors).toEqual([]);
-  });
-
   test('a member sends nothing for it before the first call, and a minute after the last', async () => {
     const sim = new PoolSim();
     await sim.startVoters();

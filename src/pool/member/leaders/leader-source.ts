@@ -24,7 +24,7 @@ export type FoundLeader = Omit<LeaderHint, 'isSelf'>;
 export interface LeaderSource {
   /** The interval between calls of {@link outdated}. */
   readonly pollMs: number;
-  /** Omits the elections without a leader. Rejects with `NO_ANSWER` or `PEER_TOO_OLD`. */
+  /** Omits the elections without a leader. Rejects with `NO_ANSWER`. */
   lookUp(elections: readonly ElectionName[]): Promise<ReadonlyMap<ElectionName, FoundLeader>>;
   /** Selects those whose leader may have changed since they were looked up, and forgets all other elections. */
   outdated(followed: readonly ElectionName[]): Promise<readonly ElectionName[]>;
