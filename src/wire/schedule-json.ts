@@ -45,8 +45,8 @@ export function fitSchedules<Status extends ScheduleStatus>(
 }
 
 /**
- * Does the same for a pool's report, which is fragmented if it exceeds its `room`. Release 0.3 cannot read fragments, so
- * schedules use them only if the report needs them anyway, or if it would otherwise show no sign of a failure.
+ * Does the same for a pool's report, which is fragmented if it exceeds its `room`. One lost fragment loses the report, so
+ * schedules use fragments only if the report needs them anyway, or if it would otherwise show no sign of a failure.
  */
 export function fitPoolSchedules(all: readonly ScheduleStatus[], room: number): ListedSchedules {
   const fitted = fitSchedules(all, room);

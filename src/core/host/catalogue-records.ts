@@ -106,7 +106,7 @@ export interface PlannedChange extends GroupId, Pick<Placement, 'leader'> {
 export interface CheckedPlacement extends Pick<Listing, 'voters'> {
   /** Instead of `voters`. It needs version 2. */
   readonly choice?: HostChoice | undefined;
-  /** The index of the proposer's catalogue at that check. Release 0.3 does not send it. */
+  /** The index of the proposer's catalogue at that check. Stored commands may lack it. */
   readonly seenIndex?: number | undefined;
 }
 

@@ -35,7 +35,7 @@ const MAX_DEPARTURES = 32;
 
 /**
  * The catalogue's state and commands for removing hosts (docs/internals/groups.md, rule G18, removing a host). While version 1 is
- * in effect, each command must do exactly what it does in release 0.3.
+ * in effect, the effect of a command must never change, since stored logs are replayed.
  */
 export class CatalogueRemovals {
   readonly retirements = new Map<NodeId, Retirement>();

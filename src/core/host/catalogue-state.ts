@@ -32,7 +32,7 @@ const SPARE_TERMS = 1_000;
 
 /**
  * Says which groups exist, where they should be, and where they are (docs/internals/groups.md, rules G2 and G20). While
- * version 1 is in effect, each command must do exactly what it does in release 0.3.
+ * version 1 is in effect, the effect of a command must never change, since stored logs are replayed.
  */
 export class CatalogueState {
   readonly profiles = new Map<NodeId, HostProfile>();
@@ -351,7 +351,7 @@ export class CatalogueState {
       const { name, number, turn, firstTerm, copies } = listing;
       const pinned = isPinnedToOthers(listing, survivor) ? undefined : listing.voters;
       const voters = copies === undefined ? pinned : [survivor];
-      // Programs of release 0.3, which have no `copies`, may rely on creating a lost group again.
+      // A lost group without `copies` can be created again, and stored logs must replay that way.
       if (lost.has(number) && copies !== undefined) this.awaited.add(name);
       if (lost.has(number)) this.#drop(this.listings, name);
       else this.#put({ name, number, turn, firstTerm, seats: [], voters, copies });

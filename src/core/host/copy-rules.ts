@@ -114,7 +114,7 @@ export class CopyRules {
     const { number } = copy;
     const view = this.facts.viewOf(number);
     const rejoins = phase.rejoins && view?.role === undefined;
-    // A leader of release 0.3 would add and remove this replica for ever. It is started again without `rejoin`.
+    // In version 1 of the catalogue, a replica that is not wanted must not ask to join. It is started again without `rejoin`.
     const isIntruding = rejoins && !this.facts.isUpgraded && this.#targetRole(state, number) === undefined;
     if (view?.isRemoved || isIntruding || !this.#shouldRun(state, copy)) {
       copy.phase = { kind: 'stopping' };

@@ -216,7 +216,7 @@ export class PlacementPlan {
 
   #levelLeaders(): void {
     const settled = this.#groups.filter((group) => this.#isSettled(group));
-    // Groups from release 0.3 or from a recovery have none yet.
+    // Groups from version 1 of the catalogue or from a recovery have none yet.
     for (const group of this.#unchanged(settled.filter(({ leader }) => leader === undefined))) {
       this.#record(group, { leader: chooseLeader(this.loads, group.voters, group.turn) });
     }

@@ -19,19 +19,17 @@ import {
 // The checks before an operation begins, which refuse one that could not finish. No data depends on them: a host can fail
 // right afterwards, and the rules that carry out the operation then wait.
 
-/** Rule G31: a host of release 0.3 would not understand the commands that make this operation safe. */
+/** Rule G31: version 1 of the catalogue lacks the commands that make this operation safe. */
 export function upgradeRefusal({ isUpgraded }: HostFacts, operation: string): GraftError | undefined {
-  const text = `${operation} could destroy data until all hosts have run release 0.4 or newer at the same time`;
-  return isUpgraded
-    ? undefined
-    : new GraftError('UPGRADE_NEEDED', `${text}. Upgrade, start or remove the other hosts first`);
+  const text = `${operation} could destroy data until all hosts have run at the same time`;
+  return isUpgraded ? undefined : new GraftError('UPGRADE_NEEDED', `${text}. Start or remove the other hosts first`);
 }
 
 /** Rule G22: whether the hosts can take a group with so many copies. */
 export function placementRefusal(facts: HostFacts, group: GroupId, copies: number): GraftError | undefined {
   if (!facts.isUpgraded) {
-    const text = `group ${describe(group.name)} cannot be placed with copies until all hosts have run release 0.4 or newer at the same time`;
-    return new GraftError('UPGRADE_NEEDED', `${text}. Upgrade, start or remove the other hosts first`);
+    const text = `group ${describe(group.name)} cannot be placed with copies until all hosts have run at the same time`;
+    return new GraftError('UPGRADE_NEEDED', `${text}. Start or remove the other hosts first`);
   }
   const listing = facts.catalogue.listings.get(group.name);
   const moved = listing?.number === group.number ? listing : undefined;

@@ -17,7 +17,7 @@ export const NO_FOOTPRINT: Footprint = Object.freeze({ heap: 0, log: 0, database
 /** The room of the hosts at one instant, less the moves that they do not know of yet. */
 export class HostRoom {
   readonly #facts: HostFacts;
-  /** Undefined for a host of an older release, which sends no vitals. */
+  /** Undefined for a host that has sent no vitals. */
   readonly #left = new Map<NodeId, Footprint | undefined>();
 
   constructor(facts: HostFacts) {
@@ -56,8 +56,8 @@ export function footprintOf(facts: HostFacts, { number, report }: Listing): Foot
   const all = (report?.members ?? []).flatMap(({ id }) => facts.vitalsOf(id) ?? []);
   const exact = all.flatMap(({ largest }) => largest.find(({ group }) => group === number)?.size ?? []);
   const sizes = exact.length > 0 ? exact : all.flatMap(({ others }) => others ?? []);
-  // Hosts that are loading their copies will soon know. Those of an older release never tell, so their groups go unchecked.
-  // Nor does a host that is down. A copy that waits for it must not reserve all room, which would stop every other repair.
+  // Hosts that are loading their copies will soon know. A host that is down or sends no vitals never tells, so its groups go
+  // unchecked. A copy that waits for it must not reserve all room, which would stop every other repair.
   const willTell = ({ id }: { readonly id: NodeId }): boolean => facts.vitalsOf(id) !== undefined && canVote(facts, id);
   return sizes.length === 0 && report?.members.some(willTell) ? undefined : sizes.reduce(larger, NO_FOOTPRINT);
 }

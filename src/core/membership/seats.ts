@@ -45,7 +45,7 @@ export interface Roster {
   readonly isReplaced?: boolean | undefined;
   /** Set by a recovered replica that has seen a working cluster of its name, and must not lead (rule 43, recovery). */
   readonly isHeld?: boolean | undefined;
-  /** What a recovered cluster was made from. Release 0.3 neither writes nor keeps it. */
+  /** What a recovered cluster was made from. A stored list of a recovered cluster may lack it. */
   readonly lineage?:
     | {
         /** The id of its oldest known ancestor. */

@@ -1,7 +1,7 @@
 // A shard has a *given* name, which users and operators see, and a *stored* name, which the cores, messages, journals and
 // bucket keys use. They differ if the given name has characters other than letters, digits, `_` and `-`.
 //
-// Such a name is escaped into those characters, so that voters and members of release 0.3 can handle its election. It is
+// Such a name is escaped into those characters, and is stored in that form. It is
 // also padded beyond the maximum length of a given name, so that it cannot equal a name that is stored as it is.
 import { isNodeId } from '../../base/names.js';
 import { type ElectionName, isElectionName, parseElectionName } from './ids.js';

@@ -23,7 +23,7 @@ export interface ShardGroup {
   readonly backoff?: BackOffOptions | undefined;
 }
 
-/** Which shards of a group a member can take, as it tells others. Release 0.2 reads the first three fields. */
+/** Which shards of a group a member can take, as it tells others. */
 export interface ShardOffer {
   readonly group: ElectionName;
   readonly shards: number;

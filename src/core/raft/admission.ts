@@ -40,7 +40,7 @@ const UNSERVED_MS = 3_000;
 const REFUSALS = {
   upgradeNeeded: {
     code: 'UPGRADE_NEEDED',
-    text: 'this replica cannot join until all members run a release with changes of members: upgrade, start or remove the others. It keeps asking',
+    text: 'this replica cannot join until all members are known to support changes of members: upgrade, start or remove the others. It keeps asking',
   },
   full: {
     code: 'INVALID_CHANGE',

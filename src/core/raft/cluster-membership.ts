@@ -241,7 +241,7 @@ export class ClusterMembership {
 
   /**
    * A report of a leader can hold the sender of a hello for good. So a replica whose leader may be long dead adds the
-   * answer `unknown`. Release 0.4 ignores that, and without `hasLeader` it would begin beside a working cluster.
+   * answer `unknown`. It still sets `hasLeader`, since nodes of 1.2 expect both.
    */
   #reportLeader(hello: Hello | undefined, at: Instant): Pick<SeatNotice, 'hasLeader' | 'answer'> {
     if (this.#ledBy === 'nobody' || this.#succession.isHeld) return { hasLeader: false };

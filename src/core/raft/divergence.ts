@@ -109,8 +109,8 @@ export class DivergenceCheck {
   }
 
   /**
-   * Whether differing from a majority closes this replica. Release 0.2 required equal states but allowed local results, such
-   * as `owner === this.id`, so a program that uses nothing newer only gets a report.
+   * Whether differing from a majority closes this replica. A machine without a version or a state checksum may return local
+   * results, such as `owner === this.id`, so it only gets a report.
    */
   protected get closesOnDivergence(): boolean {
     const { compareChecksums, environment, machine } = this.#options;

@@ -15,7 +15,7 @@ export class FormatUpgrade {
   awaitedIndex: LogIndex = 0;
   #expiresAtMs = Number.NEGATIVE_INFINITY;
 
-  /** Returns the members of `next` that are not known to run a release with format 2. */
+  /** Returns the members of `next` that are not known to support format 2. */
   findObstacle(next: Roster, view: LeaderView): Obstacle | undefined {
     const { list, replicator, heartbeats, elector, nowMs } = view;
     if (list.roster !== undefined) return undefined;

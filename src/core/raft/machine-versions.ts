@@ -139,7 +139,7 @@ export class MachineVersions {
     return isWhole && unapplied.every(({ payload }) => payload.length === 0);
   }
 
-  /** The version that all members have. By default a silent one counts as version 1, since it may run release 0.2. */
+  /** The version that all members have. By default a silent one counts as version 1, since its machine may have no other. */
   protected commonVersion(responses: Responses, ofSilent = 1): number {
     const { machine } = this.#options;
     const peers = this.#state.replicator?.configuration.peers;

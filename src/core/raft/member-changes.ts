@@ -397,7 +397,7 @@ export class MemberChanges {
 
   /**
    * Rule 35: a quorum of the new voters has given grants that last until the lease ends. A member
-   * of an older release could not store the configuration, so it does not count.
+   * that has only format 1 could not store the configuration, so it does not count.
    */
   protected findSilentVoters(next: Roster, view: LeaderView): Obstacle | undefined {
     const { elector } = view;

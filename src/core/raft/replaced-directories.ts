@@ -16,7 +16,7 @@ export function replacedDirectory(id: NodeId): Diagnosis {
   return { text, remedy: 'replaceData' };
 }
 
-/** Tells a replaced directory so. Release 0.3 ignores the former members in it, and closes because of the verdict. */
+/** Tells a replaced directory so. The verdict closes it even if it is no longer listed among the former members. */
 export function replacementNotice(configuration: Configuration, hello: Hello | undefined): SeatNotice {
   const answer = hello && ({ incarnation: hello.incarnation, verdict: 'removed', addresses: [] } as const);
   return { ...noticeOf(configuration), voters: configuration.saved, ...(answer && { answer }) };

@@ -152,7 +152,7 @@ export class Succession {
     if (message.kind !== 'seatNotice') {
       this.#isHeld ||= !this.#hasBegun && message.kind === 'heartbeat';
       this.#contactedBy = message.clusterId ?? 0;
-      // A notice would close a working member of release 0.3, which obeys any later recovery.
+      // The sender may belong to a working cluster, so it is asked for its configuration before it gets a notice.
       return { kind: isLedRecovery ? 'ask' : 'none' };
     }
     if (message.voters === undefined) return { kind: 'none' };
@@ -234,7 +234,7 @@ export class Succession {
   }
 }
 
-/** It has format 2 whatever the cluster had, so an older release does not start on this log either. */
+/** It has format 2 whatever the cluster had, since only a roster can store the mark. */
 function replacedRecord(list: SeatList): LogRecord {
   return { kind: 'voters', ...listOf(list.version, { ...rosterOf(list), isReplaced: true }) };
 }

@@ -110,7 +110,7 @@ export class EntrySender {
     const hadRoles = configuration.hasRoles;
     this.#appendConfiguration(voters);
     const { peers } = configuration;
-    // An older release could not read the entry of its removal.
+    // A follower that has only format 1 could not read the entry of its removal.
     const removed = before.filter((id) => !peers.includes(id) && (hadRoles || this.follower(id)?.format === 2));
     const added = peers.filter((id) => this.follower(id) === undefined);
     this.#followers = [...this.#followers, ...added.map((id) => this.#newProgress(id))];

@@ -181,9 +181,9 @@ export interface SnapshotPart {
   readonly length: number;
   readonly offset: number;
   readonly data: Uint8Array;
-  /** In the last part, the CRC-32 of the whole snapshot. Release 03c27d7 sends none. */
+  /** In the last part, the CRC-32 of the whole snapshot. */
   readonly checksum?: number | undefined;
-  /** Numbers the messages of one transfer, from 1. Releases up to 413ddf5 send none. */
+  /** Numbers the messages of one transfer, from 1. */
   readonly serial?: number | undefined;
 }
 
@@ -195,7 +195,7 @@ export interface SnapshotProgress {
   readonly lastIndex: LogIndex;
   /** The offset of that chunk, or the length of the snapshot once it is installed. */
   readonly offset: number;
-  /** That of the part to which this responds. Releases up to 413ddf5 send none. */
+  /** That of the part to which this responds. A follower omits it to get one part at a time. */
   readonly serial?: number | undefined;
 }
 

@@ -71,7 +71,7 @@ export class VoterReports {
   }
 }
 
-/** A voter of an earlier release reports no list, so only the names can be compared. */
+/** Before all voters have met, a voter reports no list, so only the names can be compared. */
 function isOfOneSet(one: Report, other: Report): boolean {
   if (one.list !== undefined && other.list !== undefined) return isSameSet(one.list, other.list);
   return one.voters.some((voter) => other.voters.includes(voter));

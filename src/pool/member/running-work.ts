@@ -108,7 +108,7 @@ export class RunningWork {
   }
 
   /**
-   * Like {@link untilDrained}, for a caller that cannot cancel the wait. Programs for release 0.3 may await a drain in the
+   * Like {@link untilDrained}, for a caller that cannot cancel the wait. A program may await a drain in the
    * work itself, or have work that never returns, and must not hang.
    */
   async untilDrainedOrTimeout(report: (error: GraftError) => void): Promise<void> {

@@ -53,7 +53,7 @@ export class ScheduleCache {
     for (const { pool, status } of this.#cached.values()) {
       if (pool !== asked.pool) continue;
       if (this.#leaderOf(pool, status.name)?.term === status.term) all.push(status);
-      // The runs of a former leader are out of date, and a successor of release 0.3 would never correct them.
+      // The runs of a former leader are out of date, and its successor may not have reported yet.
       else if (listed.has(status.name)) all.push({ ...withoutRuns(status), term: 0, frame: 0 });
     }
     if (all.length === 0) return report;

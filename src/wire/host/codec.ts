@@ -51,7 +51,7 @@ export function decodeBundle(payload: Uint8Array): Bundle {
 /** A step of a request between two hosts (rule G28, calls). proto/host.proto describes the fields. */
 export type SessionMessage = Readonly<wire.SessionMessage>;
 
-/** The group number of the frames that hold a {@link SessionMessage}. No group has it, so release 0.3 drops them. */
+/** The group number of the frames that hold a {@link SessionMessage}. No group has it. */
 export const SESSION_FRAMES: GroupNumber = Number.MAX_SAFE_INTEGER;
 /** How many requests one host can have in flight to another. */
 export const SESSION_SLOTS = 4_096;

@@ -57,15 +57,14 @@ export interface MemberReport {
   readonly elections: readonly MemberElectionReport[];
   /** The shard groups in which it takes part. Of their elections, it lists only those that it has taken. */
   readonly groups: readonly ShardGroup[];
-  /** The bucket that the member uses; `undefined` until it has read the id, and in release 03c27d7. */
+  /** The bucket that the member uses; `undefined` until it has read the id. */
   readonly bucket?: KnownBucket | undefined;
   /** The member's `BUCKET_DIFFERS` or `BUCKET_UNFIT`, while that lasts. */
   readonly trouble?: string | undefined;
-  /** Absent if the member has none, and in release 03c27d7. */
+  /** Absent if the member has none. */
   readonly schedules?: readonly ScheduleStatus[] | undefined;
   /** How many of the schedules that it leads had no room. */
   readonly omittedSchedules?: number | undefined;
-  /** `undefined` in release 03c27d7. */
   readonly profile?: MemberProfile | undefined;
 }
 
@@ -91,7 +90,7 @@ export interface DrainWish {
   readonly isDraining: boolean;
 }
 
-/** A request to a session for a manual run, or its response to the inbox `asker`. Release 0.3 ignores both. */
+/** A request to a session for a manual run, or its response to the inbox `asker`. */
 export type TriggerNotice =
   | ({ readonly kind: 'trigger'; readonly session: Session; readonly asker: string } & PoolTrigger)
   | ({ readonly kind: 'triggerResponse' } & PoolTriggerResponse);
@@ -109,7 +108,7 @@ export function electionKey(election: ElectionName): string {
   return `elections.${election}`;
 }
 
-/** Members ignore writes to these keys, also in release 03c27d7. */
+/** Members ignore writes to these keys. */
 export function scheduleKey(name: string): string {
   return `schedules.${name}`;
 }

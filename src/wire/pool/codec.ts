@@ -56,7 +56,7 @@ export interface PoolTriggerResponse extends TriggerOutcome, Pick<PoolTrigger, '
 /** The number of a lookup that no member ever makes. */
 export const UNUSED_LOOKUP: number = Number.MAX_SAFE_INTEGER;
 
-/** Wraps a request or a response in a message that a member of release 0.3 ignores. */
+/** Wraps a request or a response in the message in which members of 1.2 expect it. */
 export function triggerEnvelope(
   from: NodeId,
   content: Pick<LeadersReport, 'trigger' | 'triggerResponse'>,
@@ -78,7 +78,7 @@ export interface Report {
   readonly voters: readonly NodeId[];
   /** The number of that configuration; 0 before all voters have met. A higher one is newer. */
   readonly listNumber: number;
-  /** The configuration itself, which identifies the voter set; `undefined` before that, and from earlier releases. */
+  /** The configuration itself, which identifies the voter set; `undefined` before that. */
   readonly list?: VoterList | undefined;
   /** Recently seen voters of other sets (rule P13, voter sets); `undefined` if there are none. */
   readonly foreignVoters?: readonly NodeId[] | undefined;
@@ -112,11 +112,11 @@ export interface PoolReport {
    * The distribution of each shard group, over at most `MAX_REPORTED` members. Empty for a query about all pools.
    */
   readonly spreads: readonly ShardSpread[];
-  /** As many as fit. `undefined` if there are none, for a query about all pools, and from release 0.2. */
+  /** As many as fit. `undefined` if there are none, and for a query about all pools. */
   readonly members?: readonly ReportedMember[] | undefined;
-  /** At most `MAX_ORPHANED`. Absent if there are none, for a query about all pools, and before release 0.5. */
+  /** At most `MAX_ORPHANED`. Absent if there are none, and for a query about all pools. */
   readonly orphaned?: readonly ElectionName[] | undefined;
-  /** As many as fit, as JSON. Absent before release 0.4. */
+  /** As many as fit, as JSON. */
   readonly schedules?: string | undefined;
   readonly omittedSchedules?: number | undefined;
 }
@@ -131,7 +131,7 @@ export interface ElectionReport {
 export interface LeaderReport {
   readonly member: NodeId;
   readonly session: Session;
-  /** The leader's fencing token; `undefined` from a voter of an earlier release. */
+  /** The leader's fencing token, if the report has it. */
   readonly token?: Term | undefined;
   /** How long that lease grant lasts unless it is renewed. */
   readonly promiseLeftMs: number;
@@ -155,7 +155,7 @@ export type ControlMessage = PoolQuestion | Report | LeadersReport | PoolStepDow
 /** The maximum number of pools in a report, and of elections per pool. A report must fit into one message. */
 export const MAX_REPORTED = 500;
 
-/** The largest message that release 0.3 reads, in bytes. It fits {@link MAX_CLAIMS} elections with the longest names. */
+/** The largest message that is not fragmented, in bytes. It fits {@link MAX_CLAIMS} elections with the longest names. */
 export const MAX_POOL_PAYLOAD_BYTES = 262_144;
 
 /** The most that the status of schedules adds to a heartbeat. */

@@ -61,7 +61,7 @@ function fromWire(message: ReturnType<typeof wire.checkReplicaMessage>): Replica
   }
 }
 
-/** A `ReadAnswer` to no request, which carries the messages that release 03c27d7 does not know (rule 45, formats). */
+/** A `ReadAnswer` to no request, which carries the messages that have no kind of their own on the wire (rule 45, formats). */
 const CARRIER = Object.freeze({ kind: 'readAnswer', origin: 0, serial: 0, index: 0 } as const);
 
 function carriedBy({
@@ -120,8 +120,8 @@ export function formatOf(list: SeatList | undefined): 1 | 2 {
 }
 
 /**
- * Release 03c27d7 would skip the roster and mistake `seats` for the whole configuration. A `Seat` without an id makes it
- * reject the list instead.
+ * A reader of format 1 would skip the roster and mistake `seats` for the whole configuration. Format 2 therefore stores
+ * a `Seat` without an id, which makes it reject the list.
  */
 export function toWireList(list: SeatList): wire.SeatList {
   return list.roster === undefined ? list : { ...list, seats: [{ storageId: 0 }] };
@@ -217,7 +217,7 @@ function fillEmptyBatch({ commands }: { readonly commands: Uint8Array[] }): void
 
 // ---------------------------------------------------------------- machine versions
 
-/** A tag with wire type 7, which protobuf does not have. Release 03c27d7 stops at it, and would skip a new field. */
+/** A tag with wire type 7, which protobuf does not have. A reader without machine versions stops at it, and would skip a new field. */
 const VERSION_TAG = 0x7f;
 const VERSION_BYTES = 5;
 
@@ -249,7 +249,7 @@ export interface StateHeader {
   readonly voters: SeatList | undefined;
   /** The machine version in effect. Default 1. */
   readonly machineVersion?: number | undefined;
-  /** The checksum of all outcomes from the entry `since` on. Absent in snapshots of release 03c27d7. */
+  /** The checksum of all outcomes from the entry `since` on. A stored snapshot may lack it. */
   readonly outcomes?: { readonly since: number; readonly value: number } | undefined;
 }
 

@@ -5,7 +5,7 @@ import type { Bookmark } from '../../core/replication/resume-rules.js';
 import { encodeStateHeader, type StateHeader } from './codec.js';
 
 /**
- * A checkpoint has two chunks: this marker, and the real header. Its version stops earlier releases, which would otherwise
+ * A checkpoint has two chunks: this marker, and the real header. Its version stops a reader without checkpoints, which would otherwise
  * restore an empty state. No real header has a time without a command.
  */
 const MARKER = { machineVersion: 2 ** 32 - 1, timeMs: 1, commandIndex: 0 } as const;

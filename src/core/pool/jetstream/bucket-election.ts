@@ -127,7 +127,7 @@ export class BucketElection {
     return order < 0 ? 'lost' : 'new';
   }
 
-  /** Tells members of release 03c27d7 to take this shard beyond their share, since its former leader will not. */
+  /** Whether the former leader was drained. It will not take this shard back. */
   get isDrained(): boolean {
     return this.drainedTerm !== undefined && this.drainedTerm === this.#entry.record?.term;
   }

@@ -24,7 +24,7 @@ export interface SessionRecord {
   readonly metadata?: string | undefined;
   /**
    * Tells a crash from a close, for the status. The runtime adds it to every renewal, and a member that ends another's
-   * session keeps it. Releases before 0.5 never write it, so what they have left behind counts as retired.
+   * session keeps it. What a stored session without it has left behind counts as retired.
    */
   readonly isUnclosed?: true | undefined;
 }
@@ -39,7 +39,7 @@ export interface ElectionRecord {
   readonly promiseMs: number;
   /** Whether the session has released the election. */
   readonly isFree: boolean;
-  /** The id of the bucket that the writer meant to write to (rule J11, identity). Release 03c27d7 leaves it out. */
+  /** The id of the bucket that the writer meant to write to (rule J11, identity). A stored record may lack it. */
   readonly bucket?: number | undefined;
 }
 
@@ -107,9 +107,9 @@ export interface ReleasedElection {
 /** A member's offer in a group, and how many of its shards it leads (rule J9, fair share). */
 export interface ShardCount extends Omit<ShardOffer, 'shards'> {
   readonly led: number;
-  /** Release 03c27d7 leaves it out, and is assumed to have the reader's shards. */
+  /** If it is absent, the member is assumed to have the reader's shards. */
   readonly shards?: number | undefined;
-  /** {@link led} without the failing shards. Releases before 0.4 leave it out, and balance each group alone. */
+  /** {@link led} without the failing shards. Absent before the member's first pass over the group. */
   readonly load?: number | undefined;
   /** Whether work of this group fails on the member, and not on the others. */
   readonly isFailing?: boolean | undefined;
@@ -136,7 +136,7 @@ export type Notice =
       readonly member: NodeId;
       readonly everyMs: number;
       readonly groups?: readonly ShardCount[] | undefined;
-      /** Kept apart, since members of release 03c27d7 hand shards over for every group in `groups`. */
+      /** Kept apart, as members of 1.2 send and expect them. */
       readonly pausedGroups?: readonly ShardCount[] | undefined;
     }
   | { readonly kind: 'absent'; readonly session: Session }

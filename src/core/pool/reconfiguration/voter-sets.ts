@@ -18,8 +18,8 @@ export function setIdOf({ set, seats }: VoterList): VoterSetId {
 }
 
 /**
- * Whether two lists belong to one voter set (rule P13). A shared journal proves it too: a release without ids drops the
- * id from every list that it stores or proposes, and consecutive lists always share a journal.
+ * Whether two lists belong to one voter set (rule P13). A shared journal proves it too: a stored list may lack
+ * its id, and consecutive lists always share a journal.
  */
 export function isSameSet(one: VoterList, other: VoterList): boolean {
   if (setIdOf(one) === setIdOf(other)) return true;

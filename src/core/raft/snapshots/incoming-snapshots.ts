@@ -116,7 +116,7 @@ export class IncomingSnapshots {
     return term === this.#incoming?.term || this.state.replicator?.isTermDurable(term) === true;
   }
 
-  /** Parts of different terms are never combined. The checksum would show it, but release 0.2 sends none. */
+  /** Parts of different terms are never combined, since two leaders' snapshots of one index may differ in their bytes. */
   protected isPartOf(known: IncomingSnapshot, { term, last, length }: SnapshotPart): boolean {
     return known.term === term && known.index === last.index && known.length === length;
   }

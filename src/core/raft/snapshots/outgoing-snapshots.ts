@@ -129,7 +129,7 @@ export class OutgoingSnapshots {
       }
       const { stage } = outgoing;
       const isAbandoned = stage.kind === 'paused' && stage.response === undefined;
-      // After an election, a silent follower may have turned to the new leader. Releases up to 0.3 always do.
+      // After an election, a silent follower may have turned to the new leader.
       if (isAbandoned && !this.#isOfCurrentLeadership(outgoing)) this.#giveUp(outgoing, at);
       else this.#probe(outgoing, at);
     }
