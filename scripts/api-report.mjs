@@ -1,5 +1,4 @@
-// `npm run api-report`: regenerates the report in test/compatibility/api. The test that checks the report also writes
-// it, and only after it has found that nothing has disappeared.
+// `npm run api-report`: regenerates the report in test/compatibility/api. The test that checks the report also writes it.
 import { spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -12,4 +12,5 @@ export function ensureDrizzle(): Promise<string>;
 export function installSqliteExample(
   folder: string,
   packages: { readonly library: string; readonly sqlite: string },
+  example?: string,
 ): void;

@@ -31,8 +31,12 @@ export function ensureDrizzle() {
 }
 
 /** Copies the example into `folder`, and links the packages that it imports. */
-export function installSqliteExample(folder, { library, sqlite }) {
-  cpSync(new URL('../examples/sqlite', import.meta.url), folder, { recursive: true });
+export function installSqliteExample(
+  folder,
+  { library, sqlite },
+  example = new URL('../examples/sqlite', import.meta.url),
+) {
+  cpSync(example, folder, { recursive: true });
   mkdirSync(join(folder, 'node_modules'));
   symlinkSync(library, join(folder, 'node_modules/graft-election'));
   symlinkSync(sqlite, join(folder, 'node_modules/better-sqlite3'));

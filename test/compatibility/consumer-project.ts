@@ -50,7 +50,7 @@ export class ConsumerProject implements AsyncDisposable {
     this.#manifest = manifest;
   }
 
-  /** @param packageDirectory the result of `builtPackage` or `builtRelease`. */
+  /** @param packageDirectory the result of `builtPackage`. */
   static async create(packageDirectory: string): Promise<ConsumerProject> {
     const directory = await realpath(await mkdtemp(join(tmpdir(), 'graft-')));
     const manifest: Manifest = JSON.parse(await readFile(join(packageDirectory, 'package.json'), 'utf8'));

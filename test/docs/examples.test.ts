@@ -5,6 +5,7 @@ import { expect, onTestFailed, test, vi } from 'vitest';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
 import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
+import { manualPath } from './pages.js';
 import { PATIENT_TIMINGS } from './patient-timings.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
@@ -15,7 +16,7 @@ vi.setConfig({ testTimeout: 300_000 });
 /** Copies an example into a project that has the library installed, and returns its path there. */
 async function install(example: string, project: UserProject): Promise<string> {
   const program = join(project.folder, basename(example));
-  const source = await readFile(new URL(`../../examples/${example}`, import.meta.url), 'utf8');
+  const source = await readFile(manualPath(`examples/${example}`), 'utf8');
   // With the default timings, replicas that get a small share of a processor keep losing their leases.
   const timings = `$& timings: ${JSON.stringify(PATIENT_TIMINGS)},`;
   await writeFile(program, source.replace(/Replica(?:Host)?\.start\(\{/, timings));

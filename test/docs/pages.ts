@@ -1,7 +1,18 @@
 import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { builtRelease } from '../../scripts/build/built-release.mjs';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
+const project = fileURLToPath(new URL('../..', import.meta.url));
+const manual = process.env['GRAFT_MANUAL'] === 'released' ? builtRelease() : project;
+
+/**
+ * Resolves a path from the project's folder. With `GRAFT_MANUAL=released`, the README, the docs and the examples are
+ * those of the last release, so a test runs that release's listings against the current code.
+ */
+export function manualPath(path: string): string {
+  return join(/^(?:README\.md|docs|examples)\b/.test(path) ? manual : project, path);
+}
 
 /** A page of the documentation: its path from the project's folder, and its text. */
 export interface Page {
@@ -10,14 +21,14 @@ export interface Page {
 }
 
 export async function readPage(path: string): Promise<Page> {
-  return { path, text: await readFile(`${root}${path}`, 'utf8') };
+  return { path, text: await readFile(manualPath(path), 'utf8') };
 }
 
 /** Every page: those beside the README, and those in the folders for users. */
 export async function readPages(): Promise<readonly Page[]> {
-  const paths = await readdir(root);
+  const paths = await readdir(project);
   for (const folder of ['deploy', 'docs', 'examples', 'test/findings']) {
-    paths.push(...(await readdir(root + folder, { recursive: true })).map((name) => `${folder}/${name}`));
+    paths.push(...(await readdir(manualPath(folder), { recursive: true })).map((name) => `${folder}/${name}`));
   }
   const pages = paths.filter((path) => path.endsWith('.md') && !path.includes('node_modules'));
   return await Promise.all(pages.sort().map(readPage));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { codeBlocks } from './code-blocks.js';
-import { readPage } from './pages.js';
+import { manualPath, readPage } from './pages.js';
 import { PATIENT_TIMINGS } from './patient-timings.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
@@ -15,7 +15,7 @@ const [election, handler, splitTest] = codeBlocks(path, text).filter(({ language
 
 describe('the README', () => {
   test('has the two programs of examples/election', async () => {
-    const example = (name) => readFile(new URL(`../../examples/election/${name}`, import.meta.url), 'utf8');
+    const example = (name) => readFile(manualPath(`examples/election/${name}`), 'utf8');
     expect([election.code, splitTest.code]).toEqual([await example('service.mjs'), await example('split.test.mjs')]);
   });
 

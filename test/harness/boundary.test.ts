@@ -8,7 +8,6 @@ const project = join(import.meta.dirname, '../..');
 const EXCEPTIONS = {
   'scripts/harness/subprocess.mjs': 'the harness itself',
   'test/harness/boundary.test.ts': 'the samples below',
-  'test/compatibility/programs/': 'frozen programs, which run outside the repository',
   'test/cli/live/naive.mjs': 'a deliberately careless supervisor, whose child must not be cleaned up for it',
   'test/cli/live/stamper.mjs': "a user's program, whose child graft run has to end",
 };

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { builtPackage } from '../../scripts/build/built-package.mjs';
 import { ensureSqlite, installSqliteExample } from '../../scripts/ensure-sqlite.mjs';
+import { manualPath } from '../docs/pages.js';
 
 export const packages = { library: await builtPackage(), sqlite: await ensureSqlite() };
 export const Database = createRequire(import.meta.url)(packages.sqlite);
@@ -13,7 +14,7 @@ export type Edit = readonly [from: string, to: string];
 /** Installs examples/sqlite in a new folder, which the caller removes. `sqlite.mjs` is the built entry point with fault points. */
 export function copyExample({ machine = [], bank = [] }: { machine?: Edit[]; bank?: Edit[] }): string {
   const folder = mkdtempSync(join(tmpdir(), 'graft-sqlite-'));
-  installSqliteExample(folder, packages);
+  installSqliteExample(folder, packages, manualPath('examples/sqlite'));
   for (const name of ['fault-points.mjs', 'probe.mjs'])
     copyFileSync(new URL(name, import.meta.url), join(folder, name));
   const built = readFileSync(join(packages.library, 'dist/sqlite/index.js'), 'utf8');

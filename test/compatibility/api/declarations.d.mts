@@ -6,6 +6,5 @@ export interface Declarations {
 
 export function declarationLoader(): (path: string) => Declarations;
 export function readErrorCodes(project: ConsumerProject): string[];
-export function writeEntryPoints(project: ConsumerProject): string;
 export function typeReport(project: ConsumerProject): string;
 export function writeReportedTypes(project: ConsumerProject, report: string): string;

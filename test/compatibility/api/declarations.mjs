@@ -52,7 +52,7 @@ export function readErrorCodes(project) {
  * Writes a module that exports each entry point as a namespace, and returns its path. With this as the only input of
  * API Extractor, a type that several entry points share is reported once.
  */
-export function writeEntryPoints(project) {
+function writeEntryPoints(project) {
   const entryPoints = project.entryPoints.filter((name) => !name.endsWith('.json')).sort();
   const lines = entryPoints.map((name) => {
     // API Extractor follows relative imports only.

@@ -32,15 +32,6 @@ export function parseSurface(text: string): Surface {
   return new Map([...lines].map(([, subject = '', items = '']) => [subject, items.match(/\S+/g) ?? []]));
 }
 
-/** Lists what `before` has and `after` lacks, as `subject` or `subject: item`. */
-export function missingFromSurface(before: Surface, after: Surface): string[] {
-  return [...before].flatMap(([subject, items]) => {
-    const remaining = after.get(subject);
-    if (remaining === undefined) return [subject];
-    return items.filter((item) => !remaining.includes(item)).map((item) => `${subject}: ${item}`);
-  });
-}
-
 /** Returns the first capture of each match, sorted and without duplicates. */
 export function captures(text: string, pattern: RegExp): string[] {
   return [...new Set([...text.matchAll(pattern)].flatMap((match) => match[1] ?? []))].sort();

@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import type { IContainer } from 'kubernetes-models/v1';
 import { expect, vi } from 'vitest';
 import { ensureNpmPackage } from '../../../scripts/install/install-npm-package.mjs';
+import { manualPath } from '../../docs/pages.js';
 import { RunningService } from '../../docs/running-service.js';
 import { UserProject } from '../../docs/user-project.js';
 
@@ -16,7 +17,7 @@ export const LIMIT = { timeout: 30_000, interval: 100 };
 export async function createImage(): Promise<UserProject> {
   const client = await ensureNpmPackage('@prometheus-io/client', '0.16.1');
   const project = await UserProject.create();
-  await cp(new URL('../../../examples/kubernetes', import.meta.url), project.folder, { recursive: true });
+  await cp(manualPath('examples/kubernetes'), project.folder, { recursive: true });
   const link = join(project.folder, 'node_modules/@prometheus-io/client');
   await mkdir(dirname(link));
   await symlink(client, link);

@@ -13,11 +13,12 @@ import { toolFolder } from '../../../scripts/install/install-package.mjs';
 import { Bench, DEFAULT_LIMITS, NO_CAPABILITIES } from '../../../src/testing/driver-suite/bench.js';
 import { heartbeat, voteRequest, voteResponse } from '../../../src/testing/driver-suite/samples.js';
 import { describeRpcDriver } from '../../../src/testing/index.js';
+import { manualPath } from '../../docs/pages.js';
 import { UserProject } from '../../docs/user-project.js';
 import { Link } from '../../verification/chaos/link.js';
 import { createPostgres, createRedis, PASSWORD, type Server } from './servers.js';
 
-const EXAMPLE = new URL('../../../examples/drivers/', import.meta.url);
+const EXAMPLE = manualPath('examples/drivers');
 const PACKAGES = { ioredis: '6.2.0', pg: '8.23.1', '@types/pg': '8.23.1' };
 const WAIT = { timeout: 30_000, interval: 20 };
 const KINDS = ['Redis', 'Postgres'] as const;
@@ -36,7 +37,7 @@ beforeAll(async () => {
     await symlink(join(home, 'node_modules', name), join(project.folder, 'node_modules', name));
   }
   for (const file of await readdir(EXAMPLE)) {
-    const source = await readFile(new URL(file, EXAMPLE), 'utf8');
+    const source = await readFile(join(EXAMPLE, file), 'utf8');
     sources.set(file, source);
     await writeFile(join(project.folder, 'compiled', file.replace(/ts$/, 'js')), transformSync(file, source).code);
   }

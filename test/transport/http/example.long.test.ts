@@ -3,15 +3,14 @@ import { execFile } from 'node:child_process';
 import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
+import { manualPath } from '../../docs/pages.js';
 import { compiledSourceDir } from '../../support/compiled.js';
 import { REPEATED_SIGNALS } from '../../support/repeated-signals.js';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
 const IDS = ['a', 'b', 'c'];
 
 let folder: string;
@@ -21,7 +20,7 @@ const terminals = new Map<string, Subprocess>();
 /** Makes the folder of a user: the example, and the package where `npm install` would put it. */
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'graft-example-'));
-  await cp(join(root, 'examples/leader'), folder, { recursive: true });
+  await cp(manualPath('examples/leader'), folder, { recursive: true });
   const installed = join(folder, 'node_modules/graft-election');
   await mkdir(installed, { recursive: true });
   await symlink(await compiledSourceDir(), join(installed, 'dist'), 'dir');

@@ -1,3 +1,0 @@
-import type { Declarations } from './declarations.mjs';
-
-export function missingFromTypes(before: Declarations, after: Declarations): string[];
