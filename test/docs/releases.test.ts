@@ -4,11 +4,9 @@ import { readPages } from './pages.js';
 
 const ALLOWED = [
   'CHANGELOG.md',
-  'docs/changelog-older-releases.md',
   'docs/internals/benchmarks.md',
   'docs/internals/formats.md',
   'docs/operations/upgrading.md',
-  'docs/operations/upgrading-older-releases.md',
 ];
 
 /** A bare "0.4" may be a measurement, so a release is recognized by the word before it and the lack of a unit. */
