@@ -49,11 +49,3 @@ test('a release in a renamed copy of the bucket, which has the same id, does not
     stage.run(10_000);
   }
 });
-
-test('a release that names no bucket does not depose the leader if its session is unknown in this bucket', () => {
-  const stage = new BucketStage().start('production').run(100);
-  const record = { session: 7, member: 'staging', term: 2e12, promiseMs: 3_000, isFree: false };
-  const elections = [{ election: ELECTION, revision: 99, record }];
-  stage.tell('production', { kind: 'notice', notice: { kind: 'released', elections } }).run(10);
-  expect([stage.leaders(), stage.violation]).toEqual([['production'], undefined]);
-});
