@@ -137,6 +137,7 @@ export class MemoryCluster {
       rpc: new MockRpcDriver(this.#network, { clock }),
       log: join(this.#directory, `${id}.json`),
       clock,
+      firstTerm: 1,
     });
     const stopReporting = reportOn(node, { report: this.#report, isRunning: () => clock.isRunning });
     this.#nodes.set(id, { node, clock, stopReporting });

@@ -9,7 +9,7 @@ import { shortageStatus } from '../replica/capacity/backpressure.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/environment.js';
 import { drawStorageId } from '../replica/log/replica-log.js';
 import type { ReplicaControl } from '../replica/replica-control.js';
-import type { Clock } from '../runtime/clock.js';
+import { type Clock, withoutDelayWatch } from '../runtime/clock.js';
 import { drawIncarnation } from '../runtime/process-identity.js';
 import { Runtime } from '../runtime/runtime.js';
 import { within } from '../runtime/timeouts.js';
@@ -228,8 +228,6 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
     this.#work = new RationedQueue(clock, forTasks);
     this.restoring = new RationedQueue(clock, forTasks);
     this.#notices = new RationedQueue(clock, { pace: { slots: 1 }, turnMs, begin: (run) => this.#notify(run) });
-    // The catalogue watches the event loop for all groups.
-    const { watchDelay: _watchDelay, ...groupClock } = clock;
     // Hundreds of groups that repeat their requests several times in a heartbeat interval would delay the answers.
     const requestIntervalMs = Math.max(timings.requestIntervalMs, heartbeatIntervalMs);
     const forGroups = {
@@ -247,7 +245,8 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       deleteDatabase: settings.deleteDatabase,
       deletesById: settings.deletesById,
       usedMachines: new WeakSet(),
-      options: { ...forGroups, clock: clock.watchDelay === undefined ? clock : groupClock },
+      // The catalogue watches the event loop for all groups.
+      options: { ...forGroups, clock: withoutDelayWatch(clock) },
       reconciler,
       timeoutMs,
       waitMs: Math.ceil(electionTimeoutMaxMs),

@@ -210,6 +210,6 @@ function randomId(rng: Rng): NodeId {
  */
 export function firstTermOf({ firstTerm, interop }: ElectionOptions, clock: Clock): Term {
   if (firstTerm !== undefined) return firstTerm;
-  if (interop === true || clock.watchDelay === undefined) return 1;
+  if (interop === true || clock.isSimulated) return 1;
   return Math.max(1, calendarMs(clock));
 }

@@ -8,6 +8,11 @@ export interface Timer {
 
 /** A node's source of time and timers. Tests use a simulated clock. */
 export interface Clock {
+  /**
+   * True if the time is simulated, so that only a seed may determine a run: terms start at 1, and neither the host name,
+   * the process id nor the heap is read. A clock that wraps another one copies this from it.
+   */
+  readonly isSimulated?: boolean | undefined;
   /** Monotonic milliseconds with fractions, from any origin. */
   nowMs(): number;
   /**
@@ -21,8 +26,8 @@ export interface Clock {
   afterPendingInput(callback: () => void): Timer;
   /**
    * Ticks every `everyMs` milliseconds, and calls `onLate` when a tick is more than `everyMs` late. An event loop block
-   * of twice that length is always detected. The ticks do not keep the process alive. Simulated clocks are never late,
-   * and omit this method.
+   * of twice that length is always detected. The ticks do not keep the process alive. Without this method, a block is
+   * detected only if it delays a timer.
    */
   watchDelay?(everyMs: number, onLate: (lateMs: number) => void): Timer;
 }
@@ -61,6 +66,7 @@ export function steplessClock(machine: Clock & MachineClocks): SteplessClock {
   // A spread of `machine` would give each clock its own hidden class in V8. With a thousand nodes, every read of the
   // time would then miss the inline caches, and evict everything else from them.
   return {
+    isSimulated: machine.isSimulated,
     nowMs() {
       nowMs = machine.nowMs();
       return nowMs;
@@ -70,6 +76,20 @@ export function steplessClock(machine: Clock & MachineClocks): SteplessClock {
     afterPendingInput: machine.afterPendingInput,
     wallTime,
     ...(machine.watchDelay && { watchDelay: machine.watchDelay }),
+  };
+}
+
+/** The same clock, for nodes whose event loop another node already watches. */
+export function withoutDelayWatch(clock: Clock | SteplessClock): Clock {
+  if (clock.watchDelay === undefined) return clock;
+  // A spread would lose the methods of a class.
+  return {
+    isSimulated: clock.isSimulated,
+    nowMs: clock.nowMs.bind(clock),
+    wallMs: clock.wallMs.bind(clock),
+    setTimer: clock.setTimer.bind(clock),
+    afterPendingInput: clock.afterPendingInput.bind(clock),
+    ...('wallTime' in clock && { wallTime: clock.wallTime }),
   };
 }
 

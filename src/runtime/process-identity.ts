@@ -6,8 +6,8 @@ import type { Clock } from './clock.js';
 const MAX_INCARNATION = 2 ** 48 - 1;
 
 /** The host name and process id. Undefined in simulated time, where only the seed may determine a message. */
-export function ownLocation({ watchDelay }: Clock): ProcessLocation {
-  return watchDelay === undefined ? { host: undefined, pid: undefined } : { host: hostname(), pid: process.pid };
+export function ownLocation({ isSimulated }: Clock): ProcessLocation {
+  return isSimulated ? { host: undefined, pid: undefined } : { host: hostname(), pid: process.pid };
 }
 
 /** Generates the number that distinguishes this start of a node from every other one (rule 4, identity). */

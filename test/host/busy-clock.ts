@@ -3,6 +3,7 @@ import type { NodeClock } from '../../src/testing/index.js';
 
 /** The clock of a process whose work takes time. While it works, it handles no timer and no message. */
 export class BusyClock implements Clock {
+  readonly isSimulated = true;
   readonly #process: NodeClock;
   readonly #trueTime: Clock;
   #busyUntilMs = 0;

@@ -5,6 +5,7 @@ import type { Clock, Timer } from '../../src/runtime/clock.js';
  * blocked, when it looks at the clock before anything else has had its turn.
  */
 export class JumpingClock implements Clock {
+  readonly isSimulated = true;
   readonly #base: Clock;
   #aheadMs = 0;
   #wallAheadMs = 0;

@@ -144,6 +144,7 @@ describe('the machine of a leader was suspended', () => {
 
 /** A clock on which an overdue timer acts at once, before messages that have already arrived. */
 class HastyClock implements Clock {
+  readonly isSimulated = true;
   readonly #base: NodeClock;
 
   constructor(base: NodeClock) {
@@ -209,6 +210,7 @@ describe('a block of 600 ms begins between a timer and its look at the clock (do
     const base = new NodeClock(sim.clock);
     let block: ((look: () => void) => void) | undefined;
     const clock: Clock = {
+      isSimulated: true,
       nowMs: () => base.nowMs(),
       wallMs: () => base.wallMs(),
       setTimer: (delayMs, callback) => base.setTimer(delayMs, callback),

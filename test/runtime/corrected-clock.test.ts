@@ -39,7 +39,7 @@ describe.each([2 * HOUR_MS, -2 * HOUR_MS])('after a date that was wrong by %i ms
   test('the first term of a node is the date', () => {
     const { clock, correct } = clockWithWrongDate({ ...systemClock, wallMs: () => 1e12, nowMs: () => 0 }, errorMs);
     correct();
-    expect(firstTermOf({}, { ...clock, watchDelay: systemClock.watchDelay })).toBe(1e12);
+    expect(firstTermOf({}, clock)).toBe(1e12);
   });
 
   test('a token on JetStream is the date', async () => {

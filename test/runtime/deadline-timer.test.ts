@@ -14,6 +14,7 @@ async function lookThatTakesThem({ knowsTimeout }: { readonly knowsTimeout: bool
   let looks = 0;
   let takenIn = 0;
   const clock: Clock = {
+    isSimulated: true,
     nowMs: () => base.nowMs(),
     wallMs: () => base.wallMs(),
     setTimer: (delayMs, callback) => base.setTimer(delayMs, callback),

@@ -7,6 +7,7 @@ import { type Clock, steplessClock } from '../../src/runtime/clock.js';
 export function clockWithWrongDate(base: Clock, errorMs: number) {
   let offsetMs = errorMs;
   const clock = steplessClock({
+    isSimulated: base.isSimulated,
     nowMs: () => base.nowMs(),
     uptimeMs: () => base.nowMs(),
     wallMs: () => base.wallMs() + offsetMs,

@@ -62,7 +62,7 @@ export class HostHeaps implements Heaps {
 
   /** Starts to measure the heap, except in simulated time, where only the seed may determine an outcome. */
   start(id: NodeId, reporter: Pick<Reporter, 'log'>): void {
-    if (this.#clock.watchDelay === undefined) return;
+    if (this.#clock.isSimulated) return;
     const onUsage = (reading: HeapReading): void => {
       const before = this.ownLevel;
       this.measured(id, reading);

@@ -39,6 +39,7 @@ const SERVED: Record<Pending['kind'], number> = { timer: 0, input: 1, afterInput
  *   lease).
  */
 export class NodeClock implements Clock {
+  readonly isSimulated: boolean | undefined;
   readonly #base: Clock;
   readonly #maxHeldInput: number;
   readonly #pending = new Set<Pending>();
@@ -55,6 +56,7 @@ export class NodeClock implements Clock {
   /** @throws GraftError `INVALID_OPTION` when `rate` is not above 0. */
   constructor(base: Clock, options: NodeClockOptions = {}) {
     const { rate = 1, offsetMs = 0, wallOffsetMs = 0, maxHeldInput = 10_000 } = options;
+    this.isSimulated = base.isSimulated;
     this.#base = base;
     this.#rate = checkedRate(rate);
     this.#wallOffsetMs = wallOffsetMs;

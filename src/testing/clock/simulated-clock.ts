@@ -29,6 +29,7 @@ export interface SimulatedClockOptions {
  * {@link advance}. A process whose clock drifts, or that can be stopped, gets a `NodeClock` on top of this one.
  */
 export class SimulatedClock implements Clock {
+  readonly isSimulated = true;
   readonly #queue = new EventQueue();
   readonly #wallMinusMonotonicMs: number;
   #nowMs: number;

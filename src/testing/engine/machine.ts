@@ -274,10 +274,12 @@ export abstract class DiskMachine<
 
 /** Counts the timers of application code, so that they are not blamed on the library. */
 export class ServiceClock implements Clock {
+  readonly isSimulated: boolean | undefined;
   readonly #base: Clock;
   #pending = 0;
 
   constructor(base: Clock) {
+    this.isSimulated = base.isSimulated;
     this.#base = base;
   }
 

@@ -112,6 +112,7 @@ test('a member needs a single timer, whether it leads no election or two', async
   const live = new Set<object>();
   let most = 0;
   const counting: Clock = {
+    isSimulated: true,
     nowMs: () => clock.nowMs(),
     wallMs: () => clock.wallMs(),
     afterPendingInput: (callback) => clock.afterPendingInput(callback),

@@ -208,6 +208,7 @@ describe('chance', () => {
   test('frames keep their order even on a clock of whole milliseconds, whose timers can fire out of order as those of setTimeout do', async () => {
     const world = new SimulatedClock();
     const clock: Clock = {
+      isSimulated: true,
       nowMs: () => world.nowMs(),
       wallMs: () => world.wallMs(),
       setTimer: (delayMs, callback) => world.setTimer(Math.floor(delayMs), callback),

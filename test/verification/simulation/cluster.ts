@@ -274,6 +274,7 @@ export class Cluster extends StoryWorld {
     const { uptimeMs } = this.#options;
     if (uptimeMs === undefined) return clock;
     return steplessClock({
+      isSimulated: true,
       nowMs: () => clock.nowMs(),
       wallMs: () => clock.wallMs(),
       uptimeMs: () => Math.floor(uptimeMs(this.clock.nowMs(), clock.nowMs()) / UPTIME_STEP_MS) * UPTIME_STEP_MS,

@@ -44,6 +44,7 @@ export class LoopThatLetsNoInputIn<Input, Effect> extends StepLoop<Input, Effect
   constructor(clock: Clock, handler: StepHandler<Input, Effect>) {
     let due: (() => void) | undefined;
     const impatient: Clock = {
+      isSimulated: true,
       nowMs: () => clock.nowMs(),
       wallMs: () => clock.wallMs(),
       setTimer: (delayMs, callback) =>

@@ -209,6 +209,7 @@ export function isLogMissing({ message }: GraftError): boolean {
 /** Wraps a clock as the library wraps that of a Linux machine, which hides steps of the wall clock from leases. */
 function productionClock(clock: Clock): Clock {
   return steplessClock({
+    isSimulated: true,
     nowMs: () => clock.nowMs(),
     wallMs: () => clock.wallMs(),
     uptimeMs: () => clock.nowMs(),
