@@ -163,7 +163,7 @@ export function encodeScheduleRecord(record: ScheduleRecord): string {
   return JSON.stringify(retryAtMs === undefined ? record : { ...record, last: { ...last, state: 'interrupted' } });
 }
 
-/** Returns `undefined` unless `text` is the JSON of a record. */
+/** Returns `undefined` unless `text` is the JSON of a record. A stored record may be padded with blanks on either side. */
 export function parseScheduleRecord(text: string): ScheduleRecord | undefined {
   const fields = fieldsOf(tryParseJson(text));
   const { version, token, pattern, timezone, afterMs, nextMs } = fields;

@@ -158,7 +158,8 @@ export class Scheduler {
     // The lease has expired, and `signal` is about to abort.
     if (this.term === undefined) return await this.#sleep(STORE_BACKOFF.firstMs, signal);
     if (text !== undefined && record === undefined) {
-      return await this.#block(`its record is unreadable, ${describe(text)}: delete it to start afresh`);
+      const advice = 'check that the store keeps 2,048 characters, and delete the record to start afresh';
+      return await this.#block(`its record is unreadable, ${describe(text)}: ${advice}`);
     }
     if (handover !== undefined && this.#isHandoverDue) return await this.#handOver(handover);
     const wallMs = this.#date.nowMs();

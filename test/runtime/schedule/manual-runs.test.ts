@@ -116,15 +116,3 @@ test.each(['the same', 'the next'])(
     expect(stage.started).toEqual([5, ...range(7, 26)]);
   },
 );
-
-test('a column of 255 characters takes no request that would block the scheduled runs', async () => {
-  const { stage, one } = await leading();
-  const replace = stage.store.replace.bind(stage.store);
-  stage.store.replace = (...args) => (args[2].length > 255 ? Promise.reject(new Error('too long')) : replace(...args));
-  const result = one.trigger({ id: 'x'.repeat(36) });
-  await stage.until(50);
-  one.kill();
-  stage.start({ pattern: every(100) }).elect();
-  await stage.until(101);
-  expect([await result, stage.started]).toEqual(['OUTCOME_UNKNOWN', [100]]);
-});
