@@ -165,17 +165,14 @@ function sharedChunks(always) {
   return { groups };
 }
 
-/** Inlines the static import of croner, with its licence. The dynamic import remains, and finds the user's own croner. */
+/** Inlines croner, with its licence. */
 function inlineCroner() {
   // A path in src/ selects the chunk, and keeps the location of node_modules out of the output.
   const id = join(source, 'runtime/schedule/inlined-croner.js');
   const read = (file) => readFileSync(join(project, 'node_modules/croner', file), 'utf8');
   return {
     name: 'inline-croner',
-    resolveId(name, _, { kind }) {
-      if (name !== 'croner') return null;
-      return kind === 'dynamic-import' ? { id: name, external: true } : id;
-    },
+    resolveId: (name) => (name === 'croner' ? id : null),
     load(wanted) {
       if (wanted !== id) return null;
       return `/*! croner ${JSON.parse(read('package.json')).version}\n\n${read('LICENSE')}*/\n${read('dist/croner.js')}`;

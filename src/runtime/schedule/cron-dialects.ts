@@ -1,5 +1,5 @@
-// Recognizes patterns and time zones that mean something else in other schedulers. They are explained, never translated:
-// `0 0 3 * ? *` is daily to croner and monthly to EventBridge, and a running service may rely on the former.
+// Recognizes patterns and time zones that mean something else in other schedulers. They are refused, never translated:
+// `0 0 3 * ? *` is daily to croner and monthly to EventBridge, and only its author knows which is meant.
 
 const WEEKDAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'] as const;
 /** A number in the weekday field, other than a step or the n of "nth weekday". */
@@ -22,7 +22,8 @@ export function explainEventBridge(pattern: string): string | undefined {
   const five = [minute, hour, day, month, withWeekdayNames(weekday, 1)].join(' ').replace('?', '*');
   return (
     'it looks like an EventBridge pattern, which starts with the minute, but the first of six fields is read as the ' +
-    `second. For the times of EventBridge, write '${year === '*' ? five : `0 ${five} ${year}`}'`
+    `second. For the times of EventBridge, write '${year === '*' ? five : `0 ${five} ${year}`}'. If it does start with ` +
+    'the second, write * for ?'
   );
 }
 
@@ -31,12 +32,13 @@ export function explainQuartzWeekdays(pattern: string): string | undefined {
   const fields = fieldsOf(pattern);
   const [, , , day, , weekday = ''] = fields;
   const numbers = weekday.match(WEEKDAY_NUMBER)?.map(Number) ?? [];
-  // Quartz has no weekday 0, and 1-7 is every day in both.
-  if (day !== '?' || numbers.length === 0 || numbers.includes(0) || weekday === '1-7') return undefined;
+  const isEveryDay = weekday === '1-7' || weekday === '1,2,3,4,5,6,7';
+  // Quartz has no weekday 0.
+  if (day !== '?' || numbers.length === 0 || numbers.includes(0) || isEveryDay) return undefined;
   const [here, quartz] = [withWeekdayNames(weekday, 0), withWeekdayNames(weekday, 1)];
   return (
-    `the weekday ${weekday} is read as ${here}, but means ${quartz} in Quartz. Write ` +
-    `'${fields.with(5, quartz).join(' ')}' for the days of Quartz, or '${fields.with(5, here).join(' ')}' to keep these, with the same time zone`
+    `the weekday ${weekday} means ${quartz} in Quartz, but ${here} in croner and Spring. Write ` +
+    `'${fields.with(5, quartz).join(' ')}' for the days of Quartz, or '${fields.with(5, here).join(' ')}' for those of croner`
   );
 }
 
@@ -54,8 +56,8 @@ export function explainDayStep(pattern: string): string | undefined {
   const both = fields.with(at + 2, `+${weekday}`);
   const either = fields.with(at, day.replace('*', '1-31')).with(at + 2, weekday.replace('*', '0-6'));
   return (
-    'it runs when either the day of the month or the weekday matches, but in a crontab both must match. Write ' +
-    `'${both.join(' ')}' for the days of cron, or '${either.join(' ')}' to keep these`
+    'in a crontab, both the day of the month and the weekday must match, but in croner either is enough. Write ' +
+    `'${both.join(' ')}' for the days of cron, or '${either.join(' ')}' for those of croner`
   );
 }
 
@@ -66,21 +68,19 @@ export function explainStartTime(pattern: string): string | undefined {
   return 'in the time of day, ? means * since croner 10, and the start time of the process in croner 9. Write * or a number';
 }
 
-/** Names of three letters that the IANA database defines, and that have the rules which people expect. */
-const CLEAR_ZONES = /^(?:UTC|UCT|GMT|[CEMW]ET|PRC|ROC|ROK)$/i;
+/** The names of three letters that the IANA database defines. */
+const SHORT_IANA_ZONES = /^(?:UTC|UCT|GMT|[CEMW]ET|[EMH]ST|PRC|ROC|ROK)$/i;
 
-/** `Intl` accepts the abbreviations of Java 1.1, in which BST is Bangladesh and AST is Alaska. */
+/** Besides IANA zones, `Intl` accepts the abbreviations of Java, in which BST is Bangladesh and AST is Alaska. */
 export function explainTimezone(timezone: string): string | undefined {
-  const advice = "Give the name of a place, such as 'Europe/London' or 'America/New_York'";
-  const [, sign, hours] = /^Etc\/GMT([+-])([1-9]\d?)$/i.exec(timezone) ?? [];
-  if (sign !== undefined) return `its sign is inverted, so it means UTC${sign === '+' ? '-' : '+'}${hours}. ${advice}`;
-  if (!/^[a-z]{3}$/i.test(timezone) || CLEAR_ZONES.test(timezone)) return undefined;
-  if (/^[EMH]ST$/i.test(timezone)) return `it is a fixed offset, without daylight saving time. ${advice}`;
   try {
     const { timeZone } = new Intl.DateTimeFormat('en', { timeZone: timezone }).resolvedOptions();
-    return `abbreviations are ambiguous, and this one is read as ${timeZone}. ${advice}`;
+    if (!/^[a-z]{3}$/i.test(timezone) || SHORT_IANA_ZONES.test(timezone)) return undefined;
+    return (
+      `abbreviations are ambiguous, and this one would be read as ${timeZone}. Give the name of a place, such as ` +
+      "'Europe/London' or 'America/New_York'"
+    );
   } catch {
-    // A user's own `CronLike` may have zones that `Intl` does not know.
-    return undefined;
+    return "give an IANA time zone, such as 'Europe/Berlin'";
   }
 }

@@ -1,5 +1,6 @@
 import { fullCauseText, GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
+import { describe } from '../../base/names.js';
 import type {
   AbandonedRun,
   RunStatus,
@@ -38,6 +39,10 @@ export class ScheduleLog {
   nextRuns(wallMs: number): void {
     const { name, timetable, reporter } = this.#options;
     const nextRuns = this.#runsAfter(wallMs, 3).map(scheduleTime);
+    if (nextRuns.length === 0) {
+      const advice = 'all its times have passed, so the job will not be due again. Check the year';
+      reporter.warn(`the pattern of schedule ${name} is ${describe(timetable.pattern)}: ${advice}`, { schedule: name });
+    }
     const runs = nextRuns.length === 0 ? 'has no further run' : `runs next at ${nextRuns.join(', ')}`;
     const text = `schedule ${name}, "${timetable.pattern}" (${timetable.timezone}), ${runs}`;
     reporter.log('info', text, { schedule: name, nextRuns });

@@ -18,8 +18,8 @@ describe('daylight saving time in Berlin', () => {
     ['a skipped 02:30 runs at 03:00', '30 2 * * *', '2026-03-28T02:00Z', ['03-29T01:00', '03-30T00:30']],
     ['a repeated 02:30 runs once', '30 2 * * *', '2026-10-24T02:00Z', ['10-25T00:30', '10-26T01:30']],
     ['an hourly job runs in both hours', '0 * * * *', '2026-10-24T23:30Z', ['10-25T00:00', '10-25T01:00']],
-  ])('%s', async (_what, pattern, from, runs) => {
-    expect(runsOf(timetableOf(await parseCron(pattern, 'Europe/Berlin')), from, 2)).toEqual(runs);
+  ])('%s', (_what, pattern, from, runs) => {
+    expect(runsOf(timetableOf(parseCron(pattern, 'Europe/Berlin')), from, 2)).toEqual(runs);
   });
 
   test('a time that has passed, which croner 9 and 10 return in the repeated hour, is not run again', () => {
@@ -30,8 +30,8 @@ describe('daylight saving time in Berlin', () => {
   });
 });
 
-test('the time zone is UTC unless one is given', async () => {
-  expect(timetableOf(await parseCron('0 3 * * *')).timezone).toBe('UTC');
+test('the time zone is UTC unless one is given', () => {
+  expect(timetableOf(parseCron('0 3 * * *')).timezone).toBe('UTC');
   expect(timetableOf(new Cron('0 3 * * *', { timezone: 'Asia/Tokyo' })).timezone).toBe('Asia/Tokyo');
 });
 
@@ -66,8 +66,8 @@ describe('the latest due run', () => {
   });
 });
 
-test('a leader whose croner finds more runs than that of its predecessor does not make them up', async () => {
-  const timetable = timetableOf(await parseCron('*/5 * * * ?'));
+test('a leader whose croner finds more runs than that of its predecessor does not make them up', () => {
+  const timetable = timetableOf(parseCron('*/5 * * * ?'));
   const [afterMs, wallMs, nextMs] = ['2027-02-23T23:55Z', '2027-02-26T12:01Z', '2027-03-02T00:00Z'].map(Date.parse);
   const record = { version: 1, token: 1, pattern: timetable.pattern, timezone: 'UTC', afterMs, nextMs };
   const step = nextScheduleStep(record, { token: 2, timetable, policy: {} }, wallMs);

@@ -81,6 +81,8 @@ describe('on a node', () => {
   test.each<[string, string, unknown, ScheduleOptions | object, RegExp]>([
     ['a b', '* * * * *', job, { store }, /name is "a b"/],
     ['a', '61 * * * *', job, { store }, /pattern is "61 \* \* \* \*": give a cron pattern/],
+    ['a', '0 10 * * ? *', job, { store }, /EventBridge, write '0 10 \* \* \*'/],
+    ['a', '* * * * *', job, { store, timezone: 'BST' }, /timezone is "BST".*Europe\/London/],
     ['a', '0 0 30 2 *', job, { store }, /matches no date/],
     ['a', '2030-01-01T00:00:00', job, { store }, /single date/],
     ['a', '* * * * *', 'job', { store }, /job is "job"/],
@@ -102,6 +104,7 @@ describe('on a node', () => {
       message: expect.stringMatching(message),
     });
     expect(node.status()).toMatchObject({ work: 'none' });
+    expect(store.history).toEqual([]);
     await close();
   });
 
@@ -122,7 +125,7 @@ describe('on a node', () => {
     await expect(schedule('s0')).rejects.toMatchObject({ code: 'NODE_CLOSED' });
   });
 
-  test('a close while croner is loading resolves the call', async () => {
+  test('a close right after the call resolves it', async () => {
     const { node, close } = await start();
     const call = node.schedule('a', '* * * * *', job, { store });
     await close();

@@ -50,7 +50,7 @@ export class MemoryStore implements ScheduleStore {
 }
 
 export interface InstanceOptions extends ScheduleOptions {
-  readonly pattern?: CronLike;
+  readonly pattern?: string | CronLike;
   readonly job?: (run: ScheduledRun, instance: Instance) => ReturnType<ScheduledJob>;
   readonly wallOffsetMs?: number;
 }
@@ -105,7 +105,6 @@ export class Instance {
       reporter,
       drainTimeoutMs: 5_000,
       store: stage.store,
-      closing: () => undefined,
       // Only the test moves leadership.
       handoverFor: () => new FailureHandover(async () => undefined),
       lead: (_name, work, leadOptions) => this.tasks.run(work, this.term, parseLead(work, leadOptions)),
