@@ -64,7 +64,7 @@ export interface ScheduleRecord {
   /** The next run, if the pattern has one. */
   readonly nextMs: number | undefined;
   readonly last: RunStatus | undefined;
-  // Release 0.3 ignores the remaining fields, and drops them when it writes.
+  // A stored record may lack any of the remaining fields.
   /** How many attempts of `last` have failed and were given a retry. */
   readonly failures?: number | undefined;
   readonly retryAtMs?: number | undefined;
@@ -76,7 +76,6 @@ export interface ScheduleRecord {
   readonly error?: string | undefined;
   readonly lastSuccessMs?: number | undefined;
   readonly lastSkipMs?: number | undefined;
-  // Release 0.4 does the same with these.
   /** How many attempts in a row, of any run, were interrupted without a planned handover. */
   readonly crashes?: number | undefined;
   /** No attempt starts before this time, because of `crashes`. */
@@ -159,7 +158,7 @@ export function revised(record: ScheduleRecord, changes: Partial<ScheduleRecord>
 
 export function encodeScheduleRecord(record: ScheduleRecord): string {
   const { last, retryAtMs } = record;
-  // Release 0.3 would drop a failed run that is waiting for its retry, but it repeats an interrupted one.
+  // A run that waits for its retry is stored as interrupted. Nodes of 1.2 read `retryAtMs` only in that state.
   return JSON.stringify(retryAtMs === undefined ? record : { ...record, last: { ...last, state: 'interrupted' } });
 }
 

@@ -88,7 +88,7 @@ export interface ReplicaMember {
 
 export const SHORTAGES = ['throughput', 'disk', 'heap'] as const;
 
-/** The state of a replica's log. Indexes start at 1. The optional properties are absent from release 0.2. */
+/** The state of a replica's log. Indexes start at 1. */
 export interface ReplicaStatus {
   /**
    * Whether this replica is a voter and counts toward a quorum. False until all replicas have met at the first start,
@@ -108,21 +108,21 @@ export interface ReplicaStatus {
   readonly members?: readonly ReplicaMember[] | undefined;
   /** Tells apart clusters of the same name. 0 until it is known, and in a cluster that began in format 1. */
   readonly clusterId?: number | undefined;
-  /** The stored format. A cluster of format 1 can be rolled back to release 0.2, until its members change. */
+  /** The stored format. The members of a cluster in format 1 are fixed until it is raised to 2. */
   readonly format?: 1 | 2 | undefined;
-  /** The version of the state machine that is in effect at that entry. Release 0.2 does not report it. */
+  /** The version of the state machine that is in effect at that entry. */
   readonly machineVersion?: number | undefined;
-  /** The last entry at which its checksums agreed with those of a majority. Release 0.2 does not report it. */
+  /** The last entry at which its checksums agreed with those of a majority. */
   readonly verifiedIndex?: number | undefined;
   /** An entry at which it differs from another replica, while no majority agrees with it. Otherwise absent. */
   readonly divergedAtIndex?: number | undefined;
   /**
    * The disk space that it needs, as a share of what it can use. Above 1 its disk counts as full. Absent for a custom
-   * storage, and before release 0.4. On a host it covers all groups.
+   * storage. On a host it covers all groups.
    */
   readonly diskUsage?: number | undefined;
   /**
-   * The resources for lack of which writes are being refused. Absent if there are none, and before release 0.5.
+   * The resources for lack of which writes are being refused. Absent if there are none.
    * - `throughput`: Writes keep arriving faster than they are replicated and applied. On a host it covers all groups.
    * - `disk`: No majority of the voters has disk space.
    * - `heap`: The heap of its host is nearly full.
@@ -132,7 +132,7 @@ export interface ReplicaStatus {
   readonly isHeld?: boolean | undefined;
   /** True while its directory belongs to no cluster, and `initialClusterState` forbids founding one. Otherwise absent. */
   readonly awaitsCluster?: boolean | undefined;
-  /** The local number of keys of a `ReplicatedMap`, and their size. Absent for other state machines, and before release 0.4. */
+  /** The local number of keys of a `ReplicatedMap`, and their size. Absent for other state machines. */
   readonly map?: { readonly keys: number; readonly bytes: number } | undefined;
 }
 
@@ -179,7 +179,7 @@ export interface GroupsStatus {
   readonly maxGroups: number;
   /** The limit for `listed`, if at least half of the groups have `copies`. */
   readonly maxListed?: number | undefined;
-  /** The listed groups that are not at their target. This and the next two are absent until all hosts run release 0.4. */
+  /** The listed groups that are not at their target. This and the next two are absent while the catalogue has version 1. */
   readonly moving?: number | undefined;
   /** The listed groups that have fewer voters than they should, not counting failed copies and hosts that are down. */
   readonly underReplicated?: number | undefined;
@@ -219,7 +219,7 @@ export interface GroupsStatus {
   readonly diskBytes: number;
   /** The share of its disk that the host needs, with the reserve. From 1 on it is full. Absent if it cannot be measured. */
   readonly diskUsage?: number | undefined;
-  /** The live share of its heap after the last full garbage collection. Absent before the first, and before release 0.5. */
+  /** The live share of its heap after the last full garbage collection. Absent before the first. */
   readonly heapUsage?: number | undefined;
   /** As {@link ReplicaStatus.shortages}, for any of its groups. */
   readonly shortages?: ReplicaStatus['shortages'];

@@ -69,14 +69,12 @@ export function scheduleFinding(
     const text = `schedule ${name} has abandoned its last run: check what is left undone, and trigger it if it may run again`;
     return degraded('scheduleFailed', name, text + lastError);
   }
-  if (error === undefined && last?.state !== 'failed') return undefined;
+  if (error === undefined) return undefined;
   const isRetried = retryAtMs !== undefined || (last?.state === 'running' && last.attempt > 1);
-  // A leader of release 0.3 does not report the error.
-  const cause = error ?? 'see the log of its leader';
   return degraded(
     'scheduleFailed',
     name,
-    `schedule ${name} has failed${isRetried ? ', and is retried' : ''}: ${cause}`,
+    `schedule ${name} has failed${isRetried ? ', and is retried' : ''}: ${error}`,
   );
 }
 
