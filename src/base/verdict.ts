@@ -69,12 +69,14 @@ export function scheduleFinding(
     const text = `schedule ${name} has abandoned its last run: check what is left undone, and trigger it if it may run again`;
     return degraded('scheduleFailed', name, text + lastError);
   }
-  if (error === undefined) return undefined;
+  if (error === undefined && last?.state !== 'failed') return undefined;
   const isRetried = retryAtMs !== undefined || (last?.state === 'running' && last.attempt > 1);
+  // A stored record of a failed run may lack the error.
+  const cause = error ?? 'see the log of its leader';
   return degraded(
     'scheduleFailed',
     name,
-    `schedule ${name} has failed${isRetried ? ', and is retried' : ''}: ${error}`,
+    `schedule ${name} has failed${isRetried ? ', and is retried' : ''}: ${cause}`,
   );
 }
 

@@ -73,7 +73,7 @@ export async function readScheduleFlags(flags: FlagValues): Promise<ProgramSched
     timeoutMs: flags.durationMs('run-timeout'),
   };
   parseScheduleCall({ name: 'program', pattern, job: () => undefined, options: policies });
-  const cron = await parseCron(pattern, flags.text('timezone'));
+  const cron = parseCron(pattern, flags.text('timezone'));
   timetableOf(cron);
   return { cron, options: { ...policies, store: await loadStore(flags) } };
 }

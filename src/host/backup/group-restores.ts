@@ -269,6 +269,7 @@ function undecided(name: string): GraftError {
 /** A recovery takes its term from the wall clock, which may be behind the terms that the catalogue has given out. */
 function notBefore(wallMs: number, clock: Clock): Clock {
   return {
+    isSimulated: clock.isSimulated,
     nowMs: () => clock.nowMs(),
     wallMs: () => Math.max(wallMs, calendarMs(clock)),
     setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),

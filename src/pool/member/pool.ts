@@ -122,7 +122,6 @@ export class Pool implements AsyncDisposable {
       drainTimeoutMs,
       timers: this.#member.timers,
       store: this.#member.scheduleStore,
-      closing: () => this.#closing,
       lead: (name, work, options) => this.lead(name, work, options),
       handoverFor: (name) =>
         new FailureHandover(async (hasRecovered) => {

@@ -133,8 +133,8 @@ export const WRONG_VALUES: Readonly<Record<string, readonly WrongValues[]>> = {
     { values: TIMER_TIMES, with: '--jetstream', only: /^run/ },
   ],
 
-  schedule: [{ values: ['nightly', '61 * * * *', '0 0 30 2 *'], with: SCHEDULE }],
-  timezone: [{ values: ['Mars/Olympus'], with: SCHEDULE }],
+  schedule: [{ values: ['nightly', '61 * * * *', '0 0 30 2 *', '0 10 * * ? *', '0 0 9 ? * 2'], with: SCHEDULE }],
+  timezone: [{ values: ['Mars/Olympus', 'BST'], with: SCHEDULE }],
   missed: [{ values: ['some'], with: SCHEDULE }],
   interrupted: [{ values: ['some'], with: SCHEDULE }],
   'catch-up': [{ values: [...TIMES, '0ms'], with: SCHEDULE }],

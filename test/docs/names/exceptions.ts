@@ -19,6 +19,7 @@ const BY_ORIGIN = {
     'LeaseDuration OnDelete ReadWriteOnce ReadWriteOncePod emptyDir enableServiceLinks failureThreshold minReadySeconds',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
   'croner and SQL': 'BIGINT Cron()',
+  'time zones': 'BST EST PST',
   'Go graft': `AsyncError Close ClusterInfo CurrentState CurrentTerm() ErrClusterName ErrClusterSize ErrHandlerReq ErrLogCorrupt
     ErrLogNoExist ErrLogNoState ErrLogReq ErrRpcDriverReq GrantVote HeartBeat Init Leader() New() NewChanHandler() NewMockRpc()
     NewChanHandlerWithStateMachine NewNatsRpc() NewNatsRpcFromConn() RPCDriver RequestVote SendVoteResponse`,
