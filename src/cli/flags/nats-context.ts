@@ -3,8 +3,7 @@ import { isAbsolute, join } from 'node:path';
 import { causeText, GraftError } from '../../base/errors.js';
 import { isRecord } from '../../base/json.js';
 import { describe } from '../../base/names.js';
-import type { OnIgnored } from '../../base/options.js';
-import { warnIgnored } from '../../runtime/warnings.js';
+import { warn } from '../../runtime/warnings.js';
 import {
   isDataUri,
   localPath,
@@ -65,7 +64,7 @@ async function selectedIn(folder: string): Promise<string | undefined> {
   } catch (error) {
     // A service's user often has no home directory, or no access to it.
     if (!/ENOENT|ENOTDIR|EACCES/.test(causeText(error)))
-      warnIgnored(new GraftError('INVALID_OPTION', causeText(error)));
+      warn(new GraftError('INVALID_OPTION', `${causeText(error)} (ignored)`));
     return undefined;
   }
 }
@@ -89,36 +88,21 @@ export class NatsContext {
 
   /**
    * Reads a context. Without `source` it is empty.
-   * @throws UsageError when the file is missing, is not JSON, or has a setting that is not supported.
+   * @throws UsageError when the file is missing, is not a JSON object, or has a setting that is not supported.
    */
-  static async read(
-    source: ContextFile | undefined,
-    env: NodeJS.ProcessEnv,
-    onIgnored: OnIgnored,
-  ): Promise<NatsContext> {
+  static async read(source: ContextFile | undefined, env: NodeJS.ProcessEnv): Promise<NatsContext> {
     if (source === undefined) return new NatsContext(new Map(), '', env);
     const { name, text } = await readCredentialFile('the nats context', source.file).catch(throwUsageError);
-    const ignore = (problem: string) => onIgnored(new GraftError('INVALID_OPTION', `${name} ${problem}`));
     const value = parseJson(name, text);
-    if (!isRecord(value)) ignore('is not a JSON object');
+    if (!isRecord(value)) throw new UsageError(`${name} is not a JSON object: write it with \`nats context save\``);
     // Go matches the names of fields in any letter case.
-    const fields = new Map(
-      Object.entries(Object(value)).map(([field, setting]) => [field.toLowerCase(), setting ?? '']),
-    );
+    const fields = new Map(Object.entries(value).map(([field, setting]) => [field.toLowerCase(), setting ?? '']));
     const unsupported = UNSUPPORTED.filter((field) => (fields.get(field) ?? '') !== '');
     if (unsupported.length > 0) {
       throw new UsageError(`${name} has ${unsupported.join(', ')}, which graft does not support: use --creds`);
     }
-    for (const field of Object.keys(FIELDS)) {
-      const setting = fields.get(field) ?? '';
-      if (typeof setting !== 'string') ignore(`has a ${field} that is not a string`);
-      else if (setting.includes('\uFFFD'))
-        onIgnored(
-          new GraftError('INVALID_OPTION', `${name} has bytes in ${field} that are not UTF-8: save it as UTF-8`),
-        );
-    }
     if (typeof (fields.get('tls_first') || false) !== 'boolean')
-      ignore('has a tls_first that is neither true nor false');
+      throw new UsageError(`${name} has a tls_first that is neither true nor false: write it without quotation marks`);
     return new NatsContext(fields, source.home, env);
   }
 
@@ -129,14 +113,16 @@ export class NatsContext {
   /**
    * Returns a setting. A password or token that is given as a URI is resolved, and a file becomes a path or a `data:`
    * URI. This happens on demand, so that a setting which a flag overrides cannot fail.
-   * @throws UsageError for a URI that cannot be resolved.
+   * @throws UsageError for a setting that is not text, and for a URI that cannot be resolved.
    */
   async get(field: ContextField): Promise<string | undefined> {
-    const value = this.#fields.get(field);
-    if (typeof value !== 'string' || value === '') return undefined;
+    const value = this.#fields.get(field) ?? '';
+    const name = `${field} of the nats context`;
+    if (typeof value !== 'string') throw new UsageError(`${name} is not a string: write it in quotation marks`);
+    if (value.includes('\uFFFD')) throw new UsageError(`${name} has bytes that are not UTF-8: save it as UTF-8`);
+    if (value === '') return undefined;
     const kind = FIELDS[field];
     if (kind === 'text') return value;
-    const name = `${field} of the nats context`;
     const [, scheme = '', rest = ''] = /^(env|file|op|nsc):\/\/(.*)$/is.exec(value) ?? [];
     if (/op|nsc/i.test(scheme)) {
       throw new UsageError(

@@ -49,6 +49,11 @@ test.each([
   [{ token: 'env://UNSET' }, 'the variable "UNSET", which is not set'],
   ['{\n"url": "n1",\n}', 'is not JSON at line 3'],
   ['', 'it is empty'],
+  ['[]', 'is not a JSON object'],
+  [{ tls_first: 'true' }, 'neither true nor false'],
+  [{ url: ['n1'] }, 'url of the nats context is not a string'],
+  [{ ca: true }, 'ca of the nats context is not a string'],
+  [{ token: 't\uFFFDken' }, 'save it as UTF-8'],
 ])('the context %j is rejected with the cause', async (context, message) => {
   await expect(withContext(context)).rejects.toMatchObject({
     name: 'UsageError',
@@ -60,16 +65,18 @@ test('a URI that a flag overrides is not resolved', async () => {
   expect(await withContext({ token: 'op://vault/item' }, ['--token=t'])).toMatchObject({ token: 't' });
 });
 
+test('a context that requires TLS with tls_first does not send its password to --server without it', async () => {
+  const context = { tls_first: true, user: 'u', password: 'p' };
+  await expect(withContext(context, ['--server=n2'])).rejects.toThrow('give --tlsfirst');
+  expect(await withContext(context, ['--server=n2', '--tlsfirst'])).toMatchObject({ tls: { handshakeFirst: true } });
+});
+
 test.each([
-  [{ tls_first: true }, ['--server=n2'], 'give --tlsfirst'],
-  [{ tls_first: 'true' }, [], 'neither true nor false'],
-  [{ url: ['n1'] }, [], 'has a url that is not a string'],
-  ['[]', [], 'is not a JSON object'],
-  [{}, ['--token="quoted"'], 'the NATS token has quotation marks'],
-  [{}, ['--user=u', '--password=word\r'], 'the NATS password begins or ends with a space'],
-])('the context %j with %j works as in release 03c27d7, with a warning', async (context, args, warning) => {
+  [['--token="quoted"'], { token: '"quoted"' }, 'the NATS token has quotation marks'],
+  [['--user=u', '--password=word\r'], { pass: 'word\r' }, 'the NATS password begins or ends with a space'],
+])('the secret in %j may be right, so it is used, with a warning', async (args, expected, warning) => {
   const warnings = recordWarnings();
-  expect(await withContext(context, args)).not.toHaveProperty('tls');
+  expect(await withContext({}, args)).toMatchObject(expected);
   expect(await warnings()).toMatchObject([{ message: expect.stringContaining(warning) }]);
 });
 

@@ -118,10 +118,21 @@ describe('connecting', () => {
     await rm(selected);
   });
 
-  test('to an address with a part that would be ignored warns once, and goes on without it', async () => {
-    const warnings = recordWarnings();
-    expect(await connect(['-s', 'tcp://n1:4222'])).toEqual({ servers: ['nats://n1:4222'] });
-    expect(await warnings()).toMatchObject([{ code: 'INVALID_OPTION', message: expect.stringContaining('tcp://') }]);
+  test.each([
+    [['-s', 'tcp://n1:4222'], {}, 'tcp:// is not supported'],
+    [['-s', 'wss://n1:4222'], {}, 'give tls://'],
+    [['--password', 'p'], {}, 'without a user'],
+    [['--creds', 'a', '--nkey', 'b'], {}, '--creds and --nkey are both given'],
+    [[], { NATS_CREDS: 'a', NATS_NKEY: 'b' }, '$NATS_CREDS and $NATS_NKEY are both given'],
+  ])('with %j and %j is refused, since a part would be ignored', async (args, env, text) => {
+    await expect(sourceOf(args, env)).rejects.toThrow(text);
+  });
+
+  test('with --nkey overrides NATS_CREDS, and with --creds overrides NATS_NKEY', async () => {
+    const [servers, file] = ['n1', join(home, 'node.nkey')];
+    const env = { NATS_URL: servers, NATS_CREDS: 'other', NATS_NKEY: 'other' };
+    expect(await connect(['--nkey', file], env)).toEqual({ servers, nkeyFile: file });
+    expect(await connect(['--creds', file], env)).toEqual({ servers, credentialsFile: file });
   });
 
   test('to an address that cannot be used is refused before it begins', async () => {

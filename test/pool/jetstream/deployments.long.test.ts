@@ -211,13 +211,11 @@ describe('creating the bucket', () => {
 });
 
 describe('while NATS is away', () => {
-  test.each([
-    ['initTimeoutMs', (servers) => ({ jetstream: { servers }, initTimeoutMs: 300 })],
-    ['initTimeoutMs among the connection options', (servers) => ({ jetstream: { servers, initTimeoutMs: 300 } })],
-  ])('%s limits the wait', async (_, options) => {
+  test('initTimeoutMs limits the wait', async () => {
     const server = await serve('');
     await server.freeze();
-    await expect(Pool.join(optionsFor(server, options(server.url)))).rejects.toThrow('did not answer within 300 ms');
+    const options = { jetstream: { servers: server.url }, initTimeoutMs: 300 };
+    await expect(Pool.join(optionsFor(server, options))).rejects.toThrow('did not answer within 300 ms');
   });
 
   test('the recipe background-join serves, exits on SIGTERM, and leads when NATS comes after the default timeout', async () => {

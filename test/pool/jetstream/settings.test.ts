@@ -144,16 +144,15 @@ describe('options', () => {
     });
   });
 
-  test('a domain that does not exist is named, and a domain among the connection options gets a warning', async () => {
+  test('a domain that does not exist is named', async () => {
     const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
     const stop = new AbortController();
-    const jetstream = { servers: server.urls, domain: 'hub' };
+    const jetstream = { servers: server.urls };
     const options = { jetstream, jetstreamDomain: 'typo', initTimeoutMs: Number.POSITIVE_INFINITY };
     const joining = Pool.join({ ...optionsFor('options'), ...options, signal: stop.signal });
     try {
       await vi.waitFor(() => {
         expect(warnings.mock.calls.map(([text]) => text)).toEqual([
-          expect.stringMatching(/^jetstream\.domain is not an option.* give jetstreamDomain/),
           expect.stringMatching(/^no JetStream answers at \$JS\.typo\.API/),
         ]);
       }, LIMIT);

@@ -1,9 +1,10 @@
 // Every part of an address is used, as in the Go client, or the address is refused.
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
+import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { NatsLink } from '../../../src/transport/nats/nats-link.js';
+import { NatsInquirer, NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { parseServers } from '../../../src/transport/nats/own-connection/server-address.js';
 import { CLIENT_PACKAGES, openWith } from './own-connections.js';
 
@@ -75,26 +76,48 @@ describe('parseServers', () => {
     expect(parseServers(options)).toEqual({ addresses, needsTls: false });
   });
 
+  it.each(['n1,nats://u:p@n2', 'u:p@n1, u:p@n2', 'nats://u:p@n1,n2', 'nats://u:a/b%2C#?@n1,tls://t@bücher.example.'])(
+    'reads two servers in %s',
+    (servers) => expect(parseServers({ servers }).addresses).toHaveLength(2),
+  );
+
   it('needs TLS for all servers if one is tls://', () => {
     expect(parseServers({ servers: ['n1', 'TLS://n2'] }).needsTls).toBe(true);
   });
 
   it.each([
     [{ servers: 'ws://n1' }, 'ws:// is not supported'],
-    [{ servers: 'http://n1:8222' }, 'http:// is not supported'],
+    [{ servers: 'wss://me:hunter2@n1' }, 'wss:// is not supported: give tls://'],
+    [{ servers: 'https://me:hunter2@n1' }, 'https:// is not supported: give tls://'],
+    [{ servers: 'tcp://n1:4222' }, 'tcp:// is not supported'],
     [{ servers: 'nats://n1:4222/orders' }, 'nothing after the port'],
-    [{ servers: 'nats://n1:4222?tls=1' }, 'nothing after the port'],
+    [{ servers: 'nats://n1:4222?token=hunter2' }, 'nothing after the port'],
     [{ servers: 'n1:99999' }, 'nothing after the port'],
-    [{ servers: '' }, '"" cannot be used'],
-    [{ servers: 'nats://me:100%@n1' }, 'written %25'],
+    [{ servers: 'nats://me:hunter2' }, 'give nats://host:port'],
+    [{ servers: '$NATS_URL' }, 'give nats://host:port'],
+    [{ servers: '' }, 'it is empty'],
+    [{ servers: 'n1,tls://n2,' }, 'NATS server 3 of 3 cannot be used: it is empty'],
+    [{ servers: [new URL('nats://me:hunter2@n1')] }, 'give a string'],
+    [{ servers: '"nats://n1:4222"' }, 'quotation marks'],
+    [{ servers: "'tls://me:hunter2@n1'" }, 'quotation marks'],
+    [{ servers: 'nats://me:hunter2%@n1' }, 'written %25'],
+    [{ servers: 'nats://me:hunter2/x,y@n1' }, '%2C'],
+    [{ servers: 'nats://me:x,y,hunter2@n1' }, '%2C'],
+    [{ servers: 'nats://me:hunter2,tcp://x,y@n1' }, '%2C'],
+    // Each half of these would pass as an address, and the error of the dial would show the first.
+    [{ servers: 'nats://hunter2,x@n1' }, '%2C'],
+    [{ servers: 'nats://me:x@hunter2,y@n1' }, '%2C'],
+    [{ servers: 'me:1234,hunter2@n1' }, '%2C'],
+    // These would pass as the user "tls", and send the password in plain text.
+    [{ servers: 'tls:/me:hunter2@n1' }, 'begin it with one tls:// or nats://'],
+    [{ servers: 'nats://tls://me:hunter2@n1' }, 'begin it with one tls:// or nats://'],
     [{ servers: 'n1', port: 4 }, 'write host:port there'],
     [{ servers: 'tls://n1', tls: null }, 'forbids TLS'],
-  ])('a link refuses %o before it connects', (options, complaint) => {
-    expect(() => new NatsLink(options)).toThrow(expect.objectContaining({ code: 'INVALID_OPTION' }));
-    expect(() => new NatsLink(options)).toThrow(complaint);
-  });
-
-  it('shows no password of an address that it refuses', () => {
-    expect(() => parseServers({ servers: 'nats://me:se:cret@n1:x' })).toThrow('"nats://…@n1:x"');
+  ])('%o is refused before a dial, without showing the login', async (options, advice) => {
+    for (const Class of [NatsLink, NatsRpcDriver, NatsInquirer]) {
+      const error = await (async () => new Class(options))().catch((thrown) => thrown);
+      expect(error).toMatchObject({ code: 'INVALID_OPTION', message: expect.stringContaining(advice) });
+      expect(inspect(error)).not.toContain('hunter2');
+    }
   });
 });

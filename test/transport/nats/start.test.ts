@@ -243,7 +243,7 @@ describe.each(CLIENTS)('NatsRpcDriver.init, over $name', ({ connect }) => {
 describe('new NatsRpcDriver', () => {
   it.each([
     ['undefined', undefined, 'is undefined'],
-    ['a URL', 'nats://127.0.0.1:4222', 'is "nats://127.0.0.1:4222"'],
+    ['a URL', 'nats://127.0.0.1:4222', 'is a string'],
     ['a connection not awaited', Promise.resolve(), 'await connect(...)'],
   ])('refuses %s in place of a connection', (_, source, complaint) => {
     const create = () => Reflect.construct(NatsRpcDriver, [source]);

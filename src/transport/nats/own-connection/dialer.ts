@@ -22,7 +22,7 @@ import {
   RECOMMENDED_CONNECT_OPTIONS,
 } from '../connection-like.js';
 import { isDisconnect, readClientFailure } from '../connection-monitor.js';
-import { checkAuthentication } from '../options.js';
+import { checkConnectOptions } from '../options.js';
 import type { NatsClient } from './import-client.js';
 import { atIpAddress, type ServerAddress, ServerPool } from './server-address.js';
 
@@ -203,7 +203,7 @@ export class Dialer {
 }
 
 async function readOptions(source: NatsConnectSource): Promise<NatsConnectOptions> {
-  return typeof source === 'function' ? await source() : source;
+  return typeof source === 'function' ? checkConnectOptions(await source()) : source;
 }
 
 async function withDialTimeout<T>(signal: AbortSignal, work: (attempt: Attempt) => Promise<T>): Promise<T> {
@@ -238,7 +238,7 @@ function connectFunction({ name, module }: NatsClient): (options: object) => Pro
   }
   return async (options) => {
     const connection: unknown = await connect(options);
-    if (typeof connection === 'object' && connection !== null && isNatsConnection(connection)) return connection;
+    if (isNatsConnection(connection)) return connection;
     throw new GraftError('DRIVER_FAILED', `${describe(name)} returned no connection that this driver understands`);
   };
 }
@@ -302,9 +302,8 @@ const CREDENTIAL_FILES = [
   },
 ] as const;
 
-/** @throws GraftError `DRIVER_FAILED` for an unusable file, without showing its content; `INVALID_OPTION`. */
+/** @throws GraftError `DRIVER_FAILED` for an unusable file, without showing its content. */
 async function loadAuthenticator(options: NatsConnectOptions, { module }: NatsClient): Promise<unknown> {
-  checkAuthentication(options);
   for (const { option, factory, find, advice } of CREDENTIAL_FILES) {
     const file = options[option];
     if (file === undefined) continue;

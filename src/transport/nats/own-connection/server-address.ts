@@ -23,18 +23,22 @@ interface ServerList {
 const DEFAULT_PORT = 4222;
 const SCHEMES: ReadonlySet<string> = new Set(['nats', 'tls']);
 /** The parts of an address: scheme, user information up to the last `@`, host, port. */
-const ADDRESS = /^(?:([a-z][a-z\d+.-]*):\/\/)?(?:(.*)@)?(\[[\da-f:.]+\]|[^\s:/?#@[\]]+)(?::(\d{1,5}))?\/?$/i;
+const ADDRESS = /^(?:([a-z][a-z\d+.-]*):\/\/)?(?:(.*)@)?(\[[\da-f:.]+\]|[\p{L}\p{M}\d_.-]+)(?::(\d{1,5}))?\/?$/iu;
+const LOGIN_WITHOUT_SCHEME = /^(?![a-z][a-z\d+.-]*:\/\/).*@/is;
 
 /**
  * Parses the servers in `options` as the Go client does.
- * @throws GraftError `INVALID_OPTION` for an address with a part that would be ignored. The error shows no password.
+ * @throws GraftError `INVALID_OPTION` for an address with a part that would be ignored. The error gives its position,
+ *   and not its text: any part of a malformed address may be a password.
  */
 export function parseServers({ servers, port, tls }: NatsConnectOptions): ServerList {
-  const given = splitServers(servers);
+  const given = [servers ?? []].flat().flatMap(splitServers);
   if (given.length > 0 && port !== undefined) {
     throw new GraftError('INVALID_OPTION', `port is ${describe(port)}, and servers are given: write host:port there`);
   }
-  const parsed = (given.length === 0 ? splitServers(`127.0.0.1:${port ?? DEFAULT_PORT}`) : given).map(parseAddress);
+  const parsed = (given.length === 0 ? [`127.0.0.1:${port ?? DEFAULT_PORT}`] : given).map((text, index) =>
+    parseAddress(text, given.length > 1 ? `${index + 1} of ${given.length}` : 'address'),
+  );
   const needsTls = parsed.some(({ scheme }) => scheme === 'tls');
   if (needsTls && tls === null) {
     throw new GraftError(
@@ -45,24 +49,39 @@ export function parseServers({ servers, port, tls }: NatsConnectOptions): Server
   return { addresses: parsed.map(({ address }) => address), needsTls };
 }
 
-function parseAddress({ text, shown }: GivenAddress): { readonly scheme: string; readonly address: ServerAddress } {
-  if (typeof text !== 'string') throw invalidServer(shown, 'give nats://host:port');
-  const [, scheme = 'nats', userInfo, host = '', port = String(DEFAULT_PORT)] =
-    ADDRESS.exec(isIPv6(text) ? `[${text}]` : text.trim()) ?? [];
+function splitServers(entry: string): readonly string[] {
+  if (typeof entry !== 'string') throw invalidServer(describe(entry), 'give a string such as nats://host:port');
+  const texts = entry.split(',').map((text) => text.trim());
+  // The halves of nats://user:12,34@host would both pass, and the error of a dial would show the first one.
+  const hasBareLogin = texts.map((text) => LOGIN_WITHOUT_SCHEME.test(text));
+  if (!hasBareLogin.some((isBare, index) => isBare && hasBareLogin[index - 1] === false)) return texts;
+  const advice = 'write a comma in a login as %2C, and begin each address of a list with nats:// or tls://';
+  throw invalidServer('address', advice);
+}
+
+function parseAddress(text: string, shown: string): { readonly scheme: string; readonly address: ServerAddress } {
+  if (text === '') throw invalidServer(shown, 'it is empty. Give nats://host:port');
+  if (/^["'“‘]|["'”’]$/.test(text)) throw invalidServer(shown, 'remove the quotation marks around it');
+  const [, givenScheme, userInfo = '', host = '', port = String(DEFAULT_PORT)] =
+    ADDRESS.exec(isIPv6(text) ? `[${text}]` : text) ?? [];
   if (host === '' || Number(port) > 65_535)
-    throw invalidServer(shown, 'give nats://host:port, and nothing after the port');
-  if (!SCHEMES.has(scheme.toLowerCase()))
-    throw invalidServer(shown, `${scheme}:// is not supported: give nats:// or tls://`);
+    throw invalidServer(shown, 'give nats://host:port or nats://user:password@host:port, and nothing after the port');
+  const scheme = givenScheme?.toLowerCase() ?? 'nats';
+  if (!SCHEMES.has(scheme))
+    throw invalidServer(shown, `${scheme}:// is not supported: give tls://, or nats:// if TLS is not required`);
+  // In tls:/user:password@host, the mistyped scheme would pass as the user, and the password go out in plain text.
+  if (userInfo.includes(givenScheme === undefined ? '/' : '://'))
+    throw invalidServer(shown, 'begin it with one tls:// or nats://, and write a / in a login as %2F');
   const address = {
     hostPort: `${host}:${port}`,
     host: host.replace(/^\[|\]$/g, ''),
     login: readLogin(userInfo, shown),
   };
-  return { scheme: scheme.toLowerCase(), address };
+  return { scheme, address };
 }
 
-function readLogin(userInfo: string | undefined, shown: string): Login | undefined {
-  if (userInfo === undefined || userInfo === '') return undefined;
+function readLogin(userInfo: string, shown: string): Login | undefined {
+  if (userInfo === '') return undefined;
   const colon = userInfo.indexOf(':');
   try {
     if (colon < 0) return { token: decodeURIComponent(userInfo) };
@@ -77,25 +96,6 @@ function readLogin(userInfo: string | undefined, shown: string): Login | undefin
 
 function invalidServer(shown: string, advice: string): GraftError {
   return new GraftError('INVALID_OPTION', `the NATS server ${shown} cannot be used: ${advice}`);
-}
-
-export interface GivenAddress {
-  readonly text: string;
-  /** For messages: without login and query. */
-  readonly shown: string;
-}
-
-/** Splits `servers` at its commas. An entry that is not a string is passed on for the parser to reject. */
-export function splitServers(servers: NatsConnectOptions['servers']): readonly GivenAddress[] {
-  return [servers ?? []].flat().flatMap((entry) => {
-    if (typeof entry !== 'string') return [{ text: entry, shown: describe(entry) }];
-    return entry.split(',').map((text, index, all) => {
-      // This may be the first part of a password that has a comma in it.
-      const mayBeSecret = !text.includes('@') && all.slice(index).some((later) => later.includes('@'));
-      const withoutLogin = text.trim().replace(/^([a-z][a-z\d+.-]*:\/\/)?.*@/is, '$1…@');
-      return { text, shown: mayBeSecret ? `at position ${index + 1}` : describe(withoutLogin.replace(/[?#].*/s, '')) };
-    });
-  });
 }
 
 /**
