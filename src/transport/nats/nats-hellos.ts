@@ -4,9 +4,8 @@ import type { NatsChannel, SubjectListener } from './nats-channel.js';
 const IF_DENIED = 'this replica works, but cannot admit a new member or one that has lost its disk';
 
 /**
- * Lets the channels of a replica receive hellos through its node, which can cover them with a wildcard if a subscription
- * of their own exceeds a `max_subscriptions` that was set for release 03c27d7. The first channel opens before the node
- * does, and subscribes by itself until then.
+ * Lets the channels of a replica receive hellos through its node, whose wildcard covers them on a link. That saves a
+ * subscription. The first channel opens before the node does, and subscribes by itself until then.
  */
 export class SharedHellos {
   /** Two while a replica replaces its channel, and otherwise one. */

@@ -108,11 +108,6 @@ export class ClusterSubjects {
     return `${this.#prefix}join`;
   }
 
-  /** Matches every subject for all nodes, including {@link status} and {@link hellos}. */
-  broadcastWildcard(): string {
-    return `${this.#prefix}*`;
-  }
-
   stepDown(id: NodeId): string {
     return `${this.#prefix}${id}.step_down`;
   }
@@ -184,7 +179,7 @@ export class ClusterSubjects {
    * match subjects of a cluster whose name has the same prefix; {@link useOf} returns `undefined` for those.
    */
   wildcardsFor(id: NodeId): readonly string[] {
-    return [this.broadcastWildcard(), `${this.#prefix}${id}.*`];
+    return [`${this.#prefix}*`, `${this.#prefix}${id}.*`];
   }
 
   /** Classifies a subject that matches one of {@link wildcardsFor}. */

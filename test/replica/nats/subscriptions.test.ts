@@ -1,12 +1,12 @@
-// The subject for hellos must not exceed a subscription limit, need a wildcard permission, or be required by a
-// cluster whose members never change.
+// A replica needs the documented number of subscriptions and no wildcard permission. A cluster whose members never
+// change does not need the subject for hellos.
 import { join } from 'node:path';
 import { connect } from 'nats';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { ReplicatedMap } from '../../../src/host/index.js';
-import { NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
+import { NatsLink, NatsRpcDriver, RECOMMENDED_CONNECT_OPTIONS } from '../../../src/transport/nats/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { CLIENTS } from '../../transport/nats/clients.js';
 
@@ -39,7 +39,7 @@ function allowingOnly(...more: string[]): string {
 }
 
 test.each([
-  ['eight subscriptions and one per voter', 'max_subscriptions: 11', false],
+  ['nine subscriptions and one per voter', 'max_subscriptions: 12', false],
   ['two subscriptions and one per voter, on a link', 'max_subscriptions: 5', true],
   ['permissions that deny the wildcard', allowingOnly('join'), false],
 ])('replicas write, admit a learner and serve their status with %s', async (_, config, onLink) => {
@@ -85,35 +85,27 @@ test('status requests and hellos cross a route whose permissions list them', asy
   expect(await (await far.start('b')).get('key')).toBe(1);
 });
 
-test.each(CLIENTS)('running replicas make room for another on their connection ($name)', async (client) => {
-  const { server, start, errors } = await prepare('max_subscriptions: 33');
-  const connection = await client.connect({ servers: server.url });
-  onTestFinished(() => connection.close());
-  const voters = ['a', 'b', 'c'];
-  await start('a', voters, connection);
-  await start('b', voters, connection);
-  await (await start('c', voters, connection)).set('key', 1);
-  expect(await (await start('d')).get('key')).toBe(1);
-  expect(errors).toEqual([]);
-});
+describe.each(CLIENTS)('max_subscriptions, with $name', (client) => {
+  async function startLimited(config: string) {
+    const { server, start, errors } = await prepare(config);
+    const connection = await client.connect({ ...RECOMMENDED_CONNECT_OPTIONS, servers: server.url });
+    onTestFinished(() => connection.close());
+    return { server, errors, map: await start('a', ['a'], connection) };
+  }
 
-test('a replica that meets the limit only after a reconnect warns once, and admits a learner', async () => {
-  const emitWarning = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  onTestFinished(() => emitWarning.mockRestore());
-  const warnings = () => emitWarning.mock.calls.filter(([text]) => `${text}`.includes('max_subscriptions'));
-  const { server, start } = await prepare('');
-  await (await start('a', ['a'])).set('key', 1);
-  expect(warnings()).toEqual([]);
-  await server.configure('max_subscriptions: 9');
-  await server.restart();
-  expect(await (await start('b', undefined, new NatsLink({ servers: server.url }))).get('key')).toBe(1);
-  expect(warnings()).toEqual([[expect.stringContaining('graft.m.*'), expect.anything()]]);
-});
+  test('fails the start if it is one too low', async () => {
+    const message = expect.stringContaining('raise max_subscriptions');
+    await expect(startLimited('max_subscriptions: 9')).rejects.toMatchObject({ code: 'DRIVER_FAILED', message });
+  });
 
-test.each([
-  ['too low', 'max_subscriptions: 8'],
-  ['reached, and the wildcard is denied', `max_subscriptions: 9\n${allowingOnly('join')}`],
-])('the start fails if the limit is %s', async (_, config) => {
-  const { start } = await prepare(config);
-  await expect(start('a', ['a'])).rejects.toThrow('raise max_subscriptions');
+  test('is reported if a replica meets it only after a reconnect', async () => {
+    const { server, errors, map } = await startLimited('max_subscriptions: 10');
+    await map.set('key', 1);
+    expect(errors).toEqual([]);
+    await server.configure('max_subscriptions: 7');
+    await server.restart();
+    // Once by the replica's channel and once by its node, not once for each subscription.
+    const reports = Array(2).fill(expect.stringContaining('raise max_subscriptions'));
+    await expect.poll(() => errors, { timeout: 10_000 }).toEqual(reports);
+  });
 });
