@@ -1,23 +1,42 @@
 // Who receives a backup, on a real server with the permissions of docs/reference/nats.md.
+import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { NatsInquirer } from '../../../src/transport/nats/index.js';
 import { variants } from '../../support/rounds.js';
 import { CLIENTS } from '../../transport/nats/clients.js';
-import { watchedBackup } from './admin-stage.js';
+import { CURRENT, watchedBackup } from './admin-stage.js';
 
 describe.each(variants(CLIENTS))('$name', ({ connect: dial }) => {
   test('a status user receives nothing of a backup', async () => {
     expect(await watchedBackup({ dial })).toEqual({ isSaved: true, isLeaked: false, errors: [], warnings: [] });
   });
 
-  test('a status user cannot take one', async () => {
-    await expect(watchedBackup({ dial, user: 'monitor' })).rejects.toThrow(/publish to graft.orders.a.to.admin/);
-  });
-
   test.each([
+    [{ user: 'monitor' }, 'let this user subscribe to graft.orders.*.from.admin'],
+    [{ user: 'listener' }, 'does not let this user publish to graft.orders.a.to.admin'],
     [{ user: 'oldOperator' }, 'let this user subscribe to graft.orders.*.from.admin'],
     [{ nodeUser: 'narrowNode' }, 'let a publish to graft.orders.*.from.admin'],
-  ])('mutant: without the private subject (%o) it works and leaks, and each end warns once', async (users, advice) => {
-    const warnings = [expect.stringContaining('a client has asked a'), expect.stringContaining(advice)];
-    expect(await watchedBackup({ dial, ...users })).toEqual({ isSaved: true, isLeaked: true, errors: [], warnings });
+  ])('without a permission (%o) it fails unsent, and names it', async (users, advice) => {
+    const refusal = { code: 'DRIVER_FAILED', message: expect.stringContaining(advice) };
+    const outcome = await watchedBackup({ dial, ...users });
+    expect(outcome).toMatchObject({ refusal, isSaved: false, isLeaked: false, errors: [], warnings: [] });
   });
+});
+
+test('a node responds on the shared subject if a client of 1.2 asks for that, and warns once', async () => {
+  class SharedSubjectInquirer extends NatsInquirer {
+    constructor(connection) {
+      super(connection);
+      this.exchange = async ({ to, payload }) => {
+        const options = { noMux: true, reply: `graft.orders.${randomUUID()}.answer`, timeout: 10_000 };
+        return (await connection.request(`graft.orders.${to}.to.admin`, payload, options)).data;
+      };
+    }
+  }
+  const outcome = await watchedBackup({
+    user: 'oldOperator',
+    client: { ...CURRENT, NatsInquirer: SharedSubjectInquirer },
+  });
+  const warnings = [expect.stringContaining('a client has asked a')];
+  expect(outcome).toEqual({ isSaved: true, isLeaked: true, errors: [], warnings });
 });

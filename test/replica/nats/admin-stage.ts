@@ -15,10 +15,11 @@ const PERMISSIONS = {
   node: { publish: subjects('>'), subscribe: subjects('>') },
   narrowNode: { publish: subjects('*', '*.*', '*.to.*'), subscribe: subjects('>') },
   monitor: { publish: subjects('status'), subscribe: subjects('*.answer') },
+  listener: { publish: subjects('status'), subscribe: subjects('*.answer', '*.from.admin') },
   operator: { publish: subjects('status', '*.to.admin'), subscribe: subjects('*.answer', '*.from.admin') },
   oldOperator: { publish: subjects('status', '*.to.admin'), subscribe: subjects('*.answer') },
 };
-const CURRENT = { ClusterClient, NatsInquirer, NatsRpcDriver, ReplicatedMap };
+export const CURRENT = { ClusterClient, NatsInquirer, NatsRpcDriver, ReplicatedMap };
 
 /** Takes two backups while a user with the status permissions subscribes to all that it can. */
 export async function watchedBackup({
@@ -48,10 +49,14 @@ export async function watchedBackup({
   });
   await map.set('key', VALUE);
   await using operator = new client.ClusterClient({ cluster: 'orders', inquirer: new client.NatsInquirer(connection) });
-  const backups = await Promise.all([1, 2].map(async () => buffer(await operator.snapshot())));
+  let refusal: Error | undefined;
+  const backups = await Promise.all([1, 2].map(async () => buffer(await operator.snapshot()))).catch((error) => {
+    refusal = error;
+  });
   await monitor.flush();
   return {
-    isSaved: backups.every((backup) => backup.includes(VALUE)),
+    refusal,
+    isSaved: backups?.every((backup) => backup.includes(VALUE)) ?? false,
     isLeaked: received.includes(VALUE) || received.includes('"result"'),
     errors,
     warnings: (await warnings()).map(String).filter((text) => text.includes('*.answer')),
