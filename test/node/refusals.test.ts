@@ -88,11 +88,7 @@ test.each<[string, readonly unknown[], string]>([
 
 const made = (maker: object, ...args: readonly unknown[]) => Reflect.construct(Object(maker), [...args]);
 test.each<[string, () => unknown, string]>([
-  [
-    'a NATS link',
-    () => made(NatsLink, { server: 'x' }),
-    'server is not an option of a NATS connection: did you mean servers',
-  ],
+  ['a NATS link', () => made(NatsLink, { server: 'x' }), 'server is not an option: did you mean servers'],
   ['a NATS driver', () => made(NatsRpcDriver, { servers: 4222 }), 'the NATS server 4222 cannot be used'],
   ['an HTTP driver', () => made(HttpRpcDriver, { peers: ['http://127.0.0.1:1'] }), 'peers is a list: give { peers:'],
   ['a client', () => made(ClusterClient, 'reports'), 'the options are "reports": give an object with cluster'],

@@ -51,6 +51,7 @@ describe('what is wrong is refused, with its value', () => {
   test.each<[title: string, changes: object, code: string, mentioned: string]>([
     ['no description of a driver', { rpc: undefined }, 'MISSING_DRIVER', 'undefined'],
     ['one of none', { rpc: { kafka: {} } }, 'MISSING_DRIVER', 'kafka'],
+    ['an address', { rpc: { nats: 'nats://u:p@n1' } }, 'INVALID_OPTION', 'rpc.nats is not an object'],
     ['one of two', { rpc: { nats: {}, http: {} } }, 'MISSING_DRIVER', 'nats and http'],
     ['a module by a path', { rpc: { module: './driver.js' } }, 'INVALID_OPTION', '"./driver.js"'],
     [

@@ -122,7 +122,8 @@ function parseRpc(rpc: RpcDescription): RpcDescription {
 
 function checkNats(nats: unknown): void {
   if (typeof nats !== 'object' || nats === null) {
-    throw invalidOption('rpc.nats', nats, "give the options of the client's connect");
+    // The value is not shown, since an address may have a password.
+    throw new GraftError('INVALID_OPTION', 'rpc.nats is not an object: give connection options, such as { servers }');
   }
   if ('publish' in nats && typeof nats.publish === 'function') {
     throw notTransferable('rpc.nats', 'an open connection', 'the worker opens its own: give the options of connect()');

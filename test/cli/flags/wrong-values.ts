@@ -156,8 +156,9 @@ export const WRONG_VALUES: Readonly<Record<string, readonly WrongValues[]>> = {
     { values: ['$TAKEN'], with: HTTP, only: /^(run|kv)$/, exit: 6 },
   ],
   server: [
-    { values: ['nats://127.0.0.1:99999', 'nats://127.0.0.1:port'], shown: '127.0.0.1' },
-    { values: ['nats://me:$SECRET@127.0.0.1:99999'], shown: '127.0.0.1' },
+    // Not shown, since the second of these cannot be told from nats://user:password.
+    { values: ['nats://127.0.0.1:99999', 'nats://127.0.0.1:port'], shown: '' },
+    { values: ['nats://me:$SECRET@127.0.0.1:99999'], shown: '' },
   ],
   peers: [
     { values: ['nowhere', '$URL'] },
