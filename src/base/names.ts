@@ -1,5 +1,5 @@
 import { GraftError } from './errors.js';
-import { printable } from './printable.js';
+import { printable, redacted } from './printable.js';
 
 declare const nodeIdBrand: unique symbol;
 
@@ -82,7 +82,9 @@ export function parseVoters(voters: readonly string[], what: string): NodeId[] {
 /** Formats a value for an error message: quoted, escaped and truncated, so that it cannot flood or forge a log. */
 export function describe(value: unknown): string {
   if (typeof value === 'string') {
-    const cut = value.length > MAX_NAME_LENGTH ? `${value.slice(0, MAX_NAME_LENGTH)}…` : value;
+    // An address in the wrong place, such as `rpc: process.env.NATS_URL`, may have a password.
+    const shown = value.includes('://') ? redacted(value) : value;
+    const cut = shown.length > MAX_NAME_LENGTH ? `${shown.slice(0, MAX_NAME_LENGTH)}…` : shown;
     return printable(JSON.stringify(cut));
   }
   if (typeof value === 'function') return describeFunction(value.name, String(value));

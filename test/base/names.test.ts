@@ -46,3 +46,9 @@ suite('an id is 1 to 128 letters, digits, "_" and "-"', () => {
     expect(isNodeId(value)).toBe(false);
   });
 });
+
+test('a misplaced address is described without its password, wherever the text is cut', () => {
+  expect(describe('nats://app:hunter2@nats:4222')).toBe('"nats://***@nats:4222"');
+  expect(describe(`nats://app:${'hunter2'.repeat(40)}@nats:4222`)).not.toContain('hunter2');
+  expect(describe('#old=1;b=2')).toBe('"#old=1;b=2"');
+});
