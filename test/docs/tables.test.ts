@@ -30,8 +30,7 @@ describe('docs/reference/errors.md', () => {
   test('explains every error code that can be raised, and no other', async () => {
     const codes = await membersOf(/^export type GraftErrorCode/m, /^ {2}\| '([A-Z_]+)'/gm);
     expect(codes.length).toBeGreaterThan(20);
-    const neverRaised = ['INPUT_OVERFLOW', 'MISSING_HANDLER'];
-    expect([...(await namesIn('docs/reference/errors.md')), ...neverRaised].sort()).toEqual([...codes].sort());
+    expect([...(await namesIn('docs/reference/errors.md'))].sort()).toEqual([...codes].sort());
   });
 });
 

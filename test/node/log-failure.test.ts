@@ -195,8 +195,7 @@ describe('the disk of a voter hangs', () => {
     }
     expect({ term: voter.node.term, leader: voter.node.leader, said }).toEqual({ term: 5, leader, said: [] });
     expect(voter.told.errors).toMatchObject([{ code: 'LOG_WRITE_HANGS' }]);
-    const { errors } = voter.node.status();
-    expect([errors.INPUT_OVERFLOW, Object.keys(errors)], 'the deprecated alias').toEqual([1, ['LOG_WRITE_HANGS']]);
+    expect(voter.node.status().errors).toEqual({ LOG_WRITE_HANGS: 1 });
     log.heal();
     await sim.clock.advance(10);
     expect(said).toMatchObject([{ kind: 'heartbeatResponse', round: 60 }]);

@@ -2,7 +2,7 @@
 import { AssertionError } from 'node:assert';
 import type { EventEmitter } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Bench, DEFAULT_LIMITS, NO_CAPABILITIES } from '../../src/testing/driver-suite/bench.js';
 import { Inbox } from '../../src/testing/driver-suite/channel-cases.js';
 import { patternOf } from '../../src/testing/driver-suite/samples.js';
@@ -38,7 +38,7 @@ describeRpcDriver({
 describe('a driver that breaks the contract fails the case for it', () => {
   const breaks: readonly (readonly [BrokenDriver, string])[] = [
     [broken.DropsResponses, 'every field of a voteResponse arrives'],
-    [broken.DropsResponses, 'a driver gets a warning unless it carries'],
+    [broken.DropsGrants, 'the duration of a lease grant arrives'],
     [broken.DropsOneInAThousand, '2,000 messages sent in one go arrive'],
     [broken.RepeatsEverything, 'no message arrives twice'],
     [broken.SwapsNeighbours, 'messages of one node arrive in the order'],
@@ -51,7 +51,6 @@ describe('a driver that breaks the contract fails the case for it', () => {
     [broken.JoinsNamesWithADot, 'clusters whose names begin alike never hear each other'],
     [broken.ClosesTheSharedHub, 'closing one driver leaves the others of the same network working'],
     [broken.LosesTheHeir, 'every field of a heartbeat arrives'],
-    [broken.SendsItsWarmUp, 'warmUp, if the driver has it, sends nothing'],
     [broken.ReadsPositionsAsText, 'binary positions arrive unchanged'],
     [broken.ResolvesInitTooEarly, 'init resolves only once messages sent from then on arrive'],
     [broken.StartsTwice, 'a second init rejects with DRIVER_IN_USE'],
@@ -96,22 +95,6 @@ describe('a driver that breaks the contract fails the case for it', () => {
 });
 
 describe('the suite names the mistake of the driver', () => {
-  class DropsGrants extends broken.Wrapped {
-    override send(to, message) {
-      super.send(to, { ...message, grantMs: undefined });
-    }
-  }
-
-  test.each([
-    { Driver: broken.Wrapped, warnings: 0 },
-    { Driver: DropsGrants, warnings: 2 },
-  ])('$Driver.name passes, with $warnings warnings about grantMs', async ({ Driver, warnings }) => {
-    using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    const cases = collect((hub) => new Driver(hub), {});
-    await cases.find(({ title }) => title.includes('lease grant')).run();
-    expect(warning).toHaveBeenCalledTimes(warnings);
-  });
-
   class SendsJson extends broken.Wrapped {
     override async init(context) {
       await super.init({ ...context, receive: (message) => context.receive(JSON.parse(JSON.stringify(message))) });
@@ -119,6 +102,7 @@ describe('the suite names the mistake of the driver', () => {
   }
 
   test.each([
+    [broken.DropsGrants, 'the duration of a lease grant', /does not carry grantMs/],
     [SendsJson, 'every field of a voteRequest', /position was sent as Uint8Array.* and arrived as \{/],
     [
       broken.ReadsPositionsAsText,
@@ -223,3 +207,12 @@ function memoryNetwork(network: MemoryNetwork) {
     close: async () => undefined,
   };
 }
+
+test.each([
+  [{ capability: {} }, 'did you mean capabilities?'],
+  [{ capabilities: { orderd: true } }, 'did you mean capabilities.ordered?'],
+  [{ limits: { timeout: 1 } }, 'did you mean limits.timeoutMs?'],
+])('the suite refuses %o', (options, text) => {
+  const runner = { describe: expect.unreachable, test: expect.unreachable };
+  expect(() => describeRpcDriver({ runner, name: 'x', createNetwork: expect.unreachable, ...options })).toThrow(text);
+});

@@ -1,3 +1,4 @@
+import { checkOptions, type OptionNames } from '../../base/options.js';
 import {
   Bench,
   DEFAULT_LIMITS,
@@ -34,6 +35,28 @@ export interface DriverSuiteOptions {
   readonly limits?: Partial<SuiteLimits>;
 }
 
+const OPTIONS: OptionNames<DriverSuiteOptions> = {
+  runner: true,
+  name: true,
+  createNetwork: true,
+  capabilities: true,
+  limits: true,
+};
+const CAPABILITIES: OptionNames<DriverCapabilities> = {
+  reliable: true,
+  ordered: true,
+  unrepeated: true,
+  sharedIds: true,
+  interop: true,
+  injectable: true,
+  changingPeers: true,
+  peerChannels: true,
+  namedChannels: true,
+  channels: true,
+  administration: true,
+};
+const LIMITS: OptionNames<SuiteLimits> = { timeoutMs: true, quietMs: true, largestPositionBytes: true };
+
 /**
  * Declares the tests that every `RpcDriver` must pass (docs/reference/drivers.md).
  *
@@ -46,6 +69,10 @@ export interface DriverSuiteOptions {
  * });
  */
 export function describeRpcDriver(options: DriverSuiteOptions): void {
+  checkOptions(options, { call: 'describeRpcDriver', prefix: '', names: OPTIONS });
+  // A misspelled capability would silently leave its tests out.
+  checkOptions(options.capabilities ?? {}, { prefix: 'capabilities.', names: CAPABILITIES });
+  checkOptions(options.limits ?? {}, { prefix: 'limits.', names: LIMITS });
   const { runner, name, createNetwork } = options;
   const capabilities = { ...NO_CAPABILITIES, ...options.capabilities };
   const limits = { ...DEFAULT_LIMITS, ...options.limits };

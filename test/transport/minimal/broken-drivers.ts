@@ -41,9 +41,9 @@ export class DropsResponses extends Wrapped {
   }
 }
 
-export class SendsItsWarmUp extends Wrapped {
-  warmUp(message: Message): void {
-    this.inner.broadcast(message);
+export class DropsGrants extends Wrapped {
+  override send(to: NodeId, message: Message): void {
+    super.send(to, 'grantMs' in message ? { ...message, grantMs: undefined } : message);
   }
 }
 
