@@ -236,11 +236,7 @@ describe('a subclass', () => {
     expect(sim.member('a').node.leader).toBeUndefined();
   });
 
-  test('is warned that an option takes precedence over its method', async () => {
-    const warnings = processWarnings();
-    expect(new Positioned({ grantVote: () => true }).grantVote(Uint8Array.of(1))).toBe(true);
-    await expect
-      .poll(() => warnings.map(({ message }) => message))
-      .toContainEqual(expect.stringContaining('grantVote()'));
+  test('refuses an option that would hide its method', () => {
+    expect(() => new Positioned({ grantVote: () => true })).toThrow('would hide the method grantVote()');
   });
 });

@@ -10,7 +10,6 @@ import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storag
 import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.js';
 import { seededRng } from '../../src/testing/random.js';
 import { samplesOf } from '../metrics/exposition.js';
-import { recordWarnings } from '../support/warnings.js';
 import { LIMIT, Threads } from '../thread/threads.js';
 
 /** Starts products that are alone in their cluster, and closes them after the test. */
@@ -81,15 +80,12 @@ describe.each(Object.entries({ ...ELECTING, ...POOLED }))('%s', (name, start) =>
 
   test('suggests the event that a misspelt name means', async () => {
     const product = await start(new Stage());
-    const warnings = recordWarnings();
     const listen = () => product.on('asyncErorr', fail);
     const error = expect.objectContaining({
       code: 'INVALID_OPTION',
       message: expect.stringContaining('did you mean asyncError?'),
     });
-    if (name in POOLED) return expect(listen).toThrow(error);
-    expect(listen()).toBe(product);
-    expect(await warnings()).toContainEqual(error);
+    expect(listen).toThrow(error);
   });
 });
 

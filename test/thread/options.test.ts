@@ -53,6 +53,8 @@ describe('what is wrong is refused, with its value', () => {
     ['one of none', { rpc: { kafka: {} } }, 'MISSING_DRIVER', 'kafka'],
     ['an address', { rpc: { nats: 'nats://u:p@n1' } }, 'INVALID_OPTION', 'rpc.nats is not an object'],
     ['one of two', { rpc: { nats: {}, http: {} } }, 'MISSING_DRIVER', 'nats and http'],
+    ['a misplaced option', { rpc: { nats: {}, allowStepDown: true } }, 'INVALID_OPTION', 'rpc.allowStepDown is not'],
+    ['options beside http', { rpc: { http: {}, options: {} } }, 'INVALID_OPTION', 'rpc.options is not an option'],
     ['a module by a path', { rpc: { module: './driver.js' } }, 'INVALID_OPTION', '"./driver.js"'],
     [
       'an export without a name',

@@ -100,6 +100,13 @@ export function parseThreadedOptions(options: ThreadedNodeOptions): ThreadedSett
 const EXAMPLES =
   "give { nats: { servers } }, { http: { peers } }, { grpc: { peers } } or { module: new URL('./my-driver.js', import.meta.url) }";
 
+const RPC_NAMES = {
+  nats: { nats: true, options: true },
+  http: { http: true },
+  grpc: { grpc: true },
+  module: { module: true, export: true, options: true },
+} as const;
+
 function parseRpc(rpc: RpcDescription): RpcDescription {
   if (typeof rpc !== 'object' || rpc === null) {
     throw invalidOption('rpc', rpc, EXAMPLES, 'MISSING_DRIVER');
@@ -108,10 +115,12 @@ function parseRpc(rpc: RpcDescription): RpcDescription {
     throw notTransferable('rpc', 'a driver of this thread', `the worker makes its own: ${EXAMPLES}`);
   }
   const kinds = (['nats', 'http', 'grpc', 'module'] as const).filter((kind) => kind in rpc);
-  if (kinds.length !== 1) {
+  const [kind] = kinds;
+  if (kind === undefined || kinds.length > 1) {
     const found = kinds.length === 0 ? Object.keys(rpc).join(', ') || 'nothing' : kinds.join(' and ');
     throw new GraftError('MISSING_DRIVER', `rpc must describe exactly one driver, but has ${found}: ${EXAMPLES}`);
   }
+  checkOptions(rpc, { prefix: 'rpc.', names: RPC_NAMES[kind] });
   if ('module' in rpc) return parseModule(rpc);
   if ('nats' in rpc) checkNats(rpc.nats);
   if ('http' in rpc) checkPeerOptions('rpc.http', rpc.http, 'https');
