@@ -12,8 +12,11 @@
 // - `driver-suite/` and `log-storage-suite/` are the conformance tests for an `RpcDriver` and a `LogStorage`.
 
 export type { Rng } from '../base/random.js';
-export { type Clock, systemClock, type Timer } from '../runtime/clock.js';
-export { NodeClock, type NodeClockOptions } from './clock/node-clock.js';
+export type { Clock, Timer } from '../runtime/clock.js';
+/** @internal The demo runs on the built package, and pauses a node with this and `NodeClock`. */
+export { systemClock } from '../runtime/clock.js';
+/** @internal */
+export { NodeClock } from './clock/node-clock.js';
 export { SimulatedClock, type SimulatedClockOptions } from './clock/simulated-clock.js';
 export { SimulatedHostStorage, type SimulatedHostStorageOptions } from './disk/simulated-host-storage.js';
 export type { DriverCapabilities, SuiteLimits, SuiteNetwork } from './driver-suite/bench.js';
@@ -44,32 +47,12 @@ export {
   type MemoryNetworkOptions,
 } from './network/memory-network.js';
 export { MockRpcDriver, type MockRpcDriverOptions } from './network/mock-rpc-driver.js';
-export { allSometimes, Sometimes } from './nodes/coverage.js';
-export { drawPlan } from './nodes/draw-plan.js';
-export {
-  type Hearer,
-  type Invariant,
-  type MemberView,
-  Trace,
-  type WorldEvent,
-  type WorldView,
-} from './nodes/events.js';
+export type { Invariant, MemberView, WorldEvent, WorldView } from './nodes/events.js';
 export type { Service, ServiceContext, ServiceFactory } from './nodes/machine.js';
-export {
-  type CalmPlanOptions,
-  describePlan,
-  describeSchedule,
-  type Fault,
-  type Harm,
-  type MachinePlan,
-  type Plan,
-  type ScheduleItem,
-  type Shape,
-} from './nodes/plan.js';
+export type { CalmPlanOptions, Fault, Harm, MachinePlan, Plan, ScheduleItem, Shape } from './nodes/plan.js';
 export { describeFailure, type RunOptions, runWorld, type Shrunk, shrink, type WorldReport } from './nodes/scenario.js';
 export { World, type WorldOptions } from './nodes/world.js';
 export type {
-  PoolHearer,
   PoolInvariant,
   PoolMemberView,
   PoolVoterView,

@@ -17,15 +17,7 @@ export type {
   VoteRequest,
   VoteResponse,
 } from '../base/messages.js';
-export {
-  type ClusterName,
-  isClusterName,
-  isNodeId,
-  type NodeId,
-  parseClusterName,
-  parseNodeId,
-} from '../base/names.js';
-export { SharedParts } from '../runtime/runtime.js';
+export { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
 export { decodeFrame, decodeMessage, encodeFrame, encodeMessage, MAX_PAYLOAD_BYTES } from '../wire/election/codec.js';
 export type { Channel, ChannelContext, ChannelDriver } from './channel-driver.js';
 export { type ControlPermissions, ControlServer } from './control/control-server.js';

@@ -7,7 +7,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import Database from 'better-sqlite3';
-import { FileLog, Node, RELAXED_TIMINGS } from 'graft-election';
+import { FileLog, Node } from 'graft-election';
 import { HttpRpcDriver } from 'graft-election/http';
 import { Pool, Voter } from 'graft-election/pool';
 import { Replica, ReplicaHost, ReplicatedMap, verifySnapshot } from 'graft-election/replica';
@@ -88,7 +88,7 @@ async function countRows(replica, id) {
 function backups(run, save) {
   const start = async () => {
     const rpc = new HttpRpcDriver({ peers: { a: 'http://127.0.0.1:7400' }, allowAdmin: true });
-    const options = { ...replicaOptions(run), rpc, timings: RELAXED_TIMINGS, directory: await mkdtemp('/run/map-') };
+    const options = { ...replicaOptions(run), rpc, timings: 'relaxed', directory: await mkdtemp('/run/map-') };
     return await run.keep(ReplicatedMap.start(options));
   };
   // The command replaces one file, and the manual's program adds one each time. All must be intact.

@@ -1,3 +1,5 @@
+import { checkOptions, type OptionNames } from '../../base/options.js';
+
 /** What every plan has. A plan is plain data: everything that a seed decides before the world starts. */
 export interface PlanOf<Fault> {
   readonly seed: number;
@@ -26,6 +28,14 @@ export interface DiskPlan {
 }
 
 export const CALM_NETWORK: NetworkPlan = { delayMs: [0.2, 2], loss: 0, repeat: 0, reorder: false };
+
+const WEATHER: OptionNames<NetworkPlan> = { delayMs: true, loss: true, repeat: true, reorder: true };
+
+/** The conditions for the option `weather` of a world. */
+export function parseWeather(weather: Partial<NetworkPlan>): NetworkPlan {
+  checkOptions(weather, { prefix: 'weather.', names: WEATHER });
+  return { ...CALM_NETWORK, ...weather };
+}
 
 /**
  * The target of a fault: the id of a machine, or a role that is resolved when the fault begins. `LEADER` is the current

@@ -2,7 +2,6 @@ import type { VoteResponse } from '../../base/messages.js';
 import type { State } from '../../base/states.js';
 import { type CoverageCondition, matcherOf, SometimesOf } from '../engine/coverage.js';
 import type { WorldEvent, WorldView } from './events.js';
-import { expectsSurplusVoters } from './plan.js';
 
 type Condition = CoverageCondition<WorldEvent, WorldView>;
 
@@ -187,7 +186,7 @@ export const NODE_COVERAGE: readonly Condition[] = [
     messages: ['heartbeatResponse'],
     matches(event, { plan }) {
       if (event.kind !== 'sent' || event.message.kind !== 'heartbeatResponse') return false;
-      return event.message.round === 0 && !expectsSurplusVoters(plan);
+      return event.message.round === 0 && plan.harm !== 'surplusVoters';
     },
   },
   {

@@ -2,7 +2,7 @@ import type { Message } from '../../base/messages.js';
 import type { State } from '../../base/states.js';
 import type { DurableState } from '../../storage/vote-file/term-log.js';
 import type { HearerOf, InvariantOf } from '../engine/monitor.js';
-import { describeCommonEvent, TraceOf } from '../engine/report.js';
+import { describeCommonEvent } from '../engine/report.js';
 import type { EngineEvent } from '../engine/simulation.js';
 import type { Fault, Plan } from './plan.js';
 
@@ -90,14 +90,6 @@ export interface Invariant extends InvariantOf<WorldEvent, WorldView> {
 
 /** A listener for the events of a world of nodes. */
 export type Hearer = HearerOf<WorldEvent, WorldView>;
-
-/** Writes the events of a world of nodes. */
-export class Trace extends TraceOf<WorldEvent> implements Hearer {
-  /** @param write receives each line, without a line break. */
-  constructor(write: (line: string) => void) {
-    super(write, describeEvent);
-  }
-}
 
 export function describeEvent(event: WorldEvent): string {
   switch (event.kind) {

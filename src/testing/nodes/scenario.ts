@@ -1,3 +1,4 @@
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import { drainingWork } from '../engine/machine.js';
 import { describeRun, type FailureOptions } from '../engine/report.js';
 import { Playback, type RunReport, runScenario, type Scenario, type ShrunkRun, shrinkRun } from '../engine/runner.js';
@@ -6,12 +7,12 @@ import { drawPlan } from './draw-plan.js';
 import { describeEvent, type Hearer, type Invariant, type WorldEvent, type WorldView } from './events.js';
 import { healingMs } from './invariants/liveness.js';
 import type { ServiceFactory } from './machine.js';
-import { describeFault, describePlan, expectsSurplusVoters, type Fault, type Plan } from './plan.js';
+import { describeFault, describePlan, type Fault, type Plan } from './plan.js';
 import { World } from './world.js';
 
 /** Options of {@link runWorld}. */
 export interface RunOptions {
-  /** Modifies or replaces the plan that the seed has drawn. */
+  /** @internal Modifies or replaces the plan that the seed has drawn. */
   readonly plan?: (drawn: Plan) => Plan;
   /** The indices of the schedule items to inject. Default: all. */
   readonly keep?: readonly number[];
@@ -19,11 +20,23 @@ export interface RunOptions {
   readonly service?: ServiceFactory;
   /** Invariants to check in addition to the library's. */
   readonly invariants?: readonly Invariant[];
-  /** Event listeners. */
+  /** @internal Event listeners. */
   readonly hearers?: readonly Hearer[];
   /** Stops the run after this many steps, in whatever state. */
   readonly untilStep?: number;
 }
+
+const GROUP: OptionGroup = {
+  prefix: '',
+  names: {
+    service: true,
+    invariants: true,
+    keep: true,
+    untilStep: true,
+    plan: true,
+    hearers: true,
+  } satisfies OptionNames<RunOptions>,
+};
 
 export type WorldReport = RunReport<Plan>;
 
@@ -63,6 +76,7 @@ export function nodeScenario(service?: ServiceFactory, beforeHealing?: Phase): S
  * happens inside the world makes it reject.
  */
 export async function runWorld(seed: number, options: RunOptions = {}): Promise<WorldReport> {
+  checkOptions(options, GROUP);
   return await runScenario(nodeScenario(options.service), seed, options);
 }
 
@@ -70,8 +84,12 @@ export async function runWorld(seed: number, options: RunOptions = {}): Promise<
  * Finds the shortest schedule of a seed that fails in the same way. The result is deterministic. A world that passes is
  * returned as it is.
  */
-export function shrink(seed: number, options: RunOptions = {}): Promise<Shrunk> {
-  return shrinkRun((keep) => runScenario(nodeScenario(options.service), seed, { ...options, keep }), options.keep);
+export async function shrink(seed: number, options: RunOptions = {}): Promise<Shrunk> {
+  checkOptions(options, GROUP);
+  return await shrinkRun(
+    (keep) => runScenario(nodeScenario(options.service), seed, { ...options, keep }),
+    options.keep,
+  );
 }
 
 /** Formats a failed run: the violated invariant, the time, the plan, and the command that replays it. */
@@ -84,7 +102,7 @@ async function play(world: World, playback: Playback<Fault>, beforeHealing: Phas
   const untilAgreed = () => playback.wait(LIVENESS_MARGIN * healingMs(plan), () => world.agreedLeader !== undefined);
   await playback.injectFaults(beforeHealing && (() => beforeHealing(world, playback)));
   await untilAgreed();
-  const timeouts = expectsSurplusVoters(plan) ? SURPLUS_TIMEOUTS : STABLE_TIMEOUTS;
+  const timeouts = plan.harm === 'surplusVoters' ? SURPLUS_TIMEOUTS : STABLE_TIMEOUTS;
   await playback.wait(timeouts * plan.timings.electionTimeoutMaxMs);
   // A leadership transfer that was requested before the healing may be in progress right now.
   await untilAgreed();

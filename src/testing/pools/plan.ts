@@ -2,13 +2,13 @@ import { GraftError } from '../../base/errors.js';
 import { describe, parseNodeId } from '../../base/names.js';
 import type { OptionNames } from '../../base/options.js';
 import {
-  CALM_NETWORK,
   type CommonFault,
   type DiskPlan,
   describeCommonFault,
   describeDisk,
   describeNetwork,
   type NetworkPlan,
+  parseWeather,
   type Whom,
 } from '../engine/plan.js';
 
@@ -143,7 +143,7 @@ export function calmPoolPlan(options: CalmPoolPlanOptions = {}): PoolPlan {
     promiseMs,
     forgetAfterMs: 86_400_000,
     hasBegun: false,
-    network: { ...CALM_NETWORK, ...weather },
+    network: parseWeather(weather),
     disk: { stepMs: 0, failure: 0 },
     schedule: [],
     quietAtMs: 0,

@@ -32,15 +32,15 @@ import {
 import { SimulatedScheduleRecords } from './schedule-records.js';
 import { VoterChanges } from './voter-changes.js';
 
-/** Options of a {@link PoolWorld}: a plan, or the options for a plan without faults. */
+/** Options of a {@link PoolWorld}. */
 export interface PoolWorldOptions extends CalmPoolPlanOptions {
-  /** Default: built from the other options. Its schedule is ignored. */
+  /** @internal Default: built from the other options. Its schedule is ignored. */
   readonly plan?: PoolPlan;
   /** Creates the application of each member. Default: none, so no election has a leader. */
   readonly service?: PoolServiceFactory;
   /** Invariants to check in addition to the library's. */
   readonly invariants?: readonly PoolInvariant[];
-  /** Event listeners. */
+  /** @internal Event listeners. */
   readonly hearers?: readonly PoolHearer[];
 }
 

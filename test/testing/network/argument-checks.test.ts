@@ -1,17 +1,20 @@
 // JavaScript accepts these calls, and a test of a split network would pass without a split.
 import { expect, test } from 'vitest';
 import { MemoryNetwork, SimulatedClock } from '../../../src/testing/index.js';
-import { recordWarnings } from '../../support/warnings.js';
 
 const node = { id: 'n1' };
 const link = { from: 'n1', to: 'n2' };
 const bytes = new Uint8Array(1);
+const refusal = (text) => expect.objectContaining({ code: 'INVALID_OPTION', message: expect.stringContaining(text) });
 
 test.each([
   ['partition', [[node]], 'an object as an id'],
   ['partition', [['n1'], new Set([node])], 'an object as an id'],
   ['partition', [[['n1'], ['n2', 'n3']]], 'a list as an id'],
   ['partition', ['n1'], '"n1" as a group'],
+  ['partition', ['a', 'b'], '"a" as a group'],
+  ['partition', [node], 'an object as a group'],
+  ['cut', [], 'undefined as a direction'],
   ['partition', [['n1,n2']], '"n1,n2" as an id'],
   ['isolate', [node], 'an object as an id'],
   ['isolate', [undefined], 'undefined as an id'],
@@ -32,16 +35,16 @@ test.each([
   ['inject', [{ cluster: 'x', to: node }, bytes], 'an object as an id'],
   ['inject', [{ cluster: { name: 'x' }, to: 'n1' }, bytes], 'an object as a cluster name'],
   ['attach', [{ cluster: 'x', id: node, receive() {} }], 'an object as an id'],
-])('%s with %j warns once', async (method, args, text) => {
-  const warnings = recordWarnings();
+])('%s with %j throws', (method, args, text) => {
   const network = new MemoryNetwork({ clock: new SimulatedClock() });
-  network[method](...args);
-  network[method](...args);
-  expect(await warnings()).toMatchObject([{ code: 'INVALID_OPTION', message: expect.stringContaining(text) }]);
+  expect(() => network[method](...args)).toThrow(refusal(text));
 });
 
-test('correct calls do not warn, although no node has started yet', async () => {
-  const warnings = recordWarnings();
+test('an unknown option is refused', () => {
+  expect(() => new MemoryNetwork({ delay: 5 })).toThrow(refusal('delay is not an option: did you mean delayMs?'));
+});
+
+test('correct calls pass, although no node has started yet', () => {
   const network = new MemoryNetwork({ clock: new SimulatedClock() });
   network.partition(['n1'], new Set(['n2']), []);
   network.partition();
@@ -51,13 +54,11 @@ test('correct calls do not warn, although no node has started yet', async () => 
   network.setLinkConditions(link, {});
   network.setConditions({ delayMs: [1, 2], bytesPerSecond: undefined });
   network.inject({ cluster: 'x.y', to: 'n1' }, bytes);
-  expect(await warnings()).toEqual([]);
 });
 
-test.each([['a'], [['a'].values()]])('the group %o, which is not an array, still splits silently', async (group) => {
-  const warnings = recordWarnings();
+test('a group that is an iterator splits the network', () => {
   const network = new MemoryNetwork({ clock: new SimulatedClock() });
-  network.partition(group);
+  network.partition(['a'].values());
   network.attach({ cluster: 'x', id: 'a', receive() {} }).send('b', bytes);
-  expect([network.counts.dropped, await warnings()]).toEqual([1, []]);
+  expect(network.counts.dropped).toBe(1);
 });

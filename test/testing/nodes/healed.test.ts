@@ -1,7 +1,9 @@
 /** The end of a drawn world: the leader that all knew once is to be there still. */
 import { describe, expect, test } from 'vitest';
 import type { Node } from '../../../src/node/node.js';
-import { drawPlan, type Hearer, runWorld, type ServiceFactory } from '../../../src/testing/index.js';
+import { runWorld, type ServiceFactory } from '../../../src/testing/index.js';
+import { drawPlan } from '../../../src/testing/nodes/draw-plan.js';
+import type { Hearer } from '../../../src/testing/nodes/events.js';
 
 describe('a healed world', () => {
   /** Runs the worlds of some seeds; `act` is given the nodes once all of them know a leader. */

@@ -1,8 +1,8 @@
 /** Whole nodes in simulated worlds: one seed decides everything, and what a world is told to do it does. */
 import { describe, expect, test } from 'vitest';
+import { TraceOf } from '../../../src/testing/engine/report.js';
 import { digestOf } from '../../../src/testing/engine/runner.js';
 import {
-  drawPlan,
   type Fault,
   type Invariant,
   InvariantViolation,
@@ -10,10 +10,11 @@ import {
   type ServiceFactory,
   World,
 } from '../../../src/testing/index.js';
-import { Trace } from '../../../src/testing/nodes/events.js';
+import { drawPlan } from '../../../src/testing/nodes/draw-plan.js';
+import { describeEvent } from '../../../src/testing/nodes/events.js';
 import { rounds } from '../../support/rounds.js';
 
-const digest = (seed: number) => digestOf((write) => runWorld(seed, { hearers: [new Trace(write)] }));
+const digest = (seed: number) => digestOf((write) => runWorld(seed, { hearers: [new TraceOf(write, describeEvent)] }));
 
 describe('one seed', () => {
   test.each([1, 2, 3, 5, 8, 13, 21, 34])('%i: run twice, the same world, byte for byte', async (seed) => {

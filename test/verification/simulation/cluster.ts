@@ -1,13 +1,7 @@
 import { AssertionError } from 'node:assert';
 import type { Rng } from '../../../src/base/random.js';
-import {
-  DEFAULT_TIMINGS,
-  type GraftError,
-  Node,
-  type StateChange,
-  type TermLog,
-  type Timings,
-} from '../../../src/index.js';
+import { DEFAULT_TIMINGS } from '../../../src/base/timings.js';
+import { type GraftError, Node, type StateChange, type TermLog, type Timings } from '../../../src/index.js';
 import { type Clock, steplessClock } from '../../../src/runtime/clock.js';
 import { UPTIME_STEP_MS } from '../../../src/runtime/machine-clocks.js';
 import { Machine, type MachineDeps, type SimulatedProcess } from '../../../src/testing/engine/machine.js';

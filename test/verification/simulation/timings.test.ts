@@ -1,7 +1,7 @@
 /** Timings that do not suit the network: the leader says so, with some that do (nats-io/graft issue 29). */
 import { describe, expect, test } from 'vitest';
+import { DEFAULT_TIMINGS } from '../../../src/base/timings.js';
 import type { GraftError, Timings } from '../../../src/index.js';
-import { DEFAULT_TIMINGS } from '../../../src/index.js';
 import { BEAT, Cluster, type ClusterOptions } from './cluster.js';
 import { seeds } from './simulated.js';
 

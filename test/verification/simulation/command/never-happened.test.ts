@@ -1,6 +1,6 @@
 /** A run that was idle where it matters fails: --ci for what is common, a long one for the rest too. */
 import { describe, expect, test } from 'vitest';
-import { allSometimes } from '../../../../src/testing/index.js';
+import { allSometimes } from '../../../../src/testing/nodes/coverage.js';
 import { EXIT } from './arguments.js';
 import { conclude } from './cli.js';
 import { ciSeeds } from './seeds.js';
