@@ -234,6 +234,11 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
     return this;
   }
 
+  /** The name by which `once()` and `on()` of `node:events` call {@link off}. */
+  removeListener<Name extends keyof NodeEvents>(name: Name, listener: Listener<Name>): this {
+    return this.off(name, listener);
+  }
+
   /**
    * Lets calls finish, transfers the leadership of its groups, and closes them, the driver and the log. Idempotent, and never
    * rejects.

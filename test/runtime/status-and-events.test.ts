@@ -1,4 +1,5 @@
 // docs/operations/monitoring.md, "Status and events": every product behaves alike.
+import { on } from 'node:events';
 import * as prom from 'prom-client';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Replica, ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
@@ -76,6 +77,11 @@ describe.each(Object.entries({ ...ELECTING, ...POOLED }))('%s', (name, start) =>
     expect(removed).not.toHaveBeenCalled();
     expect(Object.keys(product.status())).toEqual(expect.arrayContaining(fields));
     expect(product.on(event, always).once(event, once).off(event, always)).toBe(product);
+  });
+
+  test('lets node:events add and remove its listeners', async () => {
+    const errors = on(await start(new Stage()), 'asyncError');
+    expect(await errors.return()).toMatchObject({ done: true });
   });
 
   test('suggests the event that a misspelt name means', async () => {

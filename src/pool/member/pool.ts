@@ -256,6 +256,11 @@ export class Pool implements AsyncDisposable {
     return this;
   }
 
+  /** The name by which `once()` and `on()` of `node:events` call {@link off}. */
+  removeListener<Name extends keyof PoolEvents>(name: Name, listener: Listener<Name, PoolEvents>): this {
+    return this.off(name, listener);
+  }
+
   /**
    * Takes part in an election, and runs `work` only while this member leads it, as `Node.lead` does. The member takes
    * part as long as any `lead()` for this election is pending.

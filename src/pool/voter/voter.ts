@@ -152,6 +152,11 @@ export class Voter implements AsyncDisposable {
     return this;
   }
 
+  /** The name by which `once()` and `on()` of `node:events` call {@link off}. */
+  removeListener<Name extends keyof VoterEvents>(name: Name, listener: Listener<Name, VoterEvents>): this {
+    return this.off(name, listener);
+  }
+
   /** Stops voting, and closes the connection and the directory. Never rejects; idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
