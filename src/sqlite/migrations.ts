@@ -16,10 +16,12 @@ const IMPLIED = /^(BEGIN|COMMIT|END|PRAGMA ((DEFER_)?FOREIGN_KEYS|JOURNAL_MODE))
 const SUSPENDS_FOREIGN_KEYS = /^(DROP TABLE |PRAGMA FOREIGN_KEYS [=(] (?!"?(ON|1|TRUE|YES) ))/;
 const DEFERS_FOREIGN_KEYS = /^PRAGMA DEFER_FOREIGN_KEYS [=(] "?(ON|1|TRUE|YES) /;
 
-/** The example of release 0.4 accepted these in `schema`. They never affect the content. */
+/** These are skipped in `schema`, which a refill runs again and which cannot change. They never affect the content. */
 const TUNING =
   /^PRAGMA (AUTO_VACUUM|BUSY_TIMEOUT|(CACHE|MMAP|PAGE)_SIZE|ENCODING|JOURNAL_SIZE_LIMIT|OPTIMIZE|TEMP_STORE|WAL_AUTOCHECKPOINT) /;
-/** Invalid SQL that hides nothing when it is skipped, like `BEGIN TRAN`. Release 1.0 ran such scripts as they were meant. */
+const SKIPPED_IN_MIGRATIONS = [IMPLIED] as const;
+const SKIPPED_IN_SCHEMA = [IMPLIED, TUNING] as const;
+/** SQL that hides nothing when it is skipped, even if it is invalid like `BEGIN TRAN`. Such a script runs as it was meant. */
 const HARMLESS_TO_SKIP =
   /^(PRAGMA FOREIGN_KEYS = \w+ )?((BEGIN|COMMIT|END|TRAN(SACTION)?|WORK|IMMEDIATE|EXCLUSIVE|GO) )+(PRAGMA FOREIGN_KEYS = (ON|1) )?$/;
 /** Each group of a host may have scripts of its own. */
@@ -28,6 +30,8 @@ const MAX_CHECKED_SCRIPTS = 4_096;
 const DOWN_SECTION = /^[ \t]*--[ \t]*(migrate:down\b|\+(goose|migrate) down\b|down( migration)?\s*$)/im;
 /** Every attempt blocks all replicas, so a migration that has failed is not proposed again for each call. */
 const BACKOFF = { minMs: 10_000, durations: 10 } as const;
+const CORRECT_IT = 'Add the missing semicolon, or correct the statement, but only for databases that have not run it';
+const CORRECT_OR_REPAIR = `${CORRECT_IT}. If one has, append a migration that makes up for it instead`;
 
 /** The migrations of this instance. */
 export class MigrationList {
@@ -35,13 +39,15 @@ export class MigrationList {
   /** Whether this process has created the database, and only migrations have changed it since. */
   isDatabaseNew = false;
   readonly #driver: SqliteDriver;
+  readonly #schema: string;
   /** The last failure of one of them. It is recorded when it is applied, since its proposer may have timed out by then. */
   #failure: { readonly position: number; readonly error: unknown; readonly untilMs: number } | undefined;
   readonly #nowMs: () => number;
 
   /** @throws GraftError `INVALID_OPTION`. */
-  constructor(driver: SqliteDriver, scripts: readonly string[], nowMs: () => number) {
+  constructor(driver: SqliteDriver, schema: string, scripts: readonly string[], nowMs: () => number) {
     this.#driver = driver;
+    this.#schema = schema;
     this.all = scripts.map((sql, position) => ({ position, sql }));
     this.#nowMs = nowMs;
     const at = scripts.findIndex((sql) => DOWN_SECTION.test(sql));
@@ -49,40 +55,71 @@ export class MigrationList {
     throw new GraftError('INVALID_OPTION', `migrations[${at}] has a "down" section, which would run too: cut it off`);
   }
 
-  /** Returns those to propose. @throws GraftError `INVALID_OPTION`. */
-  missingIn(db: NativeDatabase): readonly Migration[] {
+  /** Whether `schema` skips a statement, and has no migration that could make up for it. */
+  get hasFaultySchema(): boolean {
+    return this.#schemaFault !== undefined;
+  }
+
+  get #schemaFault(): ScriptStatement | undefined {
+    return this.all.length === 0 ? lostStatements(this.#driver, this.#schema, SKIPPED_IN_SCHEMA)[0] : undefined;
+  }
+
+  /**
+   * Returns those to propose.
+   * @param commandIndex that of the last command in the log, or 0.
+   * @throws GraftError `INVALID_OPTION`.
+   */
+  missingIn(db: NativeDatabase, commandIndex: number | undefined): readonly Migration[] {
     const [missing, failure] = [missingMigrations(db, this.all), this.#failure];
     if (failure && failure.position === missing[0]?.position && this.#nowMs() < failure.untilMs) throw failure.error;
+    this.#assertSchemaComplete(commandIndex);
     this.#assertNothingSkipped(db, missing);
     return missing;
   }
 
+  /** A refill runs `schema` too, so only the log tells that a database is new. */
+  #assertSchemaComplete(commandIndex: number | undefined): void {
+    const lost = commandIndex === 0 ? this.#schemaFault : undefined;
+    if (lost === undefined) return;
+    const advice =
+      'The database exists already, so leave `schema` as it is, and put what was skipped into `migrations`';
+    throw invalidScript('schema', lost, `and was skipped up to the next semicolon. ${advice}`);
+  }
+
   /**
-   * Refuses before the proposal, since all releases must apply a script in the log alike. A new tenant has no data to lose,
-   * and needs the scripts that the other tenants have applied.
+   * Refuses before the proposal, since a script in the log must always be applied alike. A script that other tenants have
+   * applied cannot be corrected, but only be followed by a repair, which may be any SQL. So a database that has no data to
+   * lose accepts such a script unless it is the last.
    */
   #assertNothingSkipped(db: NativeDatabase, missing: readonly Migration[]): void {
-    if (this.isDatabaseNew) return;
     for (const { position, sql } of missing) {
-      const invalid = invalidSkipped(this.#driver, sql, [IMPLIED]).find(
-        ({ outline }) => !HARMLESS_TO_SKIP.test(outline),
-      );
-      if (invalid === undefined || !hasRows(db)) continue;
-      throw invalidScript(`migrations[${position}]`, invalid, 'so the script was not applied');
+      const [lost] = lostStatements(this.#driver, sql, SKIPPED_IN_MIGRATIONS);
+      if (lost === undefined) continue;
+      const name = `migrations[${position}]`;
+      if (!this.isDatabaseNew && hasRows(db))
+        throw invalidScript(name, lost, `so the script was not applied. ${CORRECT_IT}`);
+      if (position === this.all.length - 1)
+        throw invalidScript(name, lost, `so the script was not applied. ${CORRECT_OR_REPAIR}`);
     }
   }
 
-  /** Only warns, since a database may have run these scripts already, and they must not change then. */
-  checkScripts(schema: string, checked: Set<string>): void {
+  /** Only warns, since a database may have run these scripts already, and a later one may be their repair. */
+  checkScripts(checked: Set<string>): void {
     const check = (name: string, sql: string, skipped: readonly RegExp[]): void => {
       if (checked.has(sql)) return;
       if (checked.size >= MAX_CHECKED_SCRIPTS) checked.clear();
       checked.add(sql);
-      for (const invalid of invalidSkipped(this.#driver, sql, skipped))
-        warn(invalidScript(name, invalid, 'and is skipped up to the next semicolon when the script runs'));
+      for (const lost of lostStatements(this.#driver, sql, skipped))
+        warn(
+          invalidScript(
+            name,
+            lost,
+            `and is skipped up to the next semicolon when the script runs. ${CORRECT_OR_REPAIR}`,
+          ),
+        );
     };
-    check('schema', schema, [IMPLIED, TUNING]);
-    for (const { position, sql } of this.all) check(`migrations[${position}]`, sql, [IMPLIED]);
+    check('schema', this.#schema, SKIPPED_IN_SCHEMA);
+    for (const { position, sql } of this.all) check(`migrations[${position}]`, sql, SKIPPED_IN_MIGRATIONS);
   }
 
   /** Applies a migration from the log, whichever instance has proposed it. If `before` throws, the migration fails. */
@@ -165,12 +202,16 @@ function runScript(writer: SqliteWriter, statements: readonly ScriptStatement[])
 }
 
 /** Statements are skipped by their first words, so a BEGIN that lacks its semicolon takes the next statement with it. */
-function invalidSkipped(driver: SqliteDriver, script: string, skipped: readonly RegExp[]): readonly ScriptStatement[] {
+function lostStatements(driver: SqliteDriver, script: string, skipped: readonly RegExp[]): readonly ScriptStatement[] {
+  const suspects = splitScript(script).filter(
+    ({ outline }) => skipped.some((pattern) => pattern.test(outline)) && !HARMLESS_TO_SKIP.test(outline),
+  );
+  if (suspects.length === 0) return [];
   // A PRAGMA takes effect when it is prepared, so this needs a connection of its own.
   const scratch = new driver.Database(':memory:');
-  const invalid = splitScript(script).filter(({ text, outline }) => {
+  const invalid = suspects.filter(({ text }) => {
     try {
-      if (skipped.some((pattern) => pattern.test(outline))) scratch.prepare(text);
+      scratch.prepare(text);
       return false;
     } catch {
       return true;
@@ -182,8 +223,7 @@ function invalidSkipped(driver: SqliteDriver, script: string, skipped: readonly 
 
 function invalidScript(name: string, { outline }: ScriptStatement, consequence: string): GraftError {
   const text = `${name}: ${describeStatement(outline)} is not valid SQL, ${consequence}`;
-  const advice = 'Add the missing semicolon, or correct the statement, but only for databases that have not run it';
-  return new GraftError('INVALID_OPTION', `${text}. ${advice}: docs/operations/sqlite.md#a-script-lacks-a-semicolon`);
+  return new GraftError('INVALID_OPTION', `${text}: docs/operations/sqlite.md#a-script-lacks-a-semicolon`);
 }
 
 function hasRows(db: NativeDatabase): boolean {

@@ -96,21 +96,22 @@ export class SqliteStateMachine<
     checkValue('options', options, ofType('object', 'give { folderOf, migrations }'));
     checkOptions(options, { prefix: '', names: OPTIONS });
     this.#options = { ...options };
-    const nowMs = (): number => (typeof this.#owner === 'object' ? this.#owner.clock.nowMs() : 0);
+    const nowMs = (): number => this.#replica?.clock.nowMs() ?? 0;
     this.#driver = loadSqliteDriver(options.driver ?? 'better-sqlite3');
-    this.#migrations = new MigrationList(this.#driver, options.migrations ?? [], nowMs);
+    this.#migrations = new MigrationList(this.#driver, options.schema ?? '', options.migrations ?? [], nowMs);
     this.#guard = new SchemaGuard(this.#driver, options.schema ?? '', this.#migrations.all);
     manageDatabase(this, {
       engine: `SQLite ${this.#driver.sqliteVersion}`,
       hasMigrations: this.#migrations.all.length > 0,
+      hasFaultySchema: this.#migrations.hasFaultySchema,
       hasOwnCommands: () => this.#hasOwnCommands,
       toStoredList: (command) => (looksLikeList(command) && !this.#hasOwnCommands ? toStoredList(command) : undefined),
       locate: (id) => locateDatabase(this.#driver, this.#pathOf(id), id),
       attach: (owner) => {
         this.#owner = owner;
       },
-      checkScripts: (checked) => this.#migrations.checkScripts(options.schema ?? '', checked),
-      missingMigrations: () => this.#migrations.missingIn(this.#writer.db),
+      checkScripts: (checked) => this.#migrations.checkScripts(checked),
+      missingMigrations: () => this.#migrations.missingIn(this.#writer.db, this.#replica?.position.commandIndex),
       bytes: () => this.#folder?.bytes ?? 0,
       freeBytes: async () => await this.#openFolder.freeBytes(),
     });
@@ -128,7 +129,7 @@ export class SqliteStateMachine<
       const text = `the command is ${describeRefused(command)}: give [sql, ...parameters], or override execute()`;
       throw new GraftError('INVALID_VALUE', text);
     }
-    // Release 0.5 rejects a list here. It may run on another member, or may have applied this very entry.
+    // A stored log may have such a command, which was rejected. Its replay must reject it too.
     if (typeof command[0] === 'object') {
       const text = 'execute() takes one statement: in a subclass, call super.execute() for each statement of a list';
       throw new GraftError('INVALID_VALUE', text);
@@ -147,7 +148,7 @@ export class SqliteStateMachine<
     if (this.#folder !== undefined || (this.#owner === undefined && this.#migrations.all.length > 0)) {
       throw new GraftError('INVALID_OPTION', 'give each Replica.start() a new SqliteStateMachine, without a wrapper');
     }
-    const { clock, position } = typeof this.#owner === 'object' ? this.#owner : {};
+    const { clock, position } = this.#replica ?? {};
     const path = this.#pathOf(id);
     const initialize = (writer: SqliteWriter): void => this.#initialize(writer);
     this.#folder = new DatabaseFolder(path, { driver: this.#driver, clock, position, initialize });
@@ -207,6 +208,10 @@ export class SqliteStateMachine<
     const folder = this.#folder;
     this.#folder = undefined;
     await folder?.close();
+  }
+
+  get #replica(): DatabaseOwner | undefined {
+    return this.#owner === 'simulator' ? undefined : this.#owner;
   }
 
   get #hasOwnCommands(): boolean {

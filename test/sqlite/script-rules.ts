@@ -1,8 +1,10 @@
 // The statements that a script's transaction replaces, such as BEGIN, must not take other SQL with them.
 
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect } from 'vitest';
-import { Replica, ReplicaHost } from '../../src/host/index.js';
+import { buffer } from 'node:stream/consumers';
+import { expect, vi } from 'vitest';
+import { Replica, ReplicaHost, restoreSnapshot } from '../../src/host/index.js';
 import { managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import { recordWarnings } from '../support/warnings.js';
@@ -18,7 +20,133 @@ const [BROKEN, CORRECT] = [archiving('BEGIN TRANSACTION'), archiving('BEGIN TRAN
 const allValues = (replica) =>
   replica.read((db) => db.sql('SELECT value FROM numbers UNION ALL SELECT * FROM archive').pluck().all());
 
+const USERS = 'CREATE TABLE users (email)';
+const INDEX = 'CREATE UNIQUE INDEX emails ON users (email);';
+const SWALLOWS_INDEX = `BEGIN\n${INDEX}\nCOMMIT;`;
+/** It shares no text with the statement that it makes up for. */
+const REPAIR = `DELETE FROM users WHERE rowid NOT IN (SELECT min(rowid) FROM users GROUP BY email);
+  CREATE UNIQUE INDEX IF NOT EXISTS one_for_each ON users (email)`;
+const FAULTY = [
+  { name: 'migrations[1]', scripts: { migrations: [USERS, SWALLOWS_INDEX] } },
+  { name: 'schema', scripts: { schema: `${USERS}; ${SWALLOWS_INDEX}`, migrations: [] } },
+];
+const addUser = (replica) => replica.propose(["INSERT INTO users VALUES ('ada')"]);
+const countUsers = (replica) => replica.read((db) => db.sql('SELECT count(*) FROM users').pluck().get());
+const refusalOf = (name) => ({
+  code: 'INVALID_OPTION',
+  message: expect.stringContaining(`${name}: the statement BEGIN CREATE UNIQUE ... is not valid SQL`),
+});
+
+/** Makes a machine propose its scripts without a check, which leaves the log that 1.2 wrote for a new database. */
+function unchecked(machine, { migrations }) {
+  vi.spyOn(managedDatabaseOf(machine), 'missingMigrations').mockReturnValue(
+    migrations.map((sql, position) => ({ position, sql })),
+  );
+  return machine;
+}
+
+const NEW_DATABASE_RULES: readonly Rule[] = [
+  {
+    title: 'a new database refuses a last migration that would skip a statement, and applies none of the list',
+    mutants: [['position === this.all.length - 1', 'false']],
+    async check({ create, start, reports }) {
+      for (const _restart of [1, 2]) {
+        await using replica = await start('a', create('a', FAULTY[0].scripts), ALONE);
+        const outcomes = await Promise.allSettled([addUser(replica), countUsers(replica)]);
+        expect(outcomes).toMatchObject(Array(2).fill({ reason: refusalOf('migrations[1]') }));
+      }
+      expect(reports).toEqual(Array(2).fill('a: INVALID_OPTION'));
+      const corrected = await start('a', create('a', { migrations: [`${USERS}; BEGIN; ${INDEX} COMMIT;`] }), ALONE);
+      await addUser(corrected);
+      await expect(addUser(corrected)).rejects.toThrow('UNIQUE');
+    },
+  },
+  {
+    title:
+      'a schema that has skipped a statement gets no first command, also after a restart, until a migration follows',
+    mutants: [['this.#assertSchemaComplete(commandIndex);', '']],
+    async check({ create, start }) {
+      const { scripts } = FAULTY[1];
+      for (const _restart of [1, 2]) {
+        await using replica = await start('a', create('a', scripts), ALONE);
+        expect(await addUser(replica).catch((error) => error)).toMatchObject(refusalOf('schema'));
+      }
+      const repaired = await start('a', create('a', { ...scripts, migrations: [INDEX] }), ALONE);
+      await addUser(repaired);
+      await expect(addUser(repaired)).rejects.toThrow('UNIQUE');
+    },
+  },
+  {
+    title: 'a new database accepts invalid SQL that hides no statement',
+    mutants: [],
+    async check({ create, start }) {
+      const script = `BEGIN TRAN; ${USERS}; COMMIT GO;`;
+      for (const [id, scripts] of Object.entries({ a: { schema: script }, b: { migrations: [script] } })) {
+        await using replica = await start(id, create(id, scripts), { voters: [id] });
+        expect(await addUser(replica)).toBe(1);
+      }
+    },
+  },
+  ...FAULTY.flatMap(({ name, scripts }): Rule[] => [
+    {
+      title: `a database that has run such a script as ${name} opens, and is replayed, refilled and restored alike`,
+      mutants: [],
+      async check({ create, start, folder, loseDisk, reports }) {
+        const ids = ['a', 'b', 'c'];
+        const first = await Promise.all(ids.map((id) => start(id, unchecked(create(id, scripts), scripts))));
+        for (const replica of first) await addUser(replica);
+        for (const replica of first) expect(await countUsers(replica)).toBe(3);
+        await Promise.all(first.map((replica) => replica.close()));
+
+        rmSync(join(folder, 'b'), { recursive: true });
+        loseDisk('c');
+        const replicas = await Promise.all(ids.map((id) => start(id, create(id, scripts))));
+        for (const replica of replicas) expect(await countUsers(replica)).toBe(3);
+        for (const replica of replicas) await addUser(replica);
+
+        const file = await buffer(await replicas[0].snapshot());
+        await Promise.all(replicas.map((replica) => replica.close()));
+        await restoreSnapshot({ file, directory: join(folder, 'd-log'), id: 'd' });
+        const restored = await start('d', create('d', scripts), { voters: ['d'] });
+        await addUser(restored);
+        expect(await countUsers(restored)).toBe(7);
+        expect(reports.filter((report) => report.includes('INVALID_OPTION'))).toEqual([]);
+      },
+    },
+    {
+      title: `a host with such a script as ${name} serves its tenants, and creates new ones once a repair is appended`,
+      mutants: [],
+      async check({ create, folder }) {
+        const deploy = (machineOf) =>
+          ReplicaHost.start({
+            ...{ id: 'a', cluster: { name: 'sql', ...ALONE }, directory: join(folder, 'host'), timeoutMs: 30_000 },
+            rpc: new MockRpcDriver(new MemoryNetwork()),
+            handler: { asyncError: () => undefined },
+            start: (options) => Replica.start({ ...options, machine: machineOf() }),
+          });
+        await using first = await deploy(() => unchecked(create(undefined, scripts), scripts));
+        await addUser(await first.open('old'));
+        await first.close();
+
+        await using faulty = await deploy(() => create(undefined, scripts));
+        expect(await addUser(await faulty.open('old'))).toBe(1);
+        await expect(addUser(await faulty.open('refused'))).rejects.toMatchObject(refusalOf(name));
+        await faulty.close();
+
+        const migrations = [...scripts.migrations, REPAIR];
+        await using repaired = await deploy(() => create(undefined, { ...scripts, migrations }));
+        for (const tenant of ['refused', 'new']) await addUser(await repaired.open(tenant));
+        for (const tenant of ['old', 'refused', 'new']) {
+          await expect(addUser(await repaired.open(tenant))).rejects.toThrow('UNIQUE');
+          expect(await countUsers(await repaired.open(tenant))).toBe(1);
+        }
+      },
+    },
+  ]),
+];
+
 export const SCRIPT_RULES: readonly Rule[] = [
+  ...NEW_DATABASE_RULES,
   {
     title: 'a migration whose BEGIN lacks its semicolon is refused, and runs whole once it is corrected',
     mutants: [['this.#assertNothingSkipped(db, missing);', '']],
@@ -57,8 +185,13 @@ export const SCRIPT_RULES: readonly Rule[] = [
         [1],
       ]);
       // Another instance is migrating this new database, or has been interrupted.
-      expect(await missingAfter([TABLES, BROKEN], [created])).toEqual([1, [1]]);
-      expect(await missingAfter([NUMBERS, BROKEN], [migration(0, NUMBERS)], { restarts: true })).toEqual([1, []]);
+      expect(await missingAfter([TABLES, BROKEN, CORRECT], [created])).toEqual([2, [1]]);
+      expect(await missingAfter([NUMBERS, BROKEN, CORRECT], [migration(0, NUMBERS)], { restarts: true })).toEqual([
+        2,
+        [],
+      ]);
+      // A later migration cannot bring back the rows that the script deletes.
+      await expect(missingAfter([TABLES, BROKEN, CORRECT], [created, written])).rejects.toThrow('semicolon');
       const onData = (begin) => missingAfter([TABLES, archiving(begin)], [created, written]);
       for (const begin of [
         'BEGIN TRAN;',
@@ -78,19 +211,19 @@ export const SCRIPT_RULES: readonly Rule[] = [
       ])
         await expect(onData(begin), begin).rejects.toThrow('semicolon');
       const unreadable = `${NUMBERS}; CREATE VIRTUAL TABLE words USING fts5(text, content='', columnsize=0)`;
-      await expect(missingAfter([unreadable, BROKEN], [migration(0, unreadable)], { restarts: true })).rejects.toThrow(
-        'semicolon',
-      );
+      await expect(
+        missingAfter([unreadable, BROKEN, CORRECT], [migration(0, unreadable)], { restarts: true }),
+      ).rejects.toThrow('semicolon');
     },
   },
   {
-    title: 'a host with such scripts creates tenants, and warns once about each script',
+    title: 'a host with such scripts and a later migration creates tenants, and warns once about each script',
     mutants: [],
     async check({ create, folder }) {
       const warnings = recordWarnings();
       const scripts = {
         schema: 'PRAGMA cache_size = -2000 CREATE TABLE lost (x);',
-        migrations: [TABLES, BROKEN, CORRECT],
+        migrations: [TABLES, BROKEN, CORRECT, 'BEGIN TRAN; COMMIT;'],
       };
       await using host = await ReplicaHost.start({
         ...{ id: 'a', cluster: { name: 'sql', ...ALONE }, directory: join(folder, 'host'), timeoutMs: 30_000 },

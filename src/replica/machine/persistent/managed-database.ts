@@ -33,6 +33,8 @@ export interface Migration {
 export interface CommandPosition {
   /** The random id of the process that has proposed it. */
   readonly proposer: number;
+  /** Between commands, the index of the last one. It is 0 until the log has had a command or a recovery. */
+  readonly commandIndex: number;
   bookmarkBefore(): string;
   /** The bookmark if the command returns this result. */
   bookmarkAfter(result: unknown): string;
@@ -64,6 +66,8 @@ export interface ManagedDatabase extends SizedDatabase {
   /** Its name and version. Different engines may compute different values from the same command. */
   readonly engine: string;
   readonly hasMigrations: boolean;
+  /** Whether {@link missingMigrations} has to be asked although there are no migrations. */
+  readonly hasFaultySchema?: boolean;
   /** Whether commands run through the user's code, which a deploy may change. */
   hasOwnCommands(): boolean;
   /** Returns a list of statements as JSON values, and undefined for any other command. @throws GraftError `INVALID_VALUE`. */
@@ -74,7 +78,7 @@ export interface ManagedDatabase extends SizedDatabase {
   attach(owner: DatabaseOwner | 'simulator'): void;
   /** Warns of invalid SQL that is skipped when a script runs, unless the script is in `checked`, to which it is added. */
   checkScripts?(checked: Set<string>): void;
-  /** @throws GraftError `INVALID_OPTION` if the database has had other migrations, or one has just failed or could lose data. */
+  /** @throws GraftError `INVALID_OPTION` if the database has had other migrations, or one has just failed or skips a statement. */
   missingMigrations(): readonly Migration[];
 }
 
