@@ -1,5 +1,5 @@
 // Wrong uses of a host get an error that says what to do, and do no harm.
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Replica, ReplicatedMap } from '../../src/host/index.js';
 import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
 import { MockRpcDriver, NodeClock, seededRng } from '../../src/testing/index.js';
@@ -42,6 +42,22 @@ describe('a start function', () => {
       code: 'INVALID_OPTION',
       message: expect.stringContaining('Replica.start({ ...options, machine'),
     });
+  });
+
+  test.each([
+    [{ machineVersion: '1.2.0' }, 'machine.machineVersion is "1.2.0"'],
+    [{ stateChecksum: 5 }, 'machine.stateChecksum is a number'],
+    [{ async apply() {} }, 'apply() of the state machine is async'],
+  ])('whose machine has %o does not open the log of its group', async (members, text) => {
+    const opened = [];
+    const start = (options) => {
+      opened.push(vi.spyOn(options.storage, 'open'));
+      return Replica.start({ ...options, machine: { ...counter(), ...members } });
+    };
+    onTestFinished(() => void vi.restoreAllMocks());
+    const error = { code: 'INVALID_OPTION', message: expect.stringContaining(text) };
+    await expect(openWith(start)).rejects.toMatchObject(error);
+    expect(opened.flatMap(({ mock }) => mock.calls)).toEqual([]);
   });
 
   test('must return something', async () => {

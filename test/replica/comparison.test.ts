@@ -216,14 +216,11 @@ describe('checksums', () => {
     expect(world.replicas.flatMap(({ errors }) => errors)).toEqual([]);
   });
 
-  test.each<[string, (id: string) => unknown, object]>([
-    ['a local result', (id) => id === 'c', {}],
-    ['a local listener that throws', (id) => (id === 'c' ? new Error('listener') : 0), {}],
-    ['a local result and an unrelated machineVersion', (id) => id === 'c', { machineVersion: '1.2.0' }],
-    ['a local result and an unrelated stateChecksum()', (id) => id === 'c', { stateChecksum: () => 'c0ffee' }],
-  ])('report a machine with %s once, and leave it open', async (_, resultOn, members) => {
-    vi.spyOn(process, 'emitWarning').mockReturnValue();
-    const world = await start({}, (id) => Object.assign(returning(resultOn(id)), members));
+  test.each<[string, (id: string) => unknown]>([
+    ['a local result', (id) => id === 'c'],
+    ['a local listener that throws', (id) => (id === 'c' ? new Error('listener') : 0)],
+  ])('report a machine with %s once, and leave it open', async (_, resultOn) => {
+    const world = await start({}, (id) => returning(resultOn(id)));
     for (const id of 'acacac') {
       await outcomeOf(world, id, 'add');
       await world.clock.advance(3_000);
@@ -334,40 +331,22 @@ describe('checksums', () => {
   });
 });
 
-describe('a member that only shares its name with a hook', () => {
-  test.each([
-    { machineVersion: 0 },
-    { machineVersion: '1.2.0' },
-    { stateChecksum: 5 },
-    { stateChecksum: () => 'c0ffee' },
-  ])('%o is ignored with a warning', async (member) => {
-    const emitWarning = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    const world = await start({}, () => Object.assign(new Tally(), member));
+describe('optional methods', () => {
+  test('a stateChecksum() that returns no number is reported once, and the replicas keep serving', async () => {
+    const world = await start({}, () => Object.assign(new Tally(), { stateChecksum: () => 'c0ffee' }));
     expect(await outcomeOf(world, 'c', 'add')).toBe(1);
-    await expectAgreement(world);
-    expect(statusOf(world.leader).machineVersion).toBe(1);
-    const warning = expect.stringContaining(Object.keys(member)[0]);
-    expect(emitWarning.mock.calls.map(([text]) => text)).toEqual(Array(3).fill(warning));
-  });
-
-  test('recovered = false does not fail a recovery', () => {
-    const state = new ReplicatedState(Object.assign(new Tally(), { recovered: false }), undefined, () => undefined);
-    state.recover(1);
-    expect(state.hasCommands).toBe(true);
+    await world.clock.advance(3_000);
+    expect(await outcomeOf(world, 'c', 'add')).toBe(2);
+    expect(world.replicas.map(({ errors }) => errors)).toEqual(Array(3).fill(['STATE_MACHINE_FAILED']));
+    expect(named(world, 'c').messages[0]).toContain('returned a string instead of a number');
   });
 
   async function restartedWith(members: object): Promise<SimulatedReplica> {
-    vi.spyOn(process, 'emitWarning').mockReturnValue();
     const world = await SimulatedReplicas.start();
     await outcomeOf(world, 'c', 'add');
     await world.settled(named(world, 'c').replica.takeSnapshot());
     return await deploy(world, 'c', Object.assign(new Tally(), members));
   }
-
-  test.each([false, 'text'])('restoreStream = %s leaves the snapshot to restore()', async (restoreStream) => {
-    const { tally, errors } = await restartedWith({ restoreStream });
-    expect([tally.commands, errors]).toEqual([1, []]);
-  });
 
   test('a restoreStream() that skips the snapshot is not overruled by restore()', async () => {
     const restore = vi.fn();

@@ -1,7 +1,6 @@
 import { causeText, GraftError } from '../../base/errors.js';
 import type { LogIndex } from '../../core/replication/log.js';
 import type { Checksum } from '../../core/replication/messages.js';
-import { warn } from '../../runtime/warnings.js';
 import type { StateHeader } from '../../wire/replica/codec.js';
 import { describeRefused, type StateMachine } from '../state-machine.js';
 import { isListResults } from './persistent/managed-database.js';
@@ -90,7 +89,7 @@ export class Checksums {
     return this.#since;
   }
 
-  /** Whether `stateChecksum()` has ever returned a number. Until then it may be an unrelated method of that name. */
+  /** Whether `stateChecksum()` has ever returned a number. */
   get hasStateChecksum(): boolean {
     return this.#hasStateChecksum;
   }
@@ -160,7 +159,7 @@ export class Checksums {
 
   /** Returns 0 if there is none. A method that fails is not called again. */
   #stateChecksum(): number {
-    if (typeof this.#machine.stateChecksum !== 'function' || this.#hasFailed) return 0;
+    if (this.#machine.stateChecksum === undefined || this.#hasFailed) return 0;
     try {
       const checksum: unknown = this.#machine.stateChecksum();
       this.#hasStateChecksum ||= typeof checksum === 'number';
@@ -171,8 +170,9 @@ export class Checksums {
       // The database of a persistent machine has failed, and the replica closes with this error.
       if (cause instanceof GraftError && cause.code === 'STATE_MACHINE_FAILED') return 0;
       const text = `stateChecksum() of the state machine failed: ${causeText(cause)}`;
-      const report = this.#hasStateChecksum ? this.#report : warn;
-      report(new GraftError('STATE_MACHINE_FAILED', `${text}. Only outcomes are compared until a restart`, { cause }));
+      this.#report(
+        new GraftError('STATE_MACHINE_FAILED', `${text}. Only outcomes are compared until a restart`, { cause }),
+      );
       return 0;
     }
   }

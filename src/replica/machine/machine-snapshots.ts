@@ -79,7 +79,7 @@ export async function restoreChunks(
   chunks: AsyncIterable<Uint8Array>,
   entry: Entry,
 ): Promise<void> {
-  if (typeof machine.restoreStream === 'function') return await restoreFromStream(machine, chunks, entry);
+  if (machine.restoreStream !== undefined) return await restoreFromStream(machine, chunks, entry);
   const all: Uint8Array[] = [];
   for await (const chunk of chunks) all.push(chunk);
   await inRestore('restore', () => machine.restore(drain(all)));

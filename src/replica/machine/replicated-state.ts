@@ -16,7 +16,7 @@ import {
 } from '../../wire/replica/codec.js';
 import { isCheckpointMarker } from '../../wire/replica/persistent-formats.js';
 import type { CommandCodec, Entry, StateMachine } from '../state-machine.js';
-import { describeRefused, isMachineVersion, isThenable } from '../state-machine.js';
+import { describeRefused, isThenable } from '../state-machine.js';
 import { Checksums } from './checksums.js';
 import { ENTER_VERSION, MAP_VERSIONS, randomFirstIndex, SKIP_TIME } from './first-index.js';
 import { type Capture, captureChunks, restoreChunks } from './machine-snapshots.js';
@@ -86,8 +86,8 @@ export class ReplicatedState<Command, Result> {
   ) {
     this.checksums = new Checksums(machine, report);
     const { machineVersion } = machine;
-    this.declaresVersion = isMachineVersion(machineVersion);
-    this.declaredVersion = isMachineVersion(machineVersion) ? machineVersion : 1;
+    this.declaresVersion = machineVersion !== undefined;
+    this.declaredVersion = machineVersion ?? 1;
     this.mapVersions = MAP_VERSIONS in machine ? machine[MAP_VERSIONS] : undefined;
     this.codeVersion = this.mapVersions?.supported ?? this.declaredVersion;
     this.#onApplied = onApplied;
@@ -232,7 +232,7 @@ export class ReplicatedState<Command, Result> {
     this.#commandIndex = Math.max(this.#commandIndex + 1, commandIndexAfter(term));
     // The term is the date of the recovering machine. If that was ahead, keys would expire while every clock is right.
     if (!this.hasFoundingVersion) this.#timeMs = Math.max(this.#timeMs, term);
-    if (typeof this.#machine.recovered !== 'function') return;
+    if (this.#machine.recovered === undefined) return;
     try {
       const returned: unknown = this.#machine.recovered(this.context());
       if (isThenable(returned)) throw new TypeError(`it returned ${describeRefused(returned)}, and must not be async`);

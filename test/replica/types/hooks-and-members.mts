@@ -1,4 +1,3 @@
-// Compiles with release 413ddf5.
 import {
   type Entry,
   Replica,
@@ -27,12 +26,7 @@ export interface Recovering extends StateMachine<string, number> {
   recovered(entry: Entry): void;
 }
 
-// Each of the following excludes a form of release 03c27d7, since TypeScript uses one type both to read a property and to
-// check an object against it. A setter does not take part in that check.
-
-// `recovered` is callable, so a machine with `recovered = false` can neither implement this type nor be assigned to it.
 machine.recovered?.(entry);
-// `voters` is optional, so `options.cluster.voters.length` needs a check.
 export const joining: ReplicationOptions = { ...options, cluster: { name: 'jobs' }, join: true };
-// `members` is required, so a test double of `map.replica` needs it.
 await map.replica.members.list();
+await map.replica.trigger('report');

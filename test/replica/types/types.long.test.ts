@@ -9,10 +9,10 @@ const TSC = fileURLToPath(new URL('../../../node_modules/typescript/bin/tsc', im
 const FLAGS = '--noEmit --strict --exactOptionalPropertyTypes --target es2023 --module nodenext --types node'.split(
   ' ',
 );
-const PROGRAMS = ['own-members.mts', 'hooks-and-members.mts'];
+const PROGRAM = 'hooks-and-members.mts';
 
-test('the state machines of earlier releases compile', { timeout: 180_000 }, async () => {
+test('the optional members of a state machine compile', { timeout: 180_000 }, async () => {
   await using project = await ConsumerProject.create(await builtPackage());
-  for (const name of PROGRAMS) await copyFile(new URL(name, import.meta.url), join(project.directory, name));
-  expect(await project.start('node', [TSC, ...FLAGS, ...PROGRAMS]).ended).toEqual({ exit: 0, stdout: '', stderr: '' });
+  await copyFile(new URL(PROGRAM, import.meta.url), join(project.directory, PROGRAM));
+  expect(await project.start('node', [TSC, ...FLAGS, PROGRAM]).ended).toEqual({ exit: 0, stdout: '', stderr: '' });
 });

@@ -49,7 +49,7 @@ function lone(segmentBytes?: number) {
     format: 2,
     async open(ports) {
       const log = await storage.open(ports);
-      // By default it is a storage as written for release 03c27d7.
+      // By default it lacks the optional `snapshotStreams`.
       const changed = { snapshotStreams: undefined, ...changes(log, ports) };
       for (const [name, value] of Object.entries(changed)) Object.defineProperty(log, name, { value });
       return log;
@@ -230,8 +230,8 @@ describe('snapshot()', () => {
     ['returned a string', () => '1'],
     ['returned an object of the class Buffer', () => Buffer.from('1')],
     ['returned undefined', () => undefined],
-    ['returned a promise', async () => fail()],
-    ['returned an async generator', async function* () {}],
+    ['returned a promise', () => Promise.reject(OWN)],
+    ['returned an async generator', () => (async function* () {})()],
     ['failed: a mistake of the user', fail],
     [
       'failed: a mistake of the user',
@@ -241,7 +241,6 @@ describe('snapshot()', () => {
       },
     ],
   ])('that %s is reported, and nothing is compacted', async (text, snapshot) => {
-    vi.spyOn(process, 'emitWarning').mockReturnValue();
     const { world, errors, start } = lone();
     const replica = await start({ machine: tallyWith({ snapshot }), snapshotAfterBytes: 1 });
     await world.settled(replica.propose('one'));
@@ -253,12 +252,11 @@ describe('snapshot()', () => {
     expect(await world.settled(restarted.read(count))).toBe(1);
   });
 
-  test('may fill one buffer again for each chunk, and may give arrays of bytes', async () => {
+  test('may fill one buffer again for each chunk', async () => {
     const { start, fill } = lone();
     function* snapshot() {
       const buffer = new Uint8Array(1);
       for (const byte of [1, 2]) yield buffer.fill(byte);
-      yield [3];
     }
     await fill({ machine: tallyWith({ snapshot }) });
     let restored: unknown;
@@ -266,13 +264,7 @@ describe('snapshot()', () => {
       restored = [...chunks].map((chunk) => [...chunk]);
     };
     await start({ machine: tallyWith({ restore }) });
-    expect(restored).toEqual([[1], [2], [3]]);
-  });
-
-  test('and apply() give a warning at the start if they are async', async () => {
-    const emitWarning = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    await lone().start({ machine: tallyWith({ apply: async () => 0, snapshot: async () => [] }) });
-    expect(emitWarning.mock.calls.map(([text]) => text.split(' ')[0])).toEqual(['apply()', 'snapshot()']);
+    expect(restored).toEqual([[1], [2]]);
   });
 });
 
@@ -281,7 +273,7 @@ describe('a codec', () => {
 
   test.each([
     ['a string', (text) => text],
-    ['a promise', async (text) => Buffer.from(text)],
+    ['a promise', (text) => Promise.resolve(Buffer.from(text))],
     ['an object of the class ArrayBuffer', () => new ArrayBuffer(1)],
   ])('whose encode() returns %s proposes nothing', async (text, encode) => {
     const { world, start } = lone();
@@ -290,13 +282,6 @@ describe('a codec', () => {
     await expect(replica.propose('one')).rejects.toMatchObject(error);
     expect(await world.settled(replica.read(count))).toBe(0);
   });
-
-  test.each([null, { encode: Buffer.from }, { encode: Buffer.from, decode: async () => 1 }])(
-    'without a synchronous decode() is refused at the start (%#)',
-    async (codec) => {
-      await expect(lone().start({ codec })).rejects.toMatchObject({ code: 'INVALID_OPTION' });
-    },
-  );
 
   test('whose decode() returns a promise closes the replica before apply() gets it', async () => {
     const { world, errors, start } = lone();

@@ -53,7 +53,7 @@ export class PersistentState<Command, Result> extends ReplicatedState<Command, R
         machineVersion: machine.machineVersion,
         apply: (command, entry) => machine.apply(command, entry),
         recovered: (entry) => (this.isStored(entry.index) ? undefined : machine.recovered?.(entry)),
-        ...(typeof machine.stateChecksum === 'function' && { stateChecksum: () => this.database.stateChecksum() }),
+        ...(machine.stateChecksum && { stateChecksum: () => this.database.stateChecksum() }),
         snapshot: () => [],
         restore: () => undefined,
       },
