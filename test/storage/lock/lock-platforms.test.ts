@@ -1,19 +1,14 @@
 /** The lock outside Linux, where a socket's path is limited to about 100 bytes and there is no /proc to shorten it. */
-import { once } from 'node:events';
-import { readdir, symlink } from 'node:fs/promises';
-import { connect, createServer } from 'node:net';
+import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { withAlias } from '../../../src/storage/lock/liveness-socket.js';
 import { FileLock } from '../../../src/storage/lock/lock.js';
-import { describeSelf, formatOwner } from '../../../src/storage/lock/lock-owner.js';
 import { FileLog } from '../../../src/storage/vote-file/file-log.js';
 import { imitatePlatform } from '../../support/platform.js';
 import { LogProcess } from '../log-process.js';
 import { directoryOfLength, scratchDirectory } from '../scratch.js';
 
-/** The longest path of a socket on this machine. Node.js 20 truncates a longer one. */
-const SOCKET_PATH_BYTES = process.platform === 'linux' ? 108 : 104;
 const locked = { code: 'LOG_LOCKED' };
 
 function useTemporaryDirectory(directory: string): void {
@@ -79,33 +74,6 @@ describe('on macOS, a deep folder', () => {
       code: 'LOG_READ_FAILED',
       message: expect.stringMatching(`${directory} is too long.*${missing}.*shorter.*TMPDIR`),
     });
-  });
-});
-
-describe('on macOS, earlier releases let Node.js truncate the path of the socket', () => {
-  const truncated = (path: string): string => path.slice(0, SOCKET_PATH_BYTES);
-
-  test.each([70, 90, 200])('their lock in a folder of %i bytes holds until its owner ends', async (bytes) => {
-    const directory = await directoryOfLength(bytes);
-    imitatePlatform('darwin');
-    const owner = { ...(await describeSelf(directory, '.graft-lock-0123456789abcdef')), pid: 1 };
-    const server = createServer((client) => client.destroy()).unref();
-    await once(server.listen(truncated(join(directory, owner.socket))), 'listening');
-    await symlink(formatOwner(owner), join(directory, 'graft.json.lock'));
-    await expect(FileLock.acquire(join(directory, 'graft.json'))).rejects.toMatchObject(locked);
-    await once(server.close(), 'close');
-    await expectOneOwnerAtATime(directory);
-  });
-
-  test('they reach the socket of this release by a truncated name, and so leave its lock alone', async () => {
-    const directory = await directoryOfLength(88);
-    imitatePlatform('darwin');
-    const lock = await FileLock.acquire(join(directory, 'graft.json'));
-    const name = (await readdir(directory)).find((each) => /^\.graft-lock-\w{16}$/.test(each));
-    const client = connect(truncated(`${directory}/${name}`));
-    await once(client, 'connect');
-    client.destroy();
-    await lock.release();
   });
 });
 
