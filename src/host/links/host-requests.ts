@@ -74,8 +74,8 @@ interface SentRequest {
   finish(outcome: RequestOutcome): void;
 }
 
-/** Callers recognize a host of an earlier release by this reason, so it must not change. */
-export const UNKNOWN_KIND = 'does not know this kind of request';
+/** Hosts of 1.2 compare a reason with this text, so it must not change. */
+const UNKNOWN_KIND = 'does not know this kind of request';
 
 /** No host has a handler for this kind, so every release that knows requests refuses it at once. */
 const PROBE = { step: 'request', kind: 'probe', slot: SESSION_SLOTS - 1 } as const;

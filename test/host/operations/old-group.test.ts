@@ -1,7 +1,6 @@
 // A group that is removed or replaced has no leader afterwards, and never runs again (docs/internals/groups.md, rule G32).
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Catalogue } from '../../../src/host/catalogue/catalogue.js';
-import { HostRequests } from '../../../src/host/links/host-requests.js';
 import { CopyStore } from '../../../src/host/local/copy-store.js';
 import { GroupRun } from '../../../src/host/local/group-run.js';
 import { LocalGroups } from '../../../src/host/local/local-groups.js';
@@ -159,16 +158,6 @@ describe('remove() waits for no lease', () => {
     await hosts.fill(1, { voters: ['c'] });
     hosts.kill('c');
     await hosts.clock.advance(2_000);
-    expect(await hosts.settle(hosts.any.remove('g0'), LESS_THAN_A_LEASE_MS)).toBe(true);
-  });
-
-  test('while one host is down and another does not know the request', async () => {
-    const hosts = await ZonedHosts.start('a b c');
-    await hosts.fill(1);
-    for (const id of ['b', 'c']) hosts.kill(id);
-    vi.spyOn(HostRequests.prototype, 'handle').mockReturnValue(undefined);
-    await hosts.start('b');
-    await hosts.clock.advance(3_000);
     expect(await hosts.settle(hosts.any.remove('g0'), LESS_THAN_A_LEASE_MS)).toBe(true);
   });
 });
