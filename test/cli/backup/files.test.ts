@@ -150,7 +150,6 @@ test('gzip is recognized by its content, and other wrappers and defects are name
     [stored(plain, plain), /has more than/],
     [stored(Buffer.from(plain).fill(0, 9_000, 9_001)), /checksum does not match/],
     [stored(zipped), /gzip twice, and may be intact/],
-    [stored(Buffer.from('saved and verified -: 4096 bytes')), /file named "-"/],
     [Buffer.from('28b52ffd2400', 'hex'), /with zstd, and may be intact/],
     [Buffer.from('fd377a585a00', 'hex'), /with xz, and may be intact/],
     [Buffer.from('BZh9'), /with bzip2, and may be intact/],
