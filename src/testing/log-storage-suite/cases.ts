@@ -181,16 +181,14 @@ export const STORAGE_CASES: readonly StorageCase[] = [
     },
   },
   {
-    title: 'a storage that declares format 2 gets a warning unless it keeps the optional fields of a roster',
+    title: 'a storage that declares format 2 keeps the optional fields of a roster',
     async run(subject) {
       if (subject.storage.format === undefined) return;
       const lost = await lostRosterFields(subject);
-      if (lost.length === 0) return;
-      // A storage that was written for release 0.3 may store only the fields that it knew, and has to keep passing.
       const text =
         `the LogStorage does not keep ${lost.join(', ')} in the roster of a configuration, so after a restart a held, ` +
         'replaced or diverged replica can take part again: store the whole roster, for example as JSON';
-      warn(new GraftError('INVALID_OPTION', text));
+      assert.ok(lost.length === 0, text);
     },
   },
   {

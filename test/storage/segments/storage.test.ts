@@ -53,21 +53,19 @@ test.each(Object.entries(BREAKS))('a storage that %s fails the cases for it', as
   expect(failed).toEqual(expect.arrayContaining(noticedBy.map((title) => expect.stringContaining(title))));
 });
 
-test.each([[[]], [['isHeld']], [['former', 'lineage', 'isHeld', 'isReplaced', 'quarantine']]])(
-  'a storage that drops the roster fields %j passes, and a warning names any',
+test.each([[['isHeld']], [['former', 'lineage', 'isHeld', 'isReplaced', 'quarantine']]])(
+  'a storage that drops the roster fields %j fails, and the failure names them',
   async (fields) => {
-    using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    for (const { run } of STORAGE_CASES.filter(({ title }) => title.includes('format 2'))) {
-      const { storage } = simulated();
-      const open = async (ports) => {
-        const log = await storage.open(ports);
-        for (const field of fields) delete log.voters?.roster?.[field];
-        return log;
-      };
-      await run({ storage: { format: 2, open } });
-    }
-    const named = warning.mock.calls.flatMap(([text]) => /does not keep (.*) in the roster/.exec(text)[1].split(', '));
-    expect(named).toEqual(fields);
+    const { storage } = simulated();
+    const open = async (ports) => {
+      const log = await storage.open(ports);
+      for (const field of fields) delete log.voters?.roster?.[field];
+      return log;
+    };
+    const { run } = STORAGE_CASES.find(({ title }) => title.includes('optional fields'));
+    await expect(run({ storage: { format: 2, open } })).rejects.toThrow(
+      `does not keep ${fields.join(', ')} in the roster`,
+    );
   },
 );
 
