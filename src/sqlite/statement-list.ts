@@ -1,6 +1,7 @@
+import { types } from 'node:util';
 import { GraftError } from '../base/errors.js';
 import { asListResults } from '../replica/machine/persistent/managed-database.js';
-import { describeRefused, isUint8Array, tagOf } from '../replica/state-machine.js';
+import { describeRefused, tagOf } from '../replica/state-machine.js';
 import type { SqlExecutor } from './statements.js';
 
 /**
@@ -67,7 +68,7 @@ function toStoredParam(param: unknown, at: number): StoredStatement['params'][nu
 }
 
 function toStoredValue(given: unknown, at: number): StoredValue {
-  if (isUint8Array(given)) return ['blob', Buffer.from(given).toString('base64')];
+  if (types.isUint8Array(given)) return ['blob', Buffer.from(given).toString('base64')];
   if (typeof given === 'bigint') return ['integer', String(given)];
   // As in a single statement, a Date becomes its ISO text, and undefined becomes NULL.
   const value = (hasToJson(given) ? given.toJSON() : given) ?? null;

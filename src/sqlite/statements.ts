@@ -5,8 +5,8 @@ import { assertReplicable, needsOwnTransaction, sqlOutline } from './sql-text.js
 export interface SqliteStatement<Row = unknown> {
   /** Whether it returns rows. */
   readonly reader: boolean;
-  /** Whether SQLite finds that it writes nothing. It is always set, and optional only so that a test double may omit it. */
-  readonly readonly?: boolean;
+  /** Whether SQLite finds that it writes nothing. */
+  readonly readonly: boolean;
   /** `lastInsertRowid` is 0 until the command has inserted a row. */
   run(...params: unknown[]): { readonly changes: number; readonly lastInsertRowid: number | bigint };
   get(...params: unknown[]): Row | undefined;

@@ -48,10 +48,16 @@ test.each([
   expect(warnings.filter((warning) => warning.includes(text))).toHaveLength(1);
 });
 
-test.each([{ id: 1n }, cycle])('the error for command %# is both a TypeError and a GraftError', (command) => {
-  expect(() => carry(command)).toThrow(TypeError);
-  expect(() => carry(command)).toThrow(GraftError);
-});
+test.each([{ id: 1n }, cycle])(
+  'the error for command %# is a GraftError, with the TypeError as its cause',
+  (command) => {
+    expect(() => carry(command)).toThrow(GraftError);
+    expect(() => carry(command)).not.toThrow(TypeError);
+    expect(() => carry(command)).toThrow(
+      expect.objectContaining({ code: 'INVALID_VALUE', cause: expect.any(TypeError) }),
+    );
+  },
+);
 
 test('a value that is lost as a whole is refused even after a warning about its kind', () => {
   expect(() => carry({ owners: new Map() }, new Map())).toThrow('command is an object of the class Map');

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { causeText, GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import {
@@ -17,7 +18,7 @@ import type {
   StoredLog,
 } from '../../storage/segments/log-storage.js';
 import { SegmentedLog } from '../../storage/segments/segmented-log.js';
-import { describeRefused, isThenable, isUint8Array } from '../state-machine.js';
+import { describeRefused, isThenable } from '../state-machine.js';
 
 /**
  * Wraps a user's `LogStorage`. Its errors get the codes of disk errors, so that they are not taken for bugs of this
@@ -209,7 +210,7 @@ function checkInteger(what: string, value: number): void {
 }
 
 function checkBytes(what: string, value: unknown): void {
-  if (!isUint8Array(value)) throw unusable(what, describeRefused(value), 'a Uint8Array');
+  if (!types.isUint8Array(value)) throw unusable(what, describeRefused(value), 'a Uint8Array');
 }
 
 function unusable(what: string, given: string, expected: string): GraftError {

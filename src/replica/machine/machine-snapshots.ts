@@ -1,5 +1,6 @@
+import { types } from 'node:util';
 import { causeText, GraftError } from '../../base/errors.js';
-import { describeRefused, type Entry, isThenable, type StateMachine, tagOf, toBytes } from '../state-machine.js';
+import { describeRefused, type Entry, isThenable, type StateMachine, tagOf } from '../state-machine.js';
 
 // Calls `snapshot()` and `restore()` of the user's state machine. The log is compacted after a snapshot, so one that is
 // wrong would lose acknowledged commands for good (docs/internals/replication.md, rule 28, snapshots).
@@ -131,8 +132,7 @@ function* drain(chunks: Uint8Array[]): Generator<Uint8Array> {
 function nextChunk(chunks: Iterator<unknown>): Uint8Array | undefined {
   const { done, value } = inSnapshot(() => chunks.next());
   if (done) return undefined;
-  const bytes = toBytes(value);
-  if (bytes !== undefined) return OWN_BUFFERS in chunks ? bytes : new Uint8Array(bytes);
+  if (types.isUint8Array(value)) return OWN_BUFFERS in chunks ? value : new Uint8Array(value);
   throw unusable(`gave ${describeRefused(value)} as a chunk: give a Uint8Array, for example from TextEncoder`);
 }
 

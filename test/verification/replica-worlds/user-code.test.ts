@@ -226,6 +226,7 @@ describe('snapshot()', () => {
   test.each([
     ['gave a string as a chunk', () => ['1']],
     ['gave an object of the class Uint16Array as a chunk', () => [Uint16Array.of(300)]],
+    ['gave a list as a chunk', () => [[3]]],
     ['gave a promise as a chunk', () => [Promise.reject(OWN)]],
     ['returned a string', () => '1'],
     ['returned an object of the class Buffer', () => Buffer.from('1')],
@@ -274,6 +275,7 @@ describe('a codec', () => {
   test.each([
     ['a string', (text) => text],
     ['a promise', (text) => Promise.resolve(Buffer.from(text))],
+    ['a list', () => [1]],
     ['an object of the class ArrayBuffer', () => new ArrayBuffer(1)],
   ])('whose encode() returns %s proposes nothing', async (text, encode) => {
     const { world, start } = lone();

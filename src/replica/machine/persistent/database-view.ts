@@ -1,7 +1,8 @@
+import { types } from 'node:util';
 import { causeText, GraftError } from '../../../base/errors.js';
 import type { Clock, Timer } from '../../../runtime/clock.js';
 import { onAbort } from '../../../runtime/timeouts.js';
-import { describeRefused, toBytes } from '../../state-machine.js';
+import { describeRefused } from '../../state-machine.js';
 import { encodeAsyncState } from '../state-stream.js';
 import type { PersistentSnapshot } from './persistent-state-machine.js';
 
@@ -115,10 +116,10 @@ export class DatabaseView {
   async *#read(): AsyncGenerator<Uint8Array> {
     try {
       for await (const chunk of this.#snapshot.read(this.#aborts.signal)) {
-        const bytes = toBytes(chunk);
-        if (bytes === undefined) throw new TypeError(`it gave ${describeRefused(chunk)} as a chunk: give a Uint8Array`);
+        if (!types.isUint8Array(chunk))
+          throw new TypeError(`it gave ${describeRefused(chunk)} as a chunk: give a Uint8Array`);
         // The machine may fill the same buffer again.
-        yield new Uint8Array(bytes);
+        yield new Uint8Array(chunk);
       }
     } catch (cause) {
       throw this.#closed?.reason ?? snapshotFailure('snapshot().read()', cause);

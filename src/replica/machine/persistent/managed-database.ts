@@ -1,7 +1,8 @@
+import { types } from 'node:util';
 import { GraftError } from '../../../base/errors.js';
 import type { Clock } from '../../../runtime/clock.js';
 import type { SizedDatabase } from '../../limits/database-space.js';
-import { type CommandCodec, toBytes } from '../../state-machine.js';
+import type { CommandCodec } from '../../state-machine.js';
 
 // What a replica and the library's own SQLite machine know of each other, beyond the public `PersistentStateMachine`.
 
@@ -126,7 +127,7 @@ export function managedCodec<Command>(codec: CommandCodec<Command>, database: Ma
       const statements = database.toStoredList(command);
       if (statements !== undefined) return Buffer.from(LIST_PREFIX + JSON.stringify({ statements }));
       const bytes = codec.encode(command);
-      if (!hasPrefix(toBytes(bytes), MIGRATION_PREFIX)) return bytes;
+      if (!types.isUint8Array(bytes) || !hasPrefix(bytes, MIGRATION_PREFIX)) return bytes;
       throw new GraftError('INVALID_VALUE', 'the command begins like an encoded migration: give it another prefix');
     },
     decode(bytes) {
@@ -137,6 +138,6 @@ export function managedCodec<Command>(codec: CommandCodec<Command>, database: Ma
   };
 }
 
-function hasPrefix(bytes: Uint8Array | undefined, prefix: string): boolean {
-  return bytes?.[0] === 0 && String.fromCharCode(...bytes.subarray(0, prefix.length)) === prefix;
+function hasPrefix(bytes: Uint8Array, prefix: string): boolean {
+  return bytes[0] === 0 && String.fromCharCode(...bytes.subarray(0, prefix.length)) === prefix;
 }
