@@ -45,10 +45,7 @@ export function optionalWaitMs(settings: HostSettings): number {
   return Math.min(settlingMs(settings), settings.catalogue.timeoutMs / 2);
 }
 
-/**
- * How long a call may wait for its admission on the host that serves it. The caller needs time to try other hosts. On release
- * 0.4, it also counts this wait toward the timeout of `serve`.
- */
+/** How long a call may wait for its admission on the host that serves it. The caller needs time to try other hosts. */
 export function admissionWaitMs({ catalogue }: HostSettings): number {
   return catalogue.timeoutMs / 4;
 }

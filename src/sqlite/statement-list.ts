@@ -9,7 +9,7 @@ import type { SqlExecutor } from './statements.js';
  * and has a result for each.
  *
  * A list also accepts `{ sql, params }`, as ORMs return it, where `raw` makes each row an array. Its parameters may be blobs
- * and `bigint`s, and it returns a `bigint` for an integer that a `number` cannot hold. All members need release 0.6 for lists.
+ * and `bigint`s, and it returns a `bigint` for an integer that a `number` cannot hold.
  */
 export type SqliteCommand =
   | readonly [sql: string, ...params: unknown[]]

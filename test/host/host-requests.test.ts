@@ -177,7 +177,7 @@ test('a request is not run without a handler, room in a message, a free slot or 
   for (let slot = 1; slot < SESSION_SLOTS; slot++) void pair.send('');
   expect(await pair.send('x')).toMatch(/^notRun: has 4095 requests/);
   pair.beat({ session: undefined });
-  expect(await pair.send('x')).toMatch(/^notRun: .*release 0.3/);
+  expect(await pair.send('x')).toMatch(/^notRun: takes no requests/);
   expect(pair.inFlight).toHaveLength(SESSION_SLOTS - 1);
   const beyond = encodeSessionMessage({ ...decodeSessionMessage(pair.inFlight[0].frame), slot: SESSION_SLOTS });
   expect(() => pair.b.receive('a', beyond)).toThrow('malformed session message: Slot');

@@ -47,11 +47,11 @@ export interface GroupFailure {
 /** What `ReplicaHost.backup` has saved. Its manifest has the same fields. */
 export interface HostBackup {
   readonly groups: readonly SavedGroup[];
-  /** The groups that the backup lacks. `NOT_HERE` means that all their hosts are down or run release 0.3. */
+  /** The groups that the backup lacks. `NOT_HERE` means that all their hosts are down. */
   readonly missing: readonly GroupFailure[];
   /**
    * Set if it was taken with `stale: true`. It may then lack writes, placements and whole groups that the host did not know
-   * of, and that `missing` and `incomplete` therefore cannot name. A manifest of release 0.3 does not tell.
+   * of, and that `missing` and `incomplete` therefore cannot name. A stored manifest may not tell.
    */
   readonly isStale?: true | undefined;
   /** In a stale backup, the saved groups that are known to be behind. */

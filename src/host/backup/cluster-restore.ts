@@ -113,7 +113,7 @@ export class ClusterRestore<Group> {
     this.#hasBarrier = (await catalogue.propose(command, { signal })) !== undefined;
   }
 
-  /** Another backup may have the `missing` groups. Programs of release 0.3, which have no `copies`, may rely on creating them. */
+  /** Another backup may have the `missing` groups. A cluster without `copies` is left free to create them. */
   #namesIn({ groups, missing }: HostBackup): readonly string[] {
     const usesCopies = [this.#host.settings, this.#options, ...groups].some(({ copies }) => copies !== undefined);
     // That code means that the group was removed during the backup.
@@ -128,7 +128,8 @@ export class ClusterRestore<Group> {
     reconciler.wakeAll();
     if (!this.#hasBarrier) {
       this.#checkRunning();
-      const text = 'until all hosts are upgraded, a request to another host can create a group before it is restored';
+      const text =
+        'until all hosts have been up together, a request to another host can create a group before it is restored';
       warn(new GraftError('UPGRADE_NEEDED', `${text}: admit requests only after restoreAll() has resolved`));
       return;
     }

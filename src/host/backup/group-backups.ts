@@ -230,7 +230,7 @@ export class GroupBackups<Group> {
 
   /**
    * Orders the copies of a group with `copies` by how much they have applied. A recovery may drop the group, and a stale backup
-   * is then all that is left of it. Other groups come from the calling host, as in release 0.3.
+   * is then all that is left of it. Other groups come from the calling host.
    */
   async #newestFirst(name: string, signal: AbortSignal | undefined): Promise<readonly NodeId[]> {
     const sources = this.#sourcesOf(name, { stale: true });
@@ -270,7 +270,7 @@ export class GroupBackups<Group> {
     const { catalogue } = this.#host;
     const hosts = [...catalogue.placementOf(catalogue.machine.listings.get(name) ?? {}).keys()].join(', ');
     const text = `group ${describe(name)} is not on this host, but on ${hosts}, and cannot be fetched`;
-    return new GraftError('NOT_HERE', `${text}. Start those hosts, or back it up there if they run release 0.3`);
+    return new GraftError('NOT_HERE', `${text}. Start those hosts`);
   }
 
   #takeFrom(id: NodeId, name: string, options: SnapshotOptions): Promise<GroupSnapshot> {

@@ -210,11 +210,11 @@ export class GroupRestores<Group> {
     return copy?.failure ?? needsForce ?? abandoned(name);
   }
 
-  /** Lists a new group at once, which is all that a host of release 0.3 understands (rule G31). @returns as {@link #restore}. */
+  /** Lists a new group at once, which is all that version 1 of the catalogue can do (rule G31). @returns as {@link #restore}. */
   async #publish(restored: Restored, signal: AbortSignal | undefined): Promise<unknown> {
     const { catalogue, facts, groups } = this.#host;
     const text =
-      'until all hosts are upgraded, a restored group serves while only one host has it: use it after the restore';
+      'until all hosts have been up together, a restored group serves while only one host has it: use it after the restore';
     if (!this.#hasWarned) warn(new GraftError('UPGRADE_NEEDED', text));
     this.#hasWarned = true;
     await catalogue.propose({ op: 'publish', ...restored, replace: false }, { signal });

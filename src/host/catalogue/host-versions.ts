@@ -1,7 +1,7 @@
 import type { PeerVersions, VersionedGroup } from '../../replica/policy.js';
 
-/** The highest version of a map that each release with hosts can apply. */
-const MAP_VERSION_OF = { '0.3': 2, '0.4': 3 } as const;
+/** The highest version of a map that each version of the catalogue guarantees on all hosts. */
+const MAP_VERSION = { beforeUpgrade: 2, upgraded: 3 } as const;
 
 /**
  * What a host knows about the code of the other hosts without asking them, so that a new group gets its machine version from
@@ -13,7 +13,7 @@ export class HostVersions implements PeerVersions {
   readonly groups = new Set<VersionedGroup>();
   readonly #areAllUpgraded: () => boolean;
 
-  /** @param areAllUpgraded tells whether no host can run release 0.3 any more. */
+  /** @param areAllUpgraded tells whether the catalogue has left its version 1. */
   constructor(areAllUpgraded: () => boolean) {
     this.#areAllUpgraded = areAllUpgraded;
   }
@@ -24,7 +24,7 @@ export class HostVersions implements PeerVersions {
 
   /** The highest version of a map that every host can apply, including those to which a group may be moved. */
   get mapVersion(): number {
-    return MAP_VERSION_OF[this.areAllUpgraded ? '0.4' : '0.3'];
+    return this.areAllUpgraded ? MAP_VERSION.upgraded : MAP_VERSION.beforeUpgrade;
   }
 
   /**

@@ -77,7 +77,7 @@ interface SentRequest {
 /** Hosts of 1.2 compare a reason with this text, so it must not change. */
 const UNKNOWN_KIND = 'does not know this kind of request';
 
-/** No host has a handler for this kind, so every release that knows requests refuses it at once. */
+/** No host has a handler for this kind, so every host refuses it at once. */
 const PROBE = { step: 'request', kind: 'probe', slot: SESSION_SLOTS - 1 } as const;
 const RETRY_AFTER_MS = 500;
 const MAX_PAYLOAD_BYTES = 1_000_000;
@@ -175,7 +175,7 @@ export class HostRequests {
   }
 
   #refusal({ session, isClosing, pending }: Receiver, { payload }: SessionRequest): string | undefined {
-    if (session === 0) return 'takes no requests: it runs release 0.3, or is closing';
+    if (session === 0) return 'takes no requests, and may be closing';
     if (isClosing) return 'is closing';
     if (pending.size >= PROBE.slot) return `has ${pending.size} requests of this host in flight`;
     return payload.length > this.maxPayloadBytes ? `cannot be sent ${payload.length} bytes in one message` : undefined;

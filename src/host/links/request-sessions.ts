@@ -108,7 +108,7 @@ export class RequestSessions {
     return session.number;
   }
 
-  /** A drain does not wait for that process, which runs release 0.3, is closing or has been removed. */
+  /** A drain does not wait for that process, which offers no session, is closing or has been removed. */
   excuse(id: NodeId, sender: Incarnation): void {
     const session = this.#sessions.get(id);
     if (session?.sender === sender) session.isReleased = true;

@@ -52,7 +52,7 @@ export class GroupAdmin<Group> implements AdministeredGroups {
       throw new GraftError('NO_LEADER', `${text}: see graft status`);
     }
     this.#find(name, true);
-    const text = 'a move cannot be followed until all hosts run release 0.4: upgrade them, or call host.move()';
+    const text = 'a move cannot be followed until the catalogue is upgraded: start all hosts, or call host.move()';
     const check = () => (facts.isUpgraded ? undefined : new GraftError('UPGRADE_NEEDED', text));
     const refusal = await lastingRefusal(this.#host, check, { signal });
     if (refusal !== undefined) throw refusal;

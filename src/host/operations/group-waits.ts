@@ -66,7 +66,11 @@ export class GroupWaits extends PlacementRules {
         `it has no quorum without ${voters.filter((id) => !canVote(facts, id)).join(', ')}, so it cannot be repaired or moved`,
       );
     }
-    if (!facts.isUpgraded) return wait('upgrade', 'it reports its members once all hosts run release 0.4');
+    if (!facts.isUpgraded)
+      return wait(
+        'upgrade',
+        'it reports its members once all hosts have been up together, which upgrades the catalogue',
+      );
     const target = targetOf(facts, listing);
     const filling = targetVoters(target).filter((id) => !voters.includes(id) && isReachable(facts, id));
     if (filling.length > 0) return wait('filling', this.#fillingText(listing, filling));

@@ -105,7 +105,7 @@ export class HostMembers<Group> implements ReplicaMembers {
       const text = `removing ${ids.join(', ')} takes a copy from ${shrinking.length} of the groups (${nameSome(shrinking.map(({ name }) => name))})`;
       return new GraftError(
         'UPGRADE_NEEDED',
-        `${text}. The status will not show that, since not all hosts are upgraded: move them`,
+        `${text}. The status will not show that, since the catalogue is not upgraded yet: move them`,
       );
     });
     if (problem !== undefined) warn(problem);

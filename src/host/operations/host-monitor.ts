@@ -191,7 +191,7 @@ export class HostMonitor implements VitalsExchange {
     return { room, catalogueIndex, largest, others: isSized ? others : undefined };
   }
 
-  /** Merging such zones would move copies, and the catalogue of an older release would choose differently. */
+  /** Merging such zones would move copies, and a replay of the catalogue would choose differently. */
   #checkZone(): void {
     const { catalogue, id, settings } = this.#host;
     const { zone } = settings;

@@ -121,7 +121,7 @@ export class ReplicatedState<Command, Result> {
     return this.#commandIndex > 0;
   }
 
-  /** If so, no replica runs release 413ddf5, and entries need not be applied as that release applies them. */
+  /** Stored logs without it must replay as they were applied: from the first index, and with a recovery's date. */
   get hasFoundingVersion(): boolean {
     return this.#machineVersion > this.declaredVersion;
   }

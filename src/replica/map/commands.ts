@@ -19,12 +19,12 @@ interface WriteFields {
   readonly id?: WriteStamp | undefined;
   /**
    * The proposer's `maxBytes`. It is part of the command, so that replicas with different limits refuse the same writes.
-   * Ignored at machine version 1, as release 03c27d7 ignores it.
+   * Ignored at machine version 1, since stored logs of that version were applied without it.
    */
   readonly limit?: number | undefined;
 }
 
-/** A change of one key, which every release applies. Without `value` the key is removed. */
+/** A change of one key, which every machine version applies. Without `value` the key is removed. */
 export interface KeyCommand<Value> extends WriteFields {
   readonly key: string;
   readonly value?: Value | undefined;
@@ -36,7 +36,7 @@ export interface KeyCommand<Value> extends WriteFields {
   readonly keepsExpiry?: boolean | undefined;
 }
 
-/** It has no `key`, so release 03c27d7 applies it as the removal of a key that does not exist. */
+/** It has no `key`, so it changes nothing at machine version 1. */
 export interface TransactionCommand<Value> extends WriteFields {
   readonly conditions: readonly { readonly key: string; readonly version: number | 'present' }[];
   /** At most one for each key. */

@@ -85,7 +85,7 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     this.#pause = pause;
   }
 
-  /** An upgraded cluster keeps its way back until a program needs the new version. */
+  /** A map that is stored at version 1 keeps it until a program needs the next. */
   get defersVersion(): boolean {
     return !this.#isUpgradeWanted;
   }

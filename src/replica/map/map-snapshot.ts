@@ -1,5 +1,5 @@
-// The chunks of a map's snapshot (docs/internals/formats.md). Each is a JSON array of rows. Release 03c27d7 reads the first
-// three fields of a row and ignores the others. The objects before them are written only from machine versions 2 and 4.
+// The chunks of a map's snapshot (docs/internals/formats.md). Each is a JSON array of rows. Stored rows may have only
+// their first three fields. The objects before them are written only from machine versions 2 and 4.
 import { stringifyData } from '../machine/json-codec.js';
 import { withOwnBuffers } from '../machine/machine-snapshots.js';
 import { type ChangeRecord, removalOf } from './change-history.js';
@@ -7,7 +7,7 @@ import type { ExpiryClockState } from './expiry.js';
 import { MapState, type MapView, type StoredEntry, storedEntry } from './map-state.js';
 import { type Receipt, Receipts, type StoredReceipts, weightOf } from './receipts.js';
 
-/** The rows of release 03c27d7 lack `created`, and are in that order. */
+/** Stored rows may lack `created`, and are then in the order of their creation. */
 type Row<Value> = readonly [key: string, value: Value, version: number, created?: number, deadline?: number];
 
 // Heartbeats wait while a chunk is encoded or decoded (rule 28, snapshots).
@@ -53,7 +53,7 @@ function* encodeChunks<Value>(
   if (!chunk.isEmpty) yield chunk.finish();
 }
 
-/** An unused table has no chunk, so that earlier releases can read the snapshot of a map without write ids. */
+/** An unused table has no chunk, since the format of a snapshot below machine version 4 has none. */
 function* encodeReceipts({ floor, receipts }: StoredReceipts): Generator<Uint8Array> {
   const part: Receipt[] = [];
   const finish = (): Uint8Array => new TextEncoder().encode(JSON.stringify({ floor, receipts: part.splice(0) }));

@@ -227,7 +227,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
 
   /**
    * A full map has room for a deadline on each key, since expiry is a way to shrink it. The allowance travels in the limit,
-   * so that members of release 0.3 decide alike. It counts from a fixed size, or a key could grow without end by trading
+   * so that stored commands replay alike. It counts from a fixed size, or a key could grow without end by trading
    * its deadline for a longer value.
    */
   #limitFor(command: WriteCommand<Value>): number {
@@ -345,7 +345,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     return growth === 0 || this.machine.bytes + this.#pendingBytes + growth <= this.#limit;
   }
 
-  /** Enforces the limit at machine version 1, where a member of release 03c27d7 would apply the write whatever its size. */
+  /** Enforces the limit at machine version 1, where `apply` accepts a write whatever its size. */
   async #proposeIfRoom(
     command: WriteCommand<Value>,
     growth: number,
@@ -392,7 +392,7 @@ function writesOf<Value>(command: WriteCommand<Value>): readonly MapWrite<Value>
 const REFUSALS = {
   unsupported: [
     'UPGRADE_NEEDED',
-    'transactions and expiry need all members, and one is unreachable or runs an older release. Nothing was changed: upgrade, start or remove that member',
+    'transactions and expiry need all members, and one has not responded. Nothing was changed: start or remove that member',
   ],
   idsOff: [
     'UPGRADE_NEEDED',

@@ -36,7 +36,7 @@ export interface UpdateMemberOptions extends Waiting {
  * `UPGRADE_NEEDED`, `NO_LEADER` or `OUTCOME_UNKNOWN` after `timeoutMs`, `NODE_CLOSED`, or the reason of `signal`.
  */
 export interface ReplicaMembers {
-  /** Asks the leader for the members and their activity. A leader of an older release reports no activity. */
+  /** Asks the leader for the members and their activity. A leader without `format: 2` reports no activity. */
   list(options?: Waiting): Promise<readonly ReplicaMember[]>;
   /** Returns the members as this replica knows them, without waiting. Only the leader knows their activity. */
   peek(): readonly ReplicaMember[];
@@ -195,7 +195,7 @@ export class MemberRequests implements ReplicaMembers {
     if (leader === undefined) return 'noLeader';
     const request = { ...original, version: this.#calls.get(original.serial)?.version ?? original.version };
     if (leader === request.from) loop.post({ kind: 'changeRequest', request });
-    // An older release would ignore the request.
+    // A leader in format 1 would ignore the request.
     else if (group.leaderKnowsRoles) channel.send(leader, request);
     else return upgradeNeeded([leader]);
     return 'sent';
@@ -257,6 +257,6 @@ export function memberChangeError(
 }
 
 function upgradeNeeded(ids: readonly NodeId[]): GraftError {
-  const text = `members cannot change while ${ids.join(', ')} runs an older release, or has a driver or storage`;
-  return new GraftError('UPGRADE_NEEDED', `${text} without format: 2. Upgrade all replicas first`);
+  const text = `members cannot change while ${ids.join(', ')} has a driver or storage`;
+  return new GraftError('UPGRADE_NEEDED', `${text} without format: 2. Declare it on all replicas first`);
 }

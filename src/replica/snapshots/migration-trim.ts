@@ -20,7 +20,7 @@ interface MigratedState {
  *
  * It trims only the core's view of the log, and leaves the disk to ordinary compactions. A log removes whole segments, so the
  * entries would be back after a restart in any case. Every start therefore trims again, which also covers a crash right after
- * the migration, and a migration that release 0.5 has applied.
+ * the migration.
  */
 export class MigrationTrim {
   readonly #deps: SnapshotDeps;

@@ -345,7 +345,7 @@ async function verify(log: SnapshotDirectory, path: string, index: number): Prom
   return { place: file.place, checksums };
 }
 
-/** Returns why a file is not one of this log. Those of releases 0.2 and 0.3 have no storage id. */
+/** Returns why a file is not one of this log. A stored file may have no storage id. */
 function foreignReason({ owner, storageId }: SnapshotDirectory, file: SnapshotFile): string | undefined {
   if (file.cluster !== owner.cluster) return `it belongs to cluster ${file.cluster}, not ${owner.cluster}`;
   if (storageId === undefined || file.storageId === undefined || file.storageId === storageId) return undefined;

@@ -25,7 +25,7 @@ const VERSION = 2;
 const STATE_TAG = 42;
 /** The tag of a field that readers skip as unknown. */
 const PADDING_TAG = 50;
-/** The tag of the storage id. Earlier releases skip it too. */
+/** The tag of the storage id. Stored files may lack it. */
 const STORAGE_ID_TAG = 56;
 /** The tag and the length of the state take this much together with the padding, whatever the length is. */
 const STATE_PREFIX_BYTES = 10;

@@ -6,7 +6,7 @@ import type { SegmentFileSystem } from '../files/file-system.js';
 interface LogDirectory {
   readonly fs: SegmentFileSystem;
   readonly directory: string;
-  /** Part of the name for a single replica. Release 0.3 ignores that marker, and may begin another log beside it. */
+  /** Part of the name for a single replica. A stored directory may have the marker of another log, which must not count. */
   readonly storageId?: number | undefined;
 }
 

@@ -222,7 +222,7 @@ describe('a request does not create its group empty', () => {
 
   test.each([
     ['if the backup lists it as missing', 1, 'BUSY'],
-    ['except a missing one in a program without copies, as in release 0.3', undefined, undefined],
+    ['except a missing one in a program without copies', undefined, undefined],
   ])('%s', async (_title, copies, value) => {
     const old = await ZonedHosts.start('a b c', { copies });
     await old.fill(1, { voters: ['c'] });

@@ -308,10 +308,14 @@ describe('a cluster of format 1', () => {
     const cluster = new Cluster();
     const [a, b, c] = await cluster.found('abc', (id) => ({ isOld: id === 'a' }));
     const requests = cluster.record(({ to, message }) => to === a && message.kind === 'changeRequest');
-    await expect(cluster.settled(b.members.add('d'))).rejects.toThrow(/while a runs an older release/);
+    await expect(cluster.settled(b.members.add('d'))).rejects.toThrow(
+      /while a has a driver or storage without format: 2/,
+    );
     expect(await cluster.settled(b.members.list())).toHaveLength(3);
     await cluster.elect(b);
-    await expect(cluster.settled(c.members.add('d'))).rejects.toThrow(/while a runs an older release/);
+    await expect(cluster.settled(c.members.add('d'))).rejects.toThrow(
+      /while a has a driver or storage without format: 2/,
+    );
     const d = await cluster.start('d', { join: true });
     await cluster.until(() => d.codes.includes('UPGRADE_NEEDED'));
     expect([requests, b.status.format]).toEqual([[], 1]);

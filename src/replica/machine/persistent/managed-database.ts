@@ -14,8 +14,8 @@ const LIST_RESULTS = Symbol.for('graft-election.list-results');
 /** A stored format: a migration is a command that has this prefix and then JSON. No JSON begins like it. */
 const MIGRATION_PREFIX = '\0graft-migration\0';
 /**
- * A stored format: a list of statements has this prefix and then JSON. Release 0.5 takes it for a migration that it cannot parse,
- * and stops with `COMMAND_UNREADABLE`, whatever its codec. As plain JSON, it would reject the list while the others apply it.
+ * A stored format: a list of statements has this prefix and then JSON. It extends the prefix of a migration, which
+ * no command of the user's codec may have.
  */
 const LIST_PREFIX = `${MIGRATION_PREFIX}statements\0`;
 
