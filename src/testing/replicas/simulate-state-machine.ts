@@ -3,6 +3,7 @@ import { describe } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
 import { jsonCodec } from '../../replica/machine/json-codec.js';
+import { checkMachine } from '../../replica/machine/machine-checks.js';
 import { managedCodec, managedDatabaseOf } from '../../replica/machine/persistent/managed-database.js';
 import { isPersistent } from '../../replica/machine/persistent/persistent-state-machine.js';
 import type { ReplicationOptions } from '../../replica/options.js';
@@ -260,6 +261,8 @@ class StateMachineWorld<Command, Machine extends TestedMachine<Command>> extends
     const { checker } = this;
     const { machine, state } = this.#subject;
     const inner = machine();
+    // The replica gets a wrapper, which would hide these mistakes.
+    checkMachine<Command, unknown>(inner);
     if (isInMemory<Command>(inner)) return checker.wrap(by, inner);
     if (state === undefined) {
       const text = 'state is undefined: for a PersistentStateMachine, give a function that returns its rows';

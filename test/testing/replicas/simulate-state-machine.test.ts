@@ -66,11 +66,6 @@ describe('a correct state machine', () => {
     expect(summary.restores).toBeGreaterThan(5 * seeds);
   });
 
-  test('may have fields of its own that are named like hooks', async () => {
-    const machine = () => Object.assign(new Bank(), { stateChecksum: 'sha256', restoreStream: false });
-    expect(await simulateStateMachine({ ...OPTIONS, machine, seeds: 1 })).toMatchObject({ seeds: 1 });
-  });
-
   test('has the same trace in two runs of a seed', async () => {
     const traces: string[][] = [[], []];
     for (const lines of traces) await simulateStateMachine({ ...OPTIONS, seed: 2, trace: (line) => lines.push(line) });
@@ -138,7 +133,9 @@ class IncompleteSnapshot extends Bank {
 }
 
 class AsyncApply extends Bank {
-  override async apply(): Promise<void> {}
+  override apply(): Promise<void> {
+    return Promise.resolve();
+  }
 }
 
 class LosesMoney extends Bank {
@@ -196,6 +193,11 @@ describe('wrong use', () => {
 
   test.each([
     ['a command that cannot be encoded', { command: () => ({ amount: 1n }) }, /BigInt|bigint/],
+    [
+      'a machine that a replica refuses',
+      { machine: () => Object.assign(new Bank(), { stateChecksum: 5 }) },
+      /give a method/,
+    ],
     ['a read that is not a query', { read: () => 7 }, /read\(\) returned 7/],
   ])('%s fails the run instead of being skipped', async (_what, wrong, text) => {
     expect((await failureOf(wrong)).breach.text).toMatch(text);
