@@ -1,4 +1,4 @@
-// The directories in test/fixtures/stored-catalogue-2 open, and the operations that were in progress come to their end.
+// The directories in test/fixtures/stored-catalogue-1 and -2 open, and the operations that were in progress come to their end.
 import { readdir, readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
@@ -6,6 +6,7 @@ import { MemoryNetwork, MockRpcDriver, SimulatedHostStorage, seededRng } from '.
 import { Hosts } from '../host/hosts.js';
 import {
   eventually,
+  expectAgreement,
   expectPlan,
   FIVE_HOSTS,
   problemsOf,
@@ -17,6 +18,18 @@ import { EVENTUALLY, readFixture, UnpackedSample } from './stored-data-fixtures.
 const SAMPLE = { file: 'stored-catalogue-2/hosts.tar.gz' };
 const { lastIndexes } = JSON.parse(readFixture('stored-catalogue-2/expected.json'));
 const STAYING = ['a', 'b', 'c'];
+
+/** Starts hosts a to d on simulated disks with these files. */
+async function startStored(hosts: Hosts, files: UnpackedSample): Promise<void> {
+  for (const id of [...STAYING, 'd']) {
+    const storage = new SimulatedHostStorage({ owner: { cluster: 'shop', id }, rng: seededRng(1) });
+    for (const name of await readdir(files.path(id))) {
+      storage.disk.install(`/${name}`, new Uint8Array(await readFile(files.path(`${id}/${name}`))));
+    }
+    hosts.disks.set(id, storage);
+    await hosts.start(id);
+  }
+}
 
 test.each([
   ['a', { listed: 6, retiring: ['d'] }],
@@ -39,14 +52,7 @@ test('the move, the refill and the removal finish, and the pending restore is ab
     return map;
   };
   const hosts = new Hosts(FIVE_HOSTS, { start, balance: false });
-  for (const id of Object.keys(lastIndexes)) {
-    const storage = new SimulatedHostStorage({ owner: { cluster: 'shop', id }, rng: seededRng(1) });
-    for (const name of await readdir(files.path(id))) {
-      storage.disk.install(`/${name}`, new Uint8Array(await readFile(files.path(`${id}/${name}`))));
-    }
-    hosts.disks.set(id, storage);
-    await hosts.start(id);
-  }
+  await startStored(hosts, files);
   await eventually(hosts, () => !votingHosts(hosts, 'a').includes('d'));
   hosts.kill('d');
   await hosts.clock.advance(3_000);
@@ -66,5 +72,22 @@ test('the move, the refill and the removal finish, and the pending restore is ab
     await hosts.untilResting();
     expect(hosts.host(id).status().problems.underReplicated).toBe(1);
   }
+  expect(hosts.errors.filter(({ code }) => code !== 'MEMBER_REMOVED')).toEqual([]);
+});
+
+test('a catalogue of version 1 keeps its refills and restores, and its move and removal finish at version 2', async () => {
+  await using files = await UnpackedSample.of({ file: 'stored-catalogue-1/hosts.tar.gz' });
+  const hosts = new Hosts([...STAYING, 'd'], { balance: false });
+  await startStored(hosts, files);
+  await eventually(hosts, () => `${votingHosts(hosts, 'a')}` === `${STAYING}`);
+  hosts.kill('d');
+  await hosts.clock.advance(3_000);
+  for (const name of ['plain', 'refilled', 'replaced', 'published', 'reserved', 'moving']) {
+    const voters = name === 'moving' ? ['b'] : STAYING;
+    await untilPlaced(hosts, name, voters);
+    await expectPlan(hosts, name, ['replaced', 'published'].includes(name) ? 'saved' : 'live', voters);
+  }
+  await expectAgreement(hosts, 2);
+  expect(problemsOf(hosts)).toEqual([]);
   expect(hosts.errors.filter(({ code }) => code !== 'MEMBER_REMOVED')).toEqual([]);
 });

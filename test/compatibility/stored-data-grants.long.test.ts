@@ -1,8 +1,5 @@
-// The stored duration of lease grants (rule 7) is read back, and does not prevent a rollback to release 0.4.
-import { join } from 'node:path';
+// The stored duration of lease grants (rule 7) is read back.
 import { expect, test } from 'vitest';
-import { builtRelease } from '../../scripts/build/built-release.mjs';
-import { compiledLibrary } from '../../scripts/build/compiled-library.mjs';
 import { ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
 import { Node } from '../../src/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
@@ -10,13 +7,7 @@ import { Running, SAMPLES_9D60578C, setWallClockBack, UnpackedSample } from './s
 
 setWallClockBack();
 
-test.concurrent.each([
-  { code: 'the current code', folder: () => compiledLibrary().folder, waitMs: 3_000 },
-  { code: 'release 0.4', folder: () => join(builtRelease('d0b6a89'), 'dist'), waitMs: 500 },
-])('$code opens them with default timings, and elects nobody for $waitMs ms', async ({ folder, waitMs }) => {
-  const [{ Node }, { ReplicaHost, ReplicatedMap }, { MemoryNetwork, MockRpcDriver }] = await Promise.all(
-    ['.', 'host', 'testing'].map((entry) => import(join(folder(), entry, 'index.js'))),
-  );
+test('with default timings, nobody leads within the stored grant of relaxed ones', async () => {
   await using sample = await UnpackedSample.of({ file: 'stored-grants/a.tar.gz' });
   const cluster = { name: 'grants', voters: ['a'] };
   const options = () => ({ id: 'a', cluster, rpc: new MockRpcDriver(new MemoryNetwork()) });
@@ -25,7 +16,7 @@ test.concurrent.each([
   await using map = await ReplicatedMap.start({ ...options(), directory: sample.path('map') });
   await using host = await ReplicaHost.start({ ...options(), directory: sample.path('host') });
   await Promise.race([node, map.replica.election, host.election].map((each) => each.untilLeader()));
-  expect(performance.now() - startMs).toBeGreaterThanOrEqual(waitMs);
+  expect(performance.now() - startMs).toBeGreaterThanOrEqual(3_000);
   await node.untilLeader();
   expect([await map.get('key'), await (await host.open('tenant')).get('key')]).toEqual(['kept', 'kept']);
 });

@@ -248,6 +248,19 @@ describe.concurrent('Stored pools', () => {
         expect(await electInBucket(keys)).toEqual(Object.keys(sample.tokens));
       });
 
+      test('has no orphaned work, since its dead leaders never promised to retire it', async () => {
+        await using server = await JetstreamCluster.start(1);
+        await createBucket(server, { bucket, stream, keys });
+        await using pool = await Pool.join({ name: sample.pool, jetstream: { servers: server.urls }, promiseMs: 1000 });
+        void pool.lead(sample.elections[0], ({ signal }) => once(signal, 'abort'));
+        await vi.waitUntil(() => pool.isLeader(sample.elections[0]), EVENTUALLY);
+        const flags = ['--pool', sample.pool, '--jetstream', '--server', server.urls.join(), '--json'];
+        await vi.waitFor(async () => {
+          const { code, stdout } = await graftHere(['status', ...flags]);
+          expect([code, JSON.parse(stdout).orphaned]).toEqual([0, undefined]);
+        }, EVENTUALLY);
+      });
+
       test('control: without the keys, no token is greater', async () => {
         expect(await electInBucket({})).toEqual([]);
       });

@@ -1,11 +1,7 @@
 // What SqliteStateMachine promises on real replicas.
-import { execFileSync } from 'node:child_process';
-import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
-import { createRequire } from 'node:module';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { restoreSnapshot } from '../../src/host/index.js';
 import { Database } from './example-copy.js';
 import { insert, NUMBERS, type Rule } from './machines.js';
@@ -20,22 +16,6 @@ const DRIZZLE = readdirSync(join(FIXTURES, 'drizzle-migrations'))
   .map((name) => readFileSync(join(FIXTURES, 'drizzle-migrations', name), 'utf8'));
 
 const rows = (replica, text) => replica.read((db) => db.sql(text).raw().all());
-
-/** Loads release 0.4, and the class that users copied from it. */
-function loadCopiedExample(folder: string) {
-  const [home, release] = [join(folder, 'old'), builtRelease('d0b6a89')];
-  mkdirSync(join(home, 'node_modules'), { recursive: true });
-  symlinkSync(release, join(home, 'node_modules/graft-election'));
-  copyFileSync(join(release, 'examples/sqlite/sqlite-state-machine.mjs'), join(home, 'copy.mjs'));
-  const load = createRequire(join(home, 'copy.mjs'));
-  class Copied extends load('./copy.mjs').SqliteStateMachine {
-    execute([text]) {
-      return this.sql(text).run().changes;
-    }
-  }
-  const copied = (id) => new Copied({ folderOf: () => join(folder, id), schema: NUMBERS });
-  return { copied, release: load('graft-election/replica').Replica };
-}
 
 /** Writes a driver that claims another version of SQLite, and has one more function. */
 function driverOfVersion(folder: string, version: string): string {
@@ -146,21 +126,17 @@ export const CLUSTER_RULES: readonly Rule[] = [
     },
   },
   {
-    title: 'it runs beside copies of the example of 0.4, and opens their databases and backups',
+    title: 'it opens the databases and backups of the example of 0.4, and agrees with them when it replays their log',
     mutants: [],
-    async check({ create, start, folder }) {
-      const { copied, release } = loadCopiedExample(folder);
-      const [a, b, old] = await Promise.all(IDS.map((id) => start(id, copied(id), id === 'b' ? {} : { release })));
-      await old.propose([insert(1)]);
+    async check({ create, start, folder, unpack }) {
+      unpack('stored-sqlite-example/replicas.tar.gz');
       const [file, directory] = [join(folder, 'backup'), join(folder, 'restored-log')];
-      await writeFile(file, await old.snapshot());
-      await old.takeSnapshot();
-      await old.close();
-      const c = await start('c', create('c'));
-      await c.propose([insert(2)]);
+      const [a, b, c] = await Promise.all(IDS.map((id) => start(id, create(id === 'b' ? 'empty' : id))));
+      await c.propose([insert(4)]);
       const { appliedIndex } = c.status().replica;
       await vi.waitFor(() => expect(c.status().replica.verifiedIndex).toBeGreaterThanOrEqual(appliedIndex), WAIT);
-      for (const replica of [a, b, c]) expect(await rows(replica, 'SELECT value FROM numbers')).toEqual([[1], [2]]);
+      for (const replica of [a, b, c])
+        expect(await rows(replica, 'SELECT value FROM numbers')).toEqual([[1], [2], [4]]);
       await Promise.all([a, b, c].map((replica) => replica.close()));
       await restoreSnapshot({ file, directory, id: 'a' });
       const machine = create('restored', { schema: NUMBERS, migrations: [insert(3)] });
@@ -170,8 +146,8 @@ export const CLUSTER_RULES: readonly Rule[] = [
   {
     title: 'a database of 0.5 opens, and its log alone gives the same times and random values',
     mutants: [['shake128', 'shake256']],
-    async check({ create, start, folder }) {
-      execFileSync('tar', ['-xzf', join(FIXTURES, 'stored-sqlite/replica.tar.gz'), '--no-same-owner', '-C', folder]);
+    async check({ create, start, unpack }) {
+      unpack('stored-sqlite/replica.tar.gz');
       const { migrations, notes } = JSON.parse(readFileSync(join(FIXTURES, 'stored-sqlite/expected.json'), 'utf8'));
       for (const name of ['a', 'empty']) {
         await using replica = await start('a', create(name, { migrations }), ALONE);

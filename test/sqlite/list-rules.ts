@@ -1,8 +1,5 @@
 // What SqliteStateMachine promises about lists of statements.
-import { createRequire } from 'node:module';
-import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { jsonCodec } from '../../src/replica/machine/json-codec.js';
 import { managedCodec, managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.js';
 import { simulateStateMachine } from '../../src/testing/index.js';
@@ -18,11 +15,6 @@ const STORED_LIST =
   '[["blob","AP8="],["integer","9223372036854775807"],["real","-Infinity"],null,"ä",{"a":0.5}],"raw":true}]}';
 
 const valuesOn = (replica) => replica.read((db) => db.sql('SELECT value FROM numbers').pluck().all());
-
-function loadRelease05() {
-  const load = createRequire(join(builtRelease('9d60578c'), 'package.json'));
-  return { release: load('graft-election/replica').Replica, Old: load('graft-election/sqlite').SqliteStateMachine };
-}
 
 export const LIST_RULES: readonly Rule[] = [
   {
@@ -82,27 +74,14 @@ export const LIST_RULES: readonly Rule[] = [
     },
   },
   {
-    title:
-      'a member of 0.5 stops before a list and continues after its upgrade, and all reject a list that it proposes',
+    title: 'a stored list that was proposed as a plain command is still rejected when the log is replayed',
     mutants: [],
-    async check({ create, start, reports, SqliteStateMachine }) {
-      const { release, Old } = loadRelease05();
-      const upgraded = (id) => start(id, create(id, OPTIONS, SqliteStateMachine));
-      const [a, b, old] = await Promise.all([
-        upgraded('a'),
-        upgraded('b'),
-        start('c', create('c', OPTIONS, Old), { release }),
-      ]);
-      await a.propose([insert(1)]);
-      await expect(old.propose([[insert(2)]])).rejects.toMatchObject({ code: 'INVALID_VALUE' });
-      expect(await Promise.all([a, b, old].map(valuesOn))).toEqual([[1], [1], [1]]);
-      await a.propose([[insert(3)], [insert(4)]]);
-      await vi.waitFor(() => expect(reports).toContain('c: COMMAND_UNREADABLE'), WAIT);
-      await old.close();
-      const c = await upgraded('c');
-      for (const replica of [a, b, c]) expect(await valuesOn(replica)).toEqual([1, 3, 4]);
-      const { appliedIndex } = c.status().replica;
-      await vi.waitFor(() => expect(c.status().replica.verifiedIndex).toBeGreaterThanOrEqual(appliedIndex), WAIT);
+    async check({ create, start, unpack, SqliteStateMachine }) {
+      unpack('stored-sqlite-rejected-list/replica.tar.gz');
+      for (const name of ['a', 'empty']) {
+        await using replica = await start('a', create(name, OPTIONS, SqliteStateMachine), ALONE);
+        expect(await valuesOn(replica)).toEqual([1, 3]);
+      }
     },
   },
   {

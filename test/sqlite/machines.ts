@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import {
   managedDatabaseOf,
 } from '../../src/replica/machine/persistent/managed-database.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
+import { FIXTURES } from '../compatibility/stored-data-fixtures.js';
 import { copyExample, type Edit } from './example-copy.js';
 
 export const NUMBERS = 'CREATE TABLE numbers (value INTEGER PRIMARY KEY, padding)';
@@ -94,6 +96,8 @@ export function loadMachine(...edits: Edit[]) {
     folder,
     create,
     SqliteStateMachine,
+    /** Unpacks an archive of test/fixtures into the folder. */
+    unpack: (file: string) => execFileSync('tar', ['-xzf', join(FIXTURES, file), '--no-same-owner', '-C', folder]),
     /** Removes the database and the log of a closed replica. */
     loseDisk(id: string): void {
       for (const name of [id, `${id}-log`]) rmSync(join(folder, name), { recursive: true });
@@ -112,8 +116,8 @@ export function loadMachine(...edits: Edit[]) {
       return machine;
     },
     /** Starts a real replica on real files. */
-    async start(id: string, machine, { voters = ['a', 'b', 'c'], release = Replica, ...options } = {}) {
-      const replica = await release.start({
+    async start(id: string, machine, { voters = ['a', 'b', 'c'], ...options } = {}) {
+      const replica = await Replica.start({
         ...{ id, machine, cluster: { name: 'sql', voters }, rpc: new MockRpcDriver(network), timeoutMs: 30_000 },
         directory: join(folder, `${id}-log`),
         handler: { asyncError: ({ code }) => void reports.push(`${id}: ${code}`) },

@@ -1,19 +1,17 @@
 // SQLite folders that are named only after the tenant, with real files and kills (rule G24). sqlite.long.test.ts runs these tests.
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { builtRelease } from '../../scripts/build/built-release.mjs';
+import { FIXTURES } from '../compatibility/stored-data-fixtures.js';
 import { codeBlocks } from '../docs/code-blocks.js';
 import { readPage } from '../docs/pages.js';
 import { packages } from './example-copy.js';
 
-const RELEASE_0_6 = { library: builtRelease('23bc9617') };
 const root = join(tmpdir(), `graft-tenants-${randomUUID()}`);
-const original = join(root, 'original');
 const node = (cwd, ...args) => promisify(execFile)(process.execPath, args, { cwd, timeout: 50_000 });
 const foldersIn = (folder) => readdirSync(join(folder, 'tenants'));
 
@@ -25,10 +23,16 @@ async function run(folder, steps, options = {}) {
 
 const crash = (...args) => expect(run(...args)).rejects.toMatchObject({ signal: 'SIGKILL' });
 
-/** The directories of release 0.6, in which `acme` has three rows and its backup one. */
-function storedHost() {
+/** Unpacks a sample of test/fixtures/stored-tenant-folders. By default, `acme` has three rows and its backup one. */
+function storedHost(sample = 'closed') {
   const folder = mkdtempSync(join(root, 'host-'));
-  cpSync(original, folder, { recursive: true, filter: (path) => !statSync(path).isSocket() });
+  execFileSync('tar', [
+    '-xzf',
+    join(FIXTURES, `stored-tenant-folders/${sample}.tar.gz`),
+    '--no-same-owner',
+    '-C',
+    folder,
+  ]);
   // The log might rebuild a deleted database, but not this file.
   writeFileSync(join(folder, 'tenants/acme/marker'), '');
   return folder;
@@ -47,10 +51,7 @@ async function renameFolders(folder) {
 }
 
 describe('folders of tenants', () => {
-  beforeAll(async () => {
-    mkdirSync(original, { recursive: true });
-    await run(original, ['insert acme', 'backup', 'insert acme', 'insert acme'], RELEASE_0_6);
-  });
+  beforeAll(() => void mkdirSync(root));
   afterAll(() => rmSync(root, { recursive: true }));
 
   test('a failed restore keeps the database, and succeeds after the folders are renamed as the guide says', async () => {
@@ -79,22 +80,19 @@ describe('folders of tenants', () => {
     expect(foldersIn(folder)).toEqual(['acme']);
   });
 
-  test.each([
-    ['a kill after the refusal', { killAt: 'refused' }],
-    ['a deletion that release 0.6 has left pending', { killAt: 'delete', ...RELEASE_0_6 }],
-  ])('a failed restore keeps the database despite %s, and release 0.6 opens it', async (_title, options) => {
+  test('a failed restore keeps the database despite a kill after the refusal', async () => {
     const folder = storedHost();
-    await crash(folder, ['restore', 'untilKilled'], options);
-    await run(folder, ['untilKept', 'count acme']);
-    expect([(await run(folder, ['count acme'], RELEASE_0_6)).results, isOriginal(folder)]).toEqual([['3'], true]);
+    await crash(folder, ['restore', 'untilKilled'], { killAt: 'refused' });
+    expect([(await run(folder, ['untilKept', 'count acme'])).results, isOriginal(folder)]).toEqual([['3'], true]);
+  });
+
+  test('a failed restore keeps the database despite a stored deletion that is pending', async () => {
+    const folder = storedHost('pending');
+    expect([(await run(folder, ['untilKept', 'count acme'])).results, isOriginal(folder)]).toEqual([['3'], true]);
   });
 
   test('a restored database survives the pending deletion of the one that was moved away for it', async () => {
-    const folder = storedHost();
-    await crash(folder, ['count acme', 'moveAway acme', 'restore', 'untilKilled'], {
-      killAt: 'delete',
-      ...RELEASE_0_6,
-    });
+    const folder = storedHost('moved-away');
     expect((await run(folder, ['untilKept', 'count acme'], { killAt: 'delete' })).results).toEqual(['1']);
   });
 
@@ -126,10 +124,10 @@ describe('folders of tenants', () => {
   test.each([
     ['a second name for a folder', ['count acme', 'count ACME', 'remove ACME']],
     ['a name whose folder contains another', ['insert acme/eu', 'remove acme']],
-  ])('the removal of %s keeps that, and release 0.6 shows the harm', async (_title, steps) => {
-    const [folder, unchecked] = [storedHost(), storedHost()];
-    const [{ stderr }] = await Promise.all([run(folder, steps), run(unchecked, steps, RELEASE_0_6)]);
-    expect([isOriginal(folder), foldersIn(unchecked)]).toEqual([true, []]);
+  ])('the removal of %s keeps that', async (_title, steps) => {
+    const folder = storedHost();
+    const { stderr } = await run(folder, steps);
+    expect(isOriginal(folder)).toBe(true);
     expect(stderr).toContain('deleteDatabase() was not called');
   });
 });

@@ -75,6 +75,17 @@ export function votingHosts(hosts, id) {
   return members.flatMap((member) => (member.role === 'voter' ? [member.id] : [])).sort();
 }
 
+/** Lets the replicas compare their checksums, and checks that every host runs, with this version of the catalogue. */
+export async function expectAgreement(hosts, version) {
+  await hosts.clock.advance(3_000);
+  const faults = /DIVERGED|DIFFER|MISMATCH|CORRUPT|INTERNAL|MACHINE|MALFORMED/;
+  expect(hosts.errors.filter(({ code }) => faults.test(code))).toEqual([]);
+  for (const id of hosts.ids) {
+    const { state, replica } = hosts.host(id).election.status();
+    expect([state === 'CLOSED', replica.machineVersion ?? 1], id).toEqual([false, version]);
+  }
+}
+
 export async function addHost(hosts, id) {
   const [via] = hosts.ids;
   await hosts.start(id);
