@@ -16,7 +16,7 @@ export interface SlowLink {
   readonly bytesPerSecond: number;
 }
 
-/** The clients of the other worlds use only the calls of release 03c27d7. */
+/** The clients of the other worlds use only the calls of version 1 of the map. */
 function hasFeatures(seed: number): boolean {
   return seed % 3 === 1;
 }
@@ -28,7 +28,7 @@ export function withFeatures(plan: MemberPlan): MemberPlan {
   const features: FeaturePlan = {
     fromMs: plan.story === 'upgrade' ? random.upTo(6_000) : 0,
     limits: {
-      // Writes through release 03c27d7 carry no limit.
+      // At version 1 of the map, `apply` enforces no limit.
       ...(random.chance(0.25) && plan.story !== 'upgrade' && { maxBytes: Math.floor(random.between(600, 1_800)) }),
       ...(random.chance(0.3) && { historyBytes: Math.floor(random.between(1_000, 4_000)) }),
     },
@@ -38,7 +38,7 @@ export function withFeatures(plan: MemberPlan): MemberPlan {
   return { ...plan, features, schedule, clientsPerReplica: 1 };
 }
 
-/** Gives some worlds a machine behind a slow link. Release 03c27d7 would flood it with retransmissions. */
+/** Gives some worlds a machine behind a slow link. */
 export function withSlowLink(plan: MemberPlan): MemberPlan {
   if (plan.seed % 7 !== 3 || plan.story === 'upgrade') return plan;
   const random = new PlanRandom(derivedRng(plan.seed, 'slow link'));

@@ -75,10 +75,8 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
       options.rpc.openChannel = async (...args) => ({ ...(await openChannel(...args)), longestPayload });
     }
     const storage = this.logs.watching(options.id, options.storage);
-    const release = this.releaseOf(options.id);
-    const limits = release === ReplicatedMap ? this.plan.features?.limits : undefined;
     const timings = timingsOf(this.plan, this.machine(options.id));
-    const map = await release.start<string>({ ...options, ...limits, storage, timings });
+    const map = await this.startMap({ ...options, ...this.plan.features?.limits, storage, timings });
     map.replica.election.on('stateChange', ({ to, term }) => to === 'LEADER' && this.#onLeader(options.id, term));
     this.#watchChanges(map).catch((cause) => this.abort(cause));
     return map;
@@ -171,9 +169,8 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
     return this.nowMs >= (this.plan.features?.fromMs ?? 0);
   }
 
-  /** The code that a machine runs. */
-  protected releaseOf(_id: string): Pick<typeof ReplicatedMap, 'start'> {
-    return ReplicatedMap;
+  protected startMap(options: ReplicationOptions): Promise<StringMap> {
+    return ReplicatedMap.start<string>(options);
   }
 
   #onLeader(id: string, term: number): void {

@@ -1,9 +1,7 @@
-import { pathToFileURL } from 'node:url';
 import type { Rng } from '../../../../src/base/random.js';
 import {
   forceNewCluster,
   type LogStorage,
-  ReplicatedMap,
   type ReplicationOptions,
   restoreSnapshot,
 } from '../../../../src/host/index.js';
@@ -20,16 +18,10 @@ import {
 import type { ReplicaFault } from '../../../../src/testing/replicas/plan.js';
 import type { ReplicaObservers } from '../../../../src/testing/replicas/world.js';
 import { decodeSnapshotFile, splitChunks } from '../../../support/snapshot-files.js';
+import { startFirstVersionMap } from './first-version-map.js';
 import { ListWatch } from './list-watch.js';
 import { MapWorld, type StringMap } from './map-world.js';
 import { describeMemberFault, type MemberPlan, type Operation } from './member-plan.js';
-
-/**
- * The built entry point `graft-election/replica` of release 03c27d7. `npm run simulate` sets it. Without it, the current
- * code stands in for that release, on a storage that does not declare format 2.
- */
-export const PREVIOUS_RELEASE_PATH = process.env['GRAFT_PREVIOUS_RELEASE'];
-const previousRelease = PREVIOUS_RELEASE_PATH && (await import(pathToFileURL(PREVIOUS_RELEASE_PATH).href));
 
 type Machine = ReplicaMachine<StringMap>;
 
@@ -38,6 +30,7 @@ interface Setup {
   /** The option `cluster.voters`. */
   voters: readonly string[] | undefined;
   options: Pick<ReplicationOptions, 'join' | 'role' | 'rejoin'>;
+  /** Whether it knows only format 1, and version 1 of the map. */
   isOld: boolean;
   /** Whether its directory belongs to a cluster that has been replaced. */
   isSurvivor: boolean;
@@ -119,15 +112,12 @@ export class MemberWorld extends MapWorld {
 
   override onFeatureUsed(): void {
     if (this.plan.story === 'upgrade') this.note('a transaction succeeds after an upgrade');
-    // The stand-in for the previous release has all features.
-    const old =
-      previousRelease && this.machines.find(({ id }) => this.#setupOf(id).isOld && !this.#lists.mayBeRemoved.has(id));
-    if (old) this.violate('features wait for all', `a transaction succeeds while ${old.id} runs the previous release`);
+    const old = this.machines.find(({ id }) => this.#setupOf(id).isOld && !this.#lists.mayBeRemoved.has(id));
+    if (old) this.violate('features wait for all', `a transaction succeeds while ${old.id} has version 1 of the map`);
   }
 
-  protected override releaseOf(id: string): Pick<typeof ReplicatedMap, 'start'> {
-    if (!previousRelease || !this.#setupOf(id).isOld) return ReplicatedMap;
-    return previousRelease.ReplicatedMap;
+  protected override startMap(options: ReplicationOptions): Promise<StringMap> {
+    return this.#setupOf(options.id).isOld ? startFirstVersionMap(options) : super.startMap(options);
   }
 
   protected override emit(event: ReplicaEvent): void {
@@ -286,7 +276,7 @@ export class MemberWorld extends MapWorld {
     });
   }
 
-  /** Runs a request of the operator in a process of the current release. */
+  /** Runs a request of the operator in an upgraded process. */
   #call(via: string, request: (map: StringMap) => Promise<void>): undefined {
     const isFit = ({ id, program }: Machine): boolean =>
       program !== undefined && !this.#setupOf(id).isOld && !this.#setupOf(id).isSurvivor;

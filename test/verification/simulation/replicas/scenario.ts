@@ -5,7 +5,7 @@ import { describeProcessTimings } from '../unequal-timings/plan.js';
 import { describeFeatures, withFeatures, withShortMessages, withSlowLink, withUnequalTimings } from './feature-plan.js';
 import { MapWorld } from './map-world.js';
 import { describeMemberFault, describeMemberPlan, drawMemberPlan, type MemberPlan } from './member-plan.js';
-import { MemberWorld, PREVIOUS_RELEASE_PATH } from './member-world.js';
+import { MemberWorld } from './member-world.js';
 
 /** A condition that is met when a world notes `text`, and has noted `earlier` before. */
 function after(text: string, earlier: string) {
@@ -80,7 +80,6 @@ const RARE_COVERAGE = [
 ] as const;
 
 function describePlan(plan: MemberPlan): string {
-  const release = PREVIOUS_RELEASE_PATH ? 'release 03c27d7' : 'a stand-in for release 03c27d7';
   const features = plan.features === undefined ? '' : `; ${describeFeatures(plan.features)}`;
   const link = plan.slowLink ? `; ${plan.slowLink.bytesPerSecond} bytes/s to ${plan.slowLink.to}` : '';
   const limit = plan.longestPayload ? `; messages of up to ${plan.longestPayload} bytes` : '';
@@ -89,7 +88,7 @@ function describePlan(plan: MemberPlan): string {
     features +
     link +
     limit +
-    (plan.story === 'upgrade' ? `; with ${release}` : describeProcessTimings(plan))
+    (plan.story === 'upgrade' ? '; from format 1' : describeProcessTimings(plan))
   );
 }
 
