@@ -2,7 +2,6 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { EtcdCluster, GraftCluster, reasonAgainstEtcd, rowsBeside } from './membership/clusters.mjs';
 import { Load, longestPause } from './membership/load.mjs';
-import { compareWithPreviousRelease } from './membership/previous-release.mjs';
 import { median } from './statistics.mjs';
 
 const PROBE_INTERVAL_MS = 10;
@@ -35,7 +34,6 @@ export const membership = {
         'ms',
         Math.min(100, (etcd?.pauseMs ?? 500) / 5),
       ),
-      ...(tiny ? [] : await compareWithPreviousRelease(main, progress)),
     ];
     const method = 'etcd is called through its JSON gateway, and its leader is removed without `move-leader` before';
     return { rows, notes: [why ? `etcd is left out: ${why}` : method] };

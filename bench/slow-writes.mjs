@@ -1,8 +1,6 @@
 // Failover while every durable write is slow, beside etcd and another build. The method is in docs/internals/benchmarks.md.
 import { EventEmitter, once } from 'node:events';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { builtRelease } from '../scripts/build/built-release.mjs';
 import { Subprocess } from '../scripts/harness/subprocess.mjs';
 import { Cluster, now } from './cluster/cluster.mjs';
 import { crash, DEFAULT_TIMINGS } from './failover.mjs';
@@ -12,7 +10,6 @@ import { libraryIn } from './library.mjs';
 import { reasonAgainstEtcd } from './membership/clusters.mjs';
 import { median, percentile, seededRng } from './statistics.mjs';
 
-const RELEASE = { name: 'release 1.1', commit: '09f9201a' };
 const WRITES_MS = [20, 300, 800];
 const FAILOVERS = 9;
 /** After this time without a leader, the writes become fast again, and the failover counts as this long. */
@@ -27,14 +24,13 @@ const TOLERANCE = 0.03;
 
 export const slowWrites = {
   name: 'slow-writes',
-  about: `kill -9 of the leader of 3 processes with writes of ${WRITES_MS.join(', ')} ms, beside etcd and ${RELEASE.name}`,
+  about: `kill -9 of the leader of 3 processes with writes of ${WRITES_MS.join(', ')} ms, beside etcd`,
   async run({ library, beside, seed, tiny, progress }) {
     const noStrace = await reasonAgainstStrace();
     if (noStrace !== undefined && !tiny) throw new Error(noStrace);
     const noEtcd = reasonAgainstEtcd(tiny);
     const systems = [new Nodes('this build', library)];
     if (beside !== undefined) systems.push(new Nodes('the other build', libraryIn(beside)));
-    else if (!tiny) systems.push(new Nodes(RELEASE.name, libraryIn(join(builtRelease(RELEASE.commit), 'dist'))));
     if (noEtcd === undefined) systems.push(new EtcdNodes());
     const rng = seededRng(seed);
     const rows = [];

@@ -133,10 +133,7 @@ export class GraftCluster extends Cluster {
   store = new KvStore();
   #library;
 
-  /**
-   * @param library `{ main, ClusterClient, HttpInquirer }` of the build under test. Only `remove` needs the last two.
-   *   With `isOld`, it is release 03c27d7, which can only be founded.
-   */
+  /** @param library `{ main, ClusterClient, HttpInquirer }` of the build under test. Only `remove` needs the last two. */
   constructor(library) {
     super();
     this.#library = library;
@@ -191,10 +188,10 @@ export class GraftCluster extends Cluster {
   }
 
   #spawn(member, flags) {
-    const { main, isOld } = this.#library;
+    const { main } = this.#library;
     this.spawn(member, process.execPath, [
       ...[main, 'kv', '--cluster', 'bench', '--id', member.id, '--dir', member.directory],
-      ...['--serve', String(member.port), ...flags, ...(isOld ? [] : ['--allow-admin'])],
+      ...['--serve', String(member.port), ...flags, '--allow-admin'],
     ]);
   }
 
