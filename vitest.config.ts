@@ -127,7 +127,7 @@ const longAtAnySpeed = [
   'test/deploy/prometheus/schedules.long.test.ts',
   'test/host/{placement/*,unequal-timings}.long.test.ts',
   'test/pool/mixed-releases.long.test.ts',
-  'test/replica/{members/hazards,members/mutants,persistent/*,snapshot-releases}.long.test.ts',
+  'test/replica/members/{hazards,mutants}.long.test.ts',
   'test/verification/{model,replica-model,simulation/command}/*.long.test.ts',
 ];
 /** These need Go: `npm run test:interop`. */

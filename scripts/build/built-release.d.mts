@@ -1,2 +1,1 @@
-export const RELEASES: readonly string[];
-export function builtRelease(commit: string): string;
+export function builtRelease(): string;

@@ -1,5 +1,5 @@
-// Builds an earlier release from this repository's git history, for the tests that run it beside the current code.
-// As a command, `node scripts/build/built-release.mjs 03c27d7` prints the folder of the build.
+// Builds the previous release from this repository's git history, for the tests that run it beside the current code.
+// As a command, it prints the folder of the build.
 import { execFileSync } from 'node:child_process';
 import { linkSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,33 +10,23 @@ import { madeOnce } from './compiled-once.mjs';
 
 const project = join(import.meta.dirname, '../..');
 
-/** The commit of each release, oldest first. */
-export const RELEASES = [
-  'd0ad369',
-  '03c27d7',
-  '413ddf5',
-  'd0b6a89',
-  '9d60578c',
-  '23bc9617',
-  '4860aa58',
-  '09f9201a',
-  'b059ac5f',
-];
+/** Release 1.2, the only one from which a cluster upgrades node by node. */
+const COMMIT = 'b059ac5f';
 
 /**
- * Builds a release with its own lock file and build script, once for each checkout.
+ * Builds the release with its own lock file and build script, once for each checkout.
  * @returns the folder with the release's package.json, dist/ and node_modules/.
  */
-export function builtRelease(commit) {
-  return madeOnce(join(project, '.cache/releases', commit), (draft) => {
-    const archive = archiveOf(commit);
+export function builtRelease() {
+  return madeOnce(join(project, '.cache/releases', COMMIT), (draft) => {
+    const archive = readArchive();
     mkdirSync(draft, { recursive: true });
     const env = withExtraCertificates(process.env);
     const options = { cwd: draft, env, stdio: ['pipe', process.stderr, process.stderr] };
     execFileSync('tar', ['-x'], { ...options, input: archive });
     const install = ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline', '--loglevel=error'];
     if (!shareDependencies(draft) && !installWithNpm(install, options)) {
-      throw new Error(`The dependencies of release ${commit} could not be installed: see npm above.`);
+      throw new Error(`The dependencies of release ${COMMIT} could not be installed: see npm above.`);
     }
     skipTypeCheck(draft);
     execFileSync(process.execPath, ['scripts/build.mjs'], options);
@@ -75,15 +65,13 @@ function linkFiles(from, to) {
   }
 }
 
-function archiveOf(commit) {
+function readArchive() {
   try {
-    return execFileSync('git', ['archive', commit], { cwd: project, maxBuffer: 2 ** 28, stdio: 'pipe' });
+    return execFileSync('git', ['archive', COMMIT], { cwd: project, maxBuffer: 2 ** 28, stdio: 'pipe' });
   } catch (cause) {
     const advice = 'in a shallow clone, run `git fetch --unshallow`';
-    throw new Error(`release ${commit} cannot be read from the git history: ${advice}`, { cause });
+    throw new Error(`release ${COMMIT} cannot be read from the git history: ${advice}`, { cause });
   }
 }
 
-if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
-  for (const commit of process.argv.length > 2 ? process.argv.slice(2) : RELEASES) console.log(builtRelease(commit));
-}
+if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) console.log(builtRelease());

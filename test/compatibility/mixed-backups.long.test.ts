@@ -1,4 +1,4 @@
-// Release 0.3 reads a backup by offset, one part at a time. This one uses numbered parts and a window.
+// Backups between clients and nodes of this code and of release 1.2.
 import { randomBytes } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { buffer } from 'node:stream/consumers';
@@ -19,7 +19,7 @@ const CURRENT = { ...client, ...replica, ...grpc, ...http, ...nats };
 type Library = typeof CURRENT;
 
 function released(): Library {
-  const require = createRequire(`${builtRelease('413ddf5')}/package.json`);
+  const require = createRequire(`${builtRelease()}/package.json`);
   const names = ['client', 'replica', 'grpc', 'http', 'nats'];
   return Object.assign({}, ...names.map((name) => require(`graft-election/${name}`)));
 }
@@ -42,14 +42,14 @@ async function endsOver(transport: 'Nats' | 'Http' | 'Grpc') {
 
 test.each(
   (['Nats', 'Http', 'Grpc'] as const).flatMap((transport) =>
-    ['0.3', 'this release'].map((node) => ({ transport, node })),
+    ['1.2', 'this release'].map((node) => ({ transport, node })),
   ),
 )(
   'over $transport, clients of both releases download a backup of many parts at once from a node of $node',
   async ({ transport, node }) => {
     const warnings = recordWarnings();
     const old = released();
-    const serving = node === '0.3' ? old : CURRENT;
+    const serving = node === '1.2' ? old : CURRENT;
     const { driver, inquirer } = await endsOver(transport);
     await using map = await serving.ReplicatedMap.start({
       ...{ ...QUICK, id: 'a', cluster: { name: 'flags', voters: ['a'] } },
@@ -64,7 +64,7 @@ test.each(
       return values.filter((value) => backup.includes(value)).length;
     };
     expect(await Promise.all([old, CURRENT].map(download))).toEqual([values.length, values.length]);
-    expect((await warnings()).map(String).filter((text) => !text.includes('*.answer'))).toEqual([]);
+    expect(await warnings()).toEqual([]);
   },
   300_000,
 );

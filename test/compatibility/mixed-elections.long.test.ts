@@ -1,4 +1,4 @@
-// Elections of this code and of release 1.1, in simulated time: side by side with the same seeds, and in one cluster.
+// Elections of this code and of release 1.2, in simulated time: side by side with the same seeds, and in one cluster.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -13,7 +13,7 @@ const LIMIT = { timeout: SEEDS.length * 10_000 };
 const current = { MemoryLog, Node, MemoryJournal, Pool, Voter };
 let released: object;
 beforeAll(async () => {
-  const load = (path) => import(pathToFileURL(join(builtRelease('09f9201a'), 'dist', path)).href);
+  const load = (path) => import(pathToFileURL(join(builtRelease(), 'dist', path)).href);
   released = { ...(await load('index.js')), ...(await load('pool/index.js')) };
 }, 600_000);
 
@@ -130,7 +130,7 @@ const FAULTS = {
   },
 };
 
-describe('on fast disks, the trace is that of 1.1 until a candidacy times out', () => {
+describe('on fast disks, the trace is that of 1.2 until a candidacy times out', () => {
   test.each(Object.keys(FAULTS))('for a start and %s', LIMIT, async (fault) => {
     let complete = 0;
     for (const seed of SEEDS) {
@@ -181,7 +181,7 @@ describe('on fast disks, the trace is that of 1.1 until a candidacy times out', 
 });
 
 test.each([{ interop: true }, { preVote: false }])(
-  'with %o, the trace is that of 1.1 also with slow writes',
+  'with %o, the trace is that of 1.2 also with slow writes',
   LIMIT,
   async (options) => {
     for (const seed of SEEDS) {
@@ -198,7 +198,7 @@ test.each([{ interop: true }, { preVote: false }])(
   },
 );
 
-describe('a failover is no slower than on 1.1 if the successor', () => {
+describe('a failover is no slower than on 1.2 if the successor', () => {
   const deafen = (world, { id }) => {
     for (const other of world.nodes) if (other.id !== id) world.network.cut({ from: other.id, to: id });
   };

@@ -1,4 +1,4 @@
-// Rolling upgrades from an earlier release to the current code: real processes under load, on a real nats-server.
+// Rolling upgrades from release 1.2 to the current code: real processes under load, on a real nats-server.
 //
 // One process at a time is stopped, and started again with the current code on the same stored data. Work has to
 // continue while it is down. Once it is back, every process leads in turn, so each mix of builds runs with an old
@@ -8,11 +8,9 @@
 // that a real upgrade does not have: a member that has just stepped down waits before it campaigns again.
 import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { RELEASES } from '../../scripts/build/built-release.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../scripts/harness/ports.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
-import { runsReleaseChecks } from '../support/rounds.js';
 import { Deployment } from './rolling-upgrade/deployment.js';
 import { type Installation, installCurrentCode, installRelease } from './rolling-upgrade/installation.js';
 import { SHARDS, Upgrade } from './rolling-upgrade/upgrade.js';
@@ -20,15 +18,12 @@ import { SHARDS, Upgrade } from './rolling-upgrade/upgrade.js';
 const BUILD_LIMIT_MS = 900_000;
 const LIMIT = { timeout: 300_000 };
 const POOL = { shards: SHARDS.length, promiseMs: 300 };
-const NEWEST = RELEASES.at(-1);
 
-/** With `--ci`, only the newest release is upgraded. */
-const isTested = (commit: string): boolean => runsReleaseChecks || commit === NEWEST;
-
+let release: Installation;
 let current: Installation;
 beforeAll(async () => {
-  current = await installCurrentCode();
-  return () => current[Symbol.asyncDispose]();
+  [release, current] = await Promise.all([installRelease(), installCurrentCode()]);
+  return () => Promise.all([release, current].map((each) => each[Symbol.asyncDispose]()));
 }, BUILD_LIMIT_MS);
 
 /** Ends the load, waits until all replicas hold the same values, and checks them against the acknowledged writes. */
@@ -53,27 +48,7 @@ function expectEveryRun({ services }: Deployment): void {
   expect(attempts).toEqual([...new Set(attempts)]);
 }
 
-function useRelease(commit: string): () => Installation {
-  let release: Installation;
-  beforeAll(async () => {
-    release = await installRelease(commit);
-    return () => release[Symbol.asyncDispose]();
-  }, BUILD_LIMIT_MS);
-  return () => release;
-}
-
-async function upgradeNodes(release: Installation, settings = {}): Promise<void> {
-  await using server = await NatsServer.start();
-  await using deployment = await Deployment.create({ servers: server.url, voters: ['a', 'b', 'c'], ...settings });
-  const upgrade = new Upgrade(deployment, current);
-  await upgrade.begin(release, { a: 'node', b: 'node', c: 'node' });
-  await upgrade.replace('a', 'SIGTERM');
-  await upgrade.replace('b', 'SIGKILL');
-  await upgrade.replace('c', 'SIGTERM');
-  await upgrade.end();
-}
-
-async function upgradeReplicas(release: Installation, program: 'replica' | 'host', transport: object): Promise<void> {
+async function upgradeReplicas(program: 'replica' | 'host', transport: object): Promise<void> {
   await using deployment = await Deployment.create({ ...transport, voters: ['a', 'b', 'c'] });
   const upgrade = new Upgrade(deployment, current, program === 'host' ? ['main', 'busy', 'idle'] : ['main']);
   await upgrade.begin(release, { a: program, b: program, c: program });
@@ -84,13 +59,11 @@ async function upgradeReplicas(release: Installation, program: 'replica' | 'host
   await upgrade.end();
 }
 
-describe.each([NEWEST, '413ddf5'].filter(isTested))('In a rolling upgrade from %s,', (commit) => {
-  const release = useRelease(commit);
-
+describe('In a rolling upgrade from 1.2,', () => {
   test('three replicas over gRPC lose no acknowledged write', LIMIT, async () => {
     const peers: Record<string, string> = {};
     for (const id of ['a', 'b', 'c']) peers[id] = `grpc://127.0.0.1:${await freePort()}`;
-    await upgradeReplicas(release(), 'replica', { peers });
+    await upgradeReplicas('replica', { peers });
   });
 
   test('a schedule on JetStream loses no run, and repeats one only as a further attempt', LIMIT, async () => {
@@ -98,10 +71,10 @@ describe.each([NEWEST, '413ddf5'].filter(isTested))('In a rolling upgrade from %
     const settings = { servers: server.urls, isOnJetstream: true, schedule: '* * * * * *', ...POOL };
     await using deployment = await Deployment.create(settings);
     // The record passes from the release to the current code, back, and forth again.
-    let previous = await deployment.start('m0', 'pool-member', release());
+    let previous = await deployment.start('m0', 'pool-member', release);
     for (const [id, build, signal] of [
       ['m1', current, 'SIGTERM'],
-      ['m2', release(), 'SIGKILL'],
+      ['m2', release, 'SIGKILL'],
       ['m3', current, 'SIGKILL'],
     ] as const) {
       await deployment.until(`${previous.name} runs the job`, () => previous.reports('run').length > 0);
@@ -116,89 +89,59 @@ describe.each([NEWEST, '413ddf5'].filter(isTested))('In a rolling upgrade from %
   });
 });
 
-// Each kind of process is upgraded from the newest release, and from the first that had it. To save processor time, the
-// releases in between share the kinds among them.
-const UPGRADES = [
-  [NEWEST, ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
-  ['4860aa58', ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
-  ['23bc9617', ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
-  ['9d60578c', ['nodes', 'replicas', 'hosts', 'voters', 'jetstream']],
-  ['d0b6a89', ['nodes', 'replicas', 'hosts', 'jetstream']],
-  ['413ddf5', ['hosts', 'voters']],
-  ['03c27d7', ['replicas', 'voters', 'jetstream']],
-] as const;
-
-describe.each(UPGRADES.filter(([commit]) => isTested(commit)))('A rolling upgrade from %s', (commit, kinds) => {
-  const release = useRelease(commit);
-  const testOf = (kind: string, title: string, body: () => Promise<void>): void => {
-    if (kinds.includes(kind)) test(title, LIMIT, body);
-  };
-
-  testOf(
-    'hosts',
+describe('A rolling upgrade from 1.2', () => {
+  test(
     'of three hosts loses no acknowledged write, and each group has one acting leader at a time',
+    LIMIT,
     async () => {
       await using server = await NatsServer.start();
-      await upgradeReplicas(release(), 'host', { servers: server.url });
+      await upgradeReplicas('host', { servers: server.url });
     },
   );
 
-  testOf('nodes', 'of three nodes keeps one acting leader at a time, with rising tokens', () =>
-    upgradeNodes(release()),
-  );
-
-  testOf('replicas', 'of three replicas loses no acknowledged write, and all agree at the end', async () => {
+  test('of three nodes keeps one acting leader at a time, with rising tokens', LIMIT, async () => {
     await using server = await NatsServer.start();
-    await upgradeReplicas(release(), 'replica', { servers: server.url });
+    await using deployment = await Deployment.create({ servers: server.url, voters: ['a', 'b', 'c'] });
+    const upgrade = new Upgrade(deployment, current);
+    await upgrade.begin(release, { a: 'node', b: 'node', c: 'node' });
+    await upgrade.replace('a', 'SIGTERM');
+    await upgrade.replace('b', 'SIGKILL');
+    await upgrade.replace('c', 'SIGTERM');
+    await upgrade.end();
   });
 
-  testOf(
-    'voters',
-    'of three voters and two members keeps one acting leader per election, with rising tokens',
-    async () => {
-      await using server = await NatsServer.start();
-      await using deployment = await Deployment.create({ servers: server.url, voters: ['v1', 'v2', 'v3'], ...POOL });
-      const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
-      await upgrade.begin(release(), { v1: 'voter', v2: 'voter', v3: 'voter', m1: 'pool-member', m2: 'pool-member' });
-      // One member goes first and the other last, so that an old and a new member meet every mix of voters.
-      await upgrade.replace('m1', 'SIGTERM');
-      await upgrade.replace('v1', 'SIGTERM');
-      await upgrade.replace('v2', 'SIGKILL');
-      await upgrade.replace('v3', 'SIGTERM');
-      await upgrade.replace('m2', 'SIGKILL');
-      await upgrade.end();
-    },
-  );
+  test('of three replicas loses no acknowledged write, and all agree at the end', LIMIT, async () => {
+    await using server = await NatsServer.start();
+    await upgradeReplicas('replica', { servers: server.url });
+  });
 
-  testOf(
-    'jetstream',
-    'of two members on JetStream keeps one acting leader per election, with rising tokens',
-    async () => {
-      await using server = await JetstreamCluster.start(1);
-      const schedule = commit === '03c27d7' ? undefined : '* * * * * *';
-      await using deployment = await Deployment.create({
-        servers: server.urls,
-        isOnJetstream: true,
-        schedule,
-        ...POOL,
-      });
-      const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
-      await upgrade.begin(release(), { m1: 'pool-member', m2: 'pool-member' });
-      await upgrade.replace('m1', 'SIGTERM');
-      await upgrade.replace('m2', 'SIGKILL');
-      await upgrade.end();
-      if (schedule !== undefined) expectEveryRun(deployment);
-    },
-  );
-});
+  test('of three voters and two members keeps one acting leader per election, with rising tokens', LIMIT, async () => {
+    await using server = await NatsServer.start();
+    await using deployment = await Deployment.create({ servers: server.url, voters: ['v1', 'v2', 'v3'], ...POOL });
+    const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
+    await upgrade.begin(release, { v1: 'voter', v2: 'voter', v3: 'voter', m1: 'pool-member', m2: 'pool-member' });
+    // One member goes first and the other last, so that an old and a new member meet every mix of voters.
+    await upgrade.replace('m1', 'SIGTERM');
+    await upgrade.replace('v1', 'SIGTERM');
+    await upgrade.replace('v2', 'SIGKILL');
+    await upgrade.replace('v3', 'SIGTERM');
+    await upgrade.replace('m2', 'SIGKILL');
+    await upgrade.end();
+  });
 
-describe.each(['d0ad369'].filter(isTested))('A rolling upgrade from %s', (commit) => {
-  const release = useRelease(commit);
-
-  // A node of d0ad369 does not recognise the vote request of a transfer to an upgraded node, and grants it only once
-  // its lease grant to the previous leader has expired. If each leader transferred at once, the two old nodes would
-  // fall back to each other for ever, and renew those grants each time. So a leader first leads for longer than a grant.
-  test('of three nodes keeps one acting leader at a time, with rising tokens', LIMIT, () =>
-    upgradeNodes(release(), { minLeadMs: 600 }),
-  );
+  test('of two members on JetStream keeps one acting leader per election, with rising tokens', LIMIT, async () => {
+    await using server = await JetstreamCluster.start(1);
+    await using deployment = await Deployment.create({
+      servers: server.urls,
+      isOnJetstream: true,
+      schedule: '* * * * * *',
+      ...POOL,
+    });
+    const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
+    await upgrade.begin(release, { m1: 'pool-member', m2: 'pool-member' });
+    await upgrade.replace('m1', 'SIGTERM');
+    await upgrade.replace('m2', 'SIGKILL');
+    await upgrade.end();
+    expectEveryRun(deployment);
+  });
 });

@@ -1,9 +1,6 @@
 // docs/operations/health.md, "Work without a candidate": graft status over a real server, on both backends.
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { connect } from 'nats';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { MemoryJournal, Pool, Voter } from '../../src/pool/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { graftHere } from '../cli/graft-here.js';
@@ -14,9 +11,7 @@ const { work } = new Job();
 const ignore = () => undefined;
 let server: JetstreamCluster;
 let voter: Voter;
-let OldPool: typeof Pool;
 beforeAll(async () => {
-  OldPool = (await import(pathToFileURL(join(builtRelease('d0b6a89'), 'dist/pool/index.js')).href)).Pool;
   server = await JetstreamCluster.start(
     1,
     `no_auth_user: service
@@ -27,7 +22,7 @@ beforeAll(async () => {
   );
   const rpc = new NatsRpcDriver({ servers: server.urls });
   voter = await Voter.start({ id: 'v1', voters: ['v1'], directory: new MemoryJournal(), rpc, promiseMs: 1_000 });
-}, 600_000);
+});
 afterAll(async () => {
   await voter.close();
   await server[Symbol.asyncDispose]();
@@ -38,11 +33,11 @@ function poolOn(backend: string, suffix: string) {
   const flags = ['--pool', name, '--server', server.urls.join(), ...(backend === 'voters' ? [] : ['--jetstream'])];
   const running = new Set<string>();
   /** Every member takes part in `shared`, so that a survivor on JetStream ends the session of a dead one. */
-  const start = async (member: string, library = Pool) => {
+  const start = async (member: string) => {
     const connection = await connect({ servers: [...server.urls] });
     const keeper =
       backend === 'voters' ? { rpc: new NatsRpcDriver(connection) } : { jetstream: connection, promiseMs: 1_000 };
-    const pool = await library.join({ name, member, ...keeper });
+    const pool = await Pool.join({ name, member, ...keeper });
     pool.on('asyncError', ignore).lead('shared', work).catch(ignore);
     onTestFinished(() => pool.close().then(() => connection.close()));
     const leads = (...elections: string[]) =>
@@ -128,18 +123,6 @@ test('a user that may not read keys gets the status without the elections of dea
   const url = server.urls.join().replace('//', '//monitor:secret@');
   const result = await graftHere(['status', '--pool', two.pool.name, '--jetstream', '--server', url]);
   expect(result).toMatchObject({ code: 0 });
-});
-
-test.each(['voters', 'jetstream'])('a dead member of release 0.4 does not block an upgrade on %s', async (backend) => {
-  const { start, expectStatus } = poolOn(backend, 'upgrade');
-  const old = await start('old', OldPool);
-  if (backend === 'voters') old.pool.lead('backup', work).catch(ignore);
-  else await new Promise((ran) => old.pool.schedule('backup', '* * * * * *', ran).catch(ignore));
-  await old.leads('shared', 'backup');
-  const upgraded = await start('new');
-  await old.kill();
-  await upgraded.leads('shared');
-  await expectStatus(0);
 });
 
 test('a connection that closes during a backoff rejects lead(), and nothing else', async () => {

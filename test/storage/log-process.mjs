@@ -4,7 +4,7 @@
 //   save     { state, stopAt? }  stopAt: says { stopped } before that call of the save, and hangs there to be killed
 //   overwrite  the same without FileLog: truncates and writes in place, as Go graft does
 //   flood    saves term after term, saying { saved } after each, until killed
-import { existsSync, writeSync } from 'node:fs';
+import { writeSync } from 'node:fs';
 import * as nodeFs from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -12,12 +12,10 @@ import { pathToFileURL } from 'node:url';
 
 const [compiled, file, platform] = process.argv.slice(2);
 if (platform !== undefined) Object.defineProperty(process, 'platform', { value: platform });
-// Releases up to 03c27d7 have the vote file's modules directly in storage/.
-const isRelease = existsSync(join(compiled, 'storage/image.js'));
 const load = (path) => import(pathToFileURL(join(compiled, path)).href);
-const { FileLog } = await load(isRelease ? 'storage/file-log.js' : 'storage/vote-file/file-log.js');
+const { FileLog } = await load('storage/vote-file/file-log.js');
 const { nodeFileSystem } = await load('storage/files/node-file-system.js');
-const { encodeLog } = await load(isRelease ? 'storage/image.js' : 'storage/vote-file/format.js');
+const { encodeLog } = await load('storage/vote-file/format.js');
 
 let stopAt;
 const real = nodeFileSystem(process.platform);

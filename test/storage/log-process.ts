@@ -42,9 +42,9 @@ export class LogProcess extends Subprocess {
     return LogProcess.#spawn(process.execPath, [program, await compiledSourceDir(), file], {});
   }
 
-  /** With `process.platform` set to macOS. `compiled` is the folder of the library's JavaScript, by default this one's. */
-  static async startAsOnMacOs(file: string, compiled?: string): Promise<LogProcess> {
-    return LogProcess.#spawn(process.execPath, [program, compiled ?? (await compiledSourceDir()), file, 'darwin'], {});
+  /** With `process.platform` set to macOS. */
+  static async startAsOnMacOs(file: string): Promise<LogProcess> {
+    return LogProcess.#spawn(process.execPath, [program, await compiledSourceDir(), file, 'darwin'], {});
   }
 
   /** The child's file size limit is 32 blocks of the shell, 512 or 1024 bytes: a write beyond is cut, the next fails. */

@@ -1,9 +1,8 @@
-// --initial-cluster-state existing, with real processes over NATS. Member a runs release 0.4, which has no such state.
+// --initial-cluster-state existing, with real processes over NATS. Member a is never given a state.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/build/built-release.mjs';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { graftHere } from '../graft-here.js';
@@ -12,11 +11,6 @@ import { GraftProcess } from '../graft-process.js';
 const LIMIT = { timeout: 60_000, interval: 200 };
 const IDS = ['a', 'b', 'c'];
 const NOT_FOUND = /found no working cluster.*\(empty directory: a, b, c\)/;
-
-let oldCommand: string;
-beforeAll(() => {
-  oldCommand = join(builtRelease('d0b6a89'), 'dist/cli/main.js');
-}, 600_000);
 
 test.each([
   { command: ['kv', '-c', 'flags', '--serve', '0'], query: ['status', '-c', 'flags'], exitCode: 3, refill: [] },
@@ -33,12 +27,9 @@ test.each([
 
   async function start(id: string, volume: string, state: string, more: readonly string[] = []): Promise<void> {
     const args = [...command, '--voters', IDS.join(), '--id', id, '--dir', `${volume}-${id}`, ...more];
-    const options = { cwd, env: { NATS_URL: server.url, ...(id !== 'c' && { GRAFT_INITIAL_CLUSTER_STATE: state }) } };
+    const options = { cwd, env: { NATS_URL: server.url, ...(id === 'b' && { GRAFT_INITIAL_CLUSTER_STATE: state }) } };
     if (id === 'c') args.push('--initial-cluster-state', state, '--http', `127.0.0.1:${port}`);
-    running.set(
-      id,
-      id === 'a' ? GraftProcess.startProgram(oldCommand, args, options) : await GraftProcess.start(args, options),
-    );
+    running.set(id, await GraftProcess.start(args, options));
   }
   async function restartAll(volume: string, state: string): Promise<void> {
     await stopAll();

@@ -22,10 +22,10 @@ export async function installCurrentCode(): Promise<Installation> {
 }
 
 /** Takes minutes on a slow machine if the release has not been built in this checkout yet. */
-export async function installRelease(commit: string): Promise<Installation> {
+export async function installRelease(): Promise<Installation> {
   // In a process of its own: the build is synchronous, and would keep the time limit of the test from firing.
-  const { stdout } = await promisify(execFile)(process.execPath, [BUILD_SCRIPT, commit]);
-  return await install(commit, stdout.trim());
+  const { stdout } = await promisify(execFile)(process.execPath, [BUILD_SCRIPT]);
+  return await install('1.2', stdout.trim());
 }
 
 async function install(name: string, release: string): Promise<Installation> {

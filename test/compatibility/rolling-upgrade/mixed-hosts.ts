@@ -1,17 +1,15 @@
-// Hosts of an earlier release and of the current code in one cluster, in simulated time.
+// Hosts of release 1.2 and of the current code in one cluster, in simulated time.
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { ReplicaHost } from '../../../src/host/index.js';
 import { MockRpcDriver, NodeClock, SimulatedHostStorage, seededRng } from '../../../src/testing/index.js';
 import { Hosts } from '../../host/hosts.js';
-import { eventually } from '../../host/operations/scenarios.js';
-import type { Installation } from './installation.js';
 
 export const CURRENT = { ReplicaHost, SimulatedHostStorage };
 
-/** Returns the counterpart of {@link CURRENT} in an installed release. */
-export function libraryOf({ folder }: Installation) {
-  const require = createRequire(join(folder, 'program.cjs'));
+/** Returns the counterpart of {@link CURRENT} in the release. */
+export function releasedLibrary() {
+  const require = createRequire(`${builtRelease()}/package.json`);
   return { ...require('graft-election/replica'), ...require('graft-election/testing') };
 }
 
@@ -50,14 +48,5 @@ export class MixedHosts extends Hosts {
     this.kill(id);
     this.libraries.set(id, library);
     await this.start(id, options);
-  }
-
-  /** The distinct machine versions that are in effect in the hosts' catalogues. */
-  get catalogueVersions() {
-    return [...new Set(this.ids.map((id) => this.host(id).election.status().replica?.machineVersion ?? 1))];
-  }
-
-  untilUpgraded() {
-    return eventually(this, () => `${this.catalogueVersions}` === '2');
   }
 }

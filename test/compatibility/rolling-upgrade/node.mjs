@@ -3,7 +3,7 @@ import { Node } from 'graft-election';
 import { NatsRpcDriver } from 'graft-election/nats';
 import { followOrders, reportError, serve, settings, work } from './service.mjs';
 
-const { id, voters, path, servers, minLeadMs = 0 } = settings;
+const { id, voters, path, servers } = settings;
 const node = await Node.start({
   cluster: { name: 'reports', voters },
   id,
@@ -12,11 +12,5 @@ const node = await Node.start({
   handler: { asyncError: reportError },
 });
 serve(node);
-let electedAtMs = Number.POSITIVE_INFINITY;
-const mayTransfer = () => node.isLeader() && performance.now() - electedAtMs >= minLeadMs;
-void followOrders(async (to) => mayTransfer() && (await node.transfer({ to })));
-await node.lead(async (leadership) => {
-  electedAtMs = performance.now();
-  await work('main', leadership);
-  electedAtMs = Number.POSITIVE_INFINITY;
-});
+void followOrders(async (to) => node.isLeader() && (await node.transfer({ to })));
+await node.lead((leadership) => work('main', leadership));

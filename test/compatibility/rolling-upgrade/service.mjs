@@ -1,5 +1,5 @@
-// What the programs in this folder have in common. They use public entry points only, and run unchanged on every
-// release. Each takes its settings as JSON on the command line, and prints one line of JSON for each `Report` of
+// What the programs in this folder have in common. They use public entry points only, and run unchanged on both
+// releases. Each takes its settings as JSON on the command line, and prints one line of JSON for each `Report` of
 // deployment.ts.
 import { readFileSync, writeSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
@@ -31,7 +31,7 @@ export function serve(resource) {
   report({ kind: 'started', library: LIBRARY });
 }
 
-/** Uses gRPC if the settings have `peers`. It is imported on demand, since not every release has it. */
+/** Uses gRPC if the settings have `peers`. It is imported on demand, since loading it takes time. */
 export async function createDriver() {
   const { peers, servers } = settings;
   if (peers === undefined) return new (await import('graft-election/nats')).NatsRpcDriver({ servers });

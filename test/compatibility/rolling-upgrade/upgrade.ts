@@ -33,7 +33,7 @@ export class Upgrade {
     if (old.program === 'replica' || old.program === 'host') {
       await deployment.until(`${old.name} has a snapshot for its successor`, () => old.reports('snapshot').length > 0);
     }
-    if (this.#canTakeOver(old)) await this.#makeLeader(old);
+    if (old.program !== 'voter') await this.#makeLeader(old);
 
     this.#step(`${signal} to ${old.name}`);
     await deployment.stop(old, signal);
@@ -73,16 +73,8 @@ export class Upgrade {
 
   async #leadInTurn(): Promise<void> {
     for (const service of this.#deployment.running) {
-      if (this.#canTakeOver(service)) await this.#makeLeader(service);
+      if (service.program !== 'voter') await this.#makeLeader(service);
     }
-  }
-
-  #canTakeOver({ program, installation }: Service): boolean {
-    if (program === 'voter') return false;
-    // d0ad369 marks the vote request of a leadership transfer with a field that later releases ignore. So once two of
-    // three nodes are upgraded, a transfer to the third one usually makes the other upgraded node the leader.
-    const upgraded = this.#deployment.running.filter((service) => service.installation === this.#current);
-    return installation.name !== 'd0ad369' || upgraded.length < 2;
   }
 
   async #makeLeader(service: Service): Promise<void> {

@@ -12,16 +12,16 @@ import { UserProject } from '../../docs/user-project.js';
 import { Authority } from '../../transport/http/certificates.js';
 import { checkWatchers } from '../../verification/histories/watch-history.js';
 import { serve } from '../server/served-map.js';
-import { currentProgram, programOf, startCluster, untilServing, WAIT } from './cluster.js';
+import { currentProgram, releasedProgram, startCluster, untilServing, WAIT } from './cluster.js';
 import { clientOf, frozen, gateway, relay } from './gateway.js';
 import { startNginx } from './nginx.js';
-import { recordBatches, untilBatching } from './sent-batches.js';
+import { recordBatches } from './sent-batches.js';
 import { startWorkload } from './workload.js';
 
 vi.setConfig({ testTimeout: 300_000 });
 
 test('histories of batching clients are linearizable through an upgrade by kills, a frozen node and a rollback, also behind nginx', async () => {
-  const [old, current] = [programOf('9d60578c'), await currentProgram()];
+  const [old, current] = [releasedProgram(), await currentProgram()];
   const nodes = await startCluster(old, ['a', 'b', 'c']);
   const [port] = await freePorts(1);
   const nginx = await startNginx(port, nodes, 'proxy_set_header Host 127.0.0.1; proxy_read_timeout 1500ms;');
@@ -43,7 +43,6 @@ test('histories of batching clients are linearizable through an upgrade by kills
     return nodes.find(({ url }) => shared().findLast(isDirect).url === `${url}/txn`);
   };
   await progress();
-  expect(batches).toEqual([]);
   // Clients move to the next node, so in this order each kill hits some of them.
   for (const node of nodes) await replace(node, current);
   const stopped = await untilShared();
@@ -52,7 +51,6 @@ test('histories of batching clients are linearizable through an upgrade by kills
   stopped.process.signal('SIGCONT');
   await untilServing(stopped);
   await replace(await untilShared(), old);
-  await vi.waitUntil(() => batches.some(({ status }) => status === 400), WAIT);
   await check();
 
   // Mutant: the check notices a watcher that has skipped a batch.
@@ -60,12 +58,8 @@ test('histories of batching clients are linearizable through an upgrade by kills
   expect(checkWatchers(watchers, history)).toMatch(/^a watcher/);
 });
 
-test.each([
-  ['0.4', 'd0b6a89'],
-  ['0.6', '23bc9617'],
-  ['1.0', '4860aa58'],
-])('a client of release %s shares a counter and a lock with this one', async (_, commit) => {
-  const { KvClient } = await import(join(await builtRelease(commit), 'dist/client/index.js'));
+test('a client of release 1.2 shares a counter and a lock with this one', async () => {
+  const { KvClient } = await import(join(builtRelease(), 'dist/client/index.js'));
   const { server } = await serve({ machineVersion: 4 });
   await using old = new KvClient({ endpoints: [server.url] });
   const clients = [old, clientOf([server])];
@@ -94,45 +88,21 @@ test('a program with idle TLS connections and an abandoned read exits without cl
   expect([await service.end(), service.output]).toEqual([0, '[]\n']);
 });
 
-test.each([
-  ['0.6', '23bc9617'],
-  ['1.0', '4860aa58'],
-])('the client sends batches to a node of release %s', async (_, commit) => {
-  const nodes = await startCluster(programOf(commit), ['a']);
+test('the client works with a node of release 1.2, and sends it batches', async () => {
+  const nodes = await startCluster(releasedProgram(), ['a']);
+  await expect(clientOf([{ url: nodes[0].peerUrl }]).get('k')).rejects.toThrow(/refused.*peer port/);
+  const kv = clientOf(nodes);
+  for (const key of ['..', 'a/%+ b']) {
+    const version = await kv.set(key, 'v', { ttlMs: 315_359_999_999 });
+    expect(await kv.getEntry(key)).toEqual({ key, value: 'v', version, expiresAtMs: expect.any(Number) });
+    expect(await kv.delete(key)).toBe(true);
+  }
   const batches = recordBatches();
   const { progress, check } = await startWorkload(nodes);
   await vi.waitUntil(() => batches.some(({ status, calls }) => status === 200 && calls.length > 1), WAIT);
   await progress();
   await check();
 });
-
-test.each(Object.entries({ '0.3': '413ddf5', '0.4': 'd0b6a89', '0.5': '9d60578c' }))(
-  'the client works with a node of release %s',
-  async (_, commit) => {
-    const nodes = await startCluster(programOf(commit), ['a']);
-    await expect(clientOf([{ url: nodes[0].peerUrl }]).get('k')).rejects.toThrow(/refused.*peer port/);
-    const kv = clientOf(nodes);
-    for (const key of ['..', 'a/%+ b']) {
-      const version = await kv.set(key, 'v', { ttlMs: 315_359_999_999 });
-      expect(await kv.getEntry(key)).toEqual({ key, value: 'v', version, expiresAtMs: expect.any(Number) });
-      expect(await kv.delete(key)).toBe(true);
-    }
-
-    // A node is rolled back between two requests, and gets batches of the largest size.
-    const [node, batches] = [await gateway((await serve()).port, relay), recordBatches()];
-    const surprised = clientOf([node], { timeoutMs: WAIT.timeout });
-    await untilBatching(surprised, batches);
-    node.port = Number(new URL(nodes[0].url).port);
-    const writes = Array.from({ length: 8 }, (_, at) => surprised.set(`big/${at}`, 'x'.repeat(8_000)));
-    const [versions] = await Promise.all([Promise.all(writes), surprised.get('k')]);
-    expect((await kv.list({ prefix: 'big/' })).entries.map(({ version }) => version)).toEqual(versions);
-    expect(new Set(batches.map(({ status }) => status))).toEqual(new Set([400]));
-
-    const { progress, check } = await startWorkload(nodes);
-    await progress();
-    await check();
-  },
-);
 
 test('a write that gets no response is unknown, and a watcher outlasts an outage beyond the timeout', async () => {
   const { port, apply } = await serve();

@@ -1,10 +1,7 @@
-// The steps of an upgrade from the last release without write ids.
+// The steps of an upgrade, and of turning on write ids.
 import { randomUUID } from 'node:crypto';
 import { expect, vi } from 'vitest';
-import { EXIT } from '../../../src/cli/exit.js';
-import { type KvNode, programOf, untilServing, WAIT } from './cluster.js';
-
-export const RELEASE_0_6 = '23bc9617';
+import { type KvNode, untilServing, WAIT } from './cluster.js';
 
 /** Asks again while the node has no leader. */
 function ask({ url }: KvNode, path: string, init?: RequestInit) {
@@ -30,17 +27,6 @@ export async function expectIdsOn(nodes: readonly KvNode[]): Promise<void> {
     const { status } = await ask(node, `/kv/accepted?id=${fence}.${randomUUID()}.1`, { method: 'PUT', body: node.id });
     expect(status, node.id).toBe(200);
   }
-}
-
-/** Release 0.6 stops with `MACHINE_TOO_OLD`, of which a failed start prints only the message. Leaves the node stopped. */
-export async function expectNoRollback(node: KvNode): Promise<void> {
-  await node.process.end('SIGTERM');
-  node.process = node.start(programOf(RELEASE_0_6));
-  await vi.waitUntil(() => node.process.hasEnded, WAIT);
-  expect([await node.process.end(), node.process.stderr]).toEqual([
-    EXIT.log,
-    expect.stringContaining('needs machineVersion 4, and this code has 3'),
-  ]);
 }
 
 export async function restart(node: KvNode, program: string, ...flags: string[]): Promise<void> {

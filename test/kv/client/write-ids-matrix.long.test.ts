@@ -1,14 +1,12 @@
-// Write ids through every failure of a minority, and through a rolling upgrade. write-ids.long.test.ts has a sample.
-import { join } from 'node:path';
+// Write ids through every failure of a minority, and while they are turned on. write-ids.long.test.ts has a sample.
 import { expect, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { currentProgram, type KvNode, leaderOf, programOf, startCluster, untilWriteIds, WAIT } from './cluster.js';
+import { currentProgram, type KvNode, leaderOf, startCluster, untilServing, untilWriteIds, WAIT } from './cluster.js';
 import { type Deployment, expectExactlyOnce, type Failure } from './faulty-cluster.js';
 import { gateway, rejects, relay } from './gateway.js';
 import { startHaproxy } from './haproxy.js';
 import { recordWrites } from './sent-writes.js';
-import { expectIdsOff, expectIdsOn, expectNoRollback, RELEASE_0_6, restart } from './upgrade.js';
+import { expectIdsOff, expectIdsOn, restart } from './upgrade.js';
 import { startWorkload } from './workload.js';
 
 vi.setConfig({ testTimeout: 900_000 });
@@ -48,56 +46,40 @@ test('no write is applied twice when HAProxy repeats it by itself, and passes on
   expect(failures).toEqual([]);
 });
 
-/** A leader raises the machine version in the rounds that compare checksums. Waits for a new round, and returns its leader. */
-async function untilCompared(nodes: readonly KvNode[]): Promise<string> {
+/** A leader raises the machine version in the rounds that compare checksums. Waits for a new round. */
+async function untilCompared(nodes: readonly KvNode[]): Promise<void> {
   const { lastIndex } = (await leaderOf(nodes)).replica;
-  return await vi.waitUntil(
-    async () => {
-      const { id, replica } = await leaderOf(nodes);
-      return replica.verifiedIndex > lastIndex && id;
-    },
-    { ...WAIT, interval: 250 },
-  );
+  const isCompared = async () => (await leaderOf(nodes)).replica.verifiedIndex > lastIndex;
+  await vi.waitUntil(isCompared, { ...WAIT, interval: 250 });
 }
 
-test('a cluster of 0.6 can be rolled back until all members are upgraded and its leader has --write-ids', async () => {
-  const [old, current] = [programOf(RELEASE_0_6), await currentProgram()];
-  const { KvClient: OldClient } = await import(join(builtRelease(RELEASE_0_6), 'dist/client/index.js'));
-  const nodes = await startCluster(old, ['a', 'b', 'c']);
+test('a cluster without write ids gets them once its leader has --write-ids and all members are up', async () => {
+  const current = await currentProgram();
+  const nodes = await startCluster(current, ['a', 'b', 'c'], { hasIds: false });
   const [a, b, c] = nodes;
   const { copies } = recordWrites();
-  const { progress, check } = await startWorkload(nodes, { OldClient, timeoutMs: WAIT.timeout });
+  const { progress, check } = await startWorkload(nodes, { timeoutMs: WAIT.timeout });
   await progress();
-
-  // An upgrade alone changes nothing.
-  for (const node of nodes) await restart(node, current);
   await untilCompared(nodes);
   await expectIdsOff(nodes);
-  await restart(c, old);
-  await progress();
 
-  // The flag changes nothing while c is down, or runs 0.6. Only a round that a or b leads can show that.
+  // The flag changes nothing while c is down.
+  await c.process.end('SIGTERM');
   for (const node of [a, b]) await restart(node, current, '--write-ids');
-  do {
-    await c.process.end('SIGTERM');
-    await untilCompared(nodes);
-    await expectIdsOff([a, b]);
-    await restart(c, old);
-  } while ((await untilCompared(nodes)) === c.id);
+  await untilCompared(nodes);
   await progress();
   await expectIdsOff([a, b]);
   expect(copies.size).toBe(0);
 
-  // The last upgrade turns ids on, also for clients that are already running.
-  await restart(c, current, '--write-ids');
+  // Its return turns ids on, also for clients that are already running.
+  c.process = c.start(current, '--write-ids');
+  await untilServing(c);
   await untilWriteIds(nodes);
   await vi.waitUntil(() => copies.size > 0, WAIT);
   await progress();
 
-  // They stay on without the flag, and there is no way back.
-  for (const node of [a, b]) await restart(node, current);
-  await expectNoRollback(c);
-  c.process = c.start(current);
+  // They stay on without the flag.
+  for (const node of nodes) await restart(node, current);
   await expectIdsOn(nodes);
   await progress();
   await check();

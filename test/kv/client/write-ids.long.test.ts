@@ -2,11 +2,11 @@
 import { readdir } from 'node:fs/promises';
 import { expect, test, vi } from 'vitest';
 import { graft } from '../../cli/graft-process.js';
-import { currentProgram, type KvNode, programOf, startCluster, untilWriteIds, WAIT } from './cluster.js';
+import { currentProgram, type KvNode, startCluster, untilWriteIds, WAIT } from './cluster.js';
 import { expectExactlyOnce } from './faulty-cluster.js';
 import { clientOf, failureOf, gateway, relay } from './gateway.js';
 import { loseNextResponse } from './lost-response.js';
-import { expectIdsOff, expectIdsOn, expectNoRollback, RELEASE_0_6, restart } from './upgrade.js';
+import { expectIdsOff, expectIdsOn, restart } from './upgrade.js';
 
 const PATIENT = { timeoutMs: WAIT.timeout };
 vi.setConfig({ testTimeout: 600_000 });
@@ -26,16 +26,14 @@ async function lossyLinkTo({ url }: KvNode) {
 }
 
 // A single node has no peer that could refill its directory.
-test('an upgraded node can return to 0.6, also after a snapshot, until it has run with --write-ids', async () => {
-  const [old, current] = [programOf(RELEASE_0_6), await currentProgram()];
-  const nodes = await startCluster(old, ['a']);
+test('a map without write ids gets them only from --write-ids, also after a snapshot, and then keeps them', async () => {
+  const current = await currentProgram();
+  const nodes = await startCluster(current, ['a'], { hasIds: false });
   const [node] = nodes;
   const kv = clientOf(nodes, PATIENT);
   // Without ids, a write can fail whenever a stall costs the node its lease.
   const set = (key: string, value: string) => vi.waitFor(() => kv.set(key, value), WAIT);
   await set('k', 'old');
-
-  await restart(node, current);
   const lost = clientOf([await lossyLinkTo(node)], PATIENT).set('lost', 'v');
   expect(await failureOf(lost)).toMatch(/^OUTCOME_UNKNOWN .*--write-ids/);
   await vi.waitUntil(
@@ -47,15 +45,14 @@ test('an upgraded node can return to 0.6, also after a snapshot, until it has ru
     { timeout: 3 * WAIT.timeout, interval: 1 },
   );
   await set('filler', 'after the snapshot');
-  await expectIdsOff(nodes);
   const { entries } = await kv.list();
-  await restart(node, old);
+  await restart(node, current);
+  await expectIdsOff(nodes);
   expect((await kv.list()).entries).toEqual(entries);
 
   await restart(node, current, '--write-ids');
   await untilWriteIds(nodes);
-  await expectNoRollback(node);
-  node.process = node.start(current);
+  await restart(node, current);
   expect((await kv.list()).entries).toEqual(entries);
   await expectIdsOn(nodes);
 });

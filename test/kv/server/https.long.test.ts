@@ -2,7 +2,6 @@
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { KvClient } from '../../../src/client/index.js';
@@ -76,10 +75,10 @@ async function createCluster() {
           WAIT,
         ),
       /** Stops the previous process, if there is one, and resolves when the new one is ready. */
-      async start(flags: readonly string[], program = current) {
+      async start(flags: readonly string[]) {
         if (this.process) expect(await this.process.end('SIGTERM'), this.process.output).toBe(0);
         this.process = GraftProcess.startProgram(
-          program,
+          current,
           [...line.split(' '), ...peerFlags(id), ...PATIENT_FLAGS, ...flags],
           { cwd },
         );
@@ -189,25 +188,23 @@ async function create(kv: KvClient, key: string, ttlMs?: number): Promise<number
   }
 }
 
-test('a cluster of release 0.4 moves to HTTPS node by node, and serves old and new clients meanwhile', async () => {
-  const old = join(await builtRelease('d0b6a89'), 'dist/cli/main.js');
+test('a cluster moves to HTTPS node by node, and serves clients of either scheme meanwhile', async () => {
   const { nodes, client } = await createCluster();
   const [a, b, c] = nodes;
-  const readAsOldClient = async (key: string) => {
+  const readOverHttp = async (key: string) => {
     const env = { GRAFT_KV_TOKEN: TOKEN, GRAFT_KV_ENDPOINTS: nodes.map(({ address }) => `http://${address}`).join() };
-    await using get = GraftProcess.startProgram(old, ['kv', 'get', key, '--timeout=2m'], { env });
+    await using get = await GraftProcess.start(['kv', 'get', key, '--timeout=2m'], { env });
     await get.end();
     return get.output;
   };
-  // Node c has been upgraded, and has kept its command line.
-  await Promise.all([a.start([], old), b.start([], old), c.start([])]);
+  await Promise.all(nodes.map((node) => node.start([])));
   const kv = client();
   for (const node of [a, b]) {
     await node.start(HTTPS);
     await create(kv, node.id);
-    expect(await readAsOldClient(node.id)).toBe('mine');
+    expect(await readOverHttp(node.id)).toBe('mine');
   }
   await c.start(HTTPS);
   expect((await kv.list()).entries.map(({ key }) => key)).toEqual(['a', 'b']);
-  expect(await readAsOldClient('a')).toContain('use https://');
+  expect(await readOverHttp('a')).toContain('use https://');
 });

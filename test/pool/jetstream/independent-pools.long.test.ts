@@ -12,9 +12,7 @@ const LIMIT = { timeout: 30_000 };
 const builds = { current: Pool };
 
 beforeAll(async () => {
-  for (const commit of ['03c27d7', '413ddf5']) {
-    builds[commit] = (await import(pathToFileURL(join(builtRelease(commit), 'dist/pool/index.js')).href)).Pool;
-  }
+  builds['1.2'] = (await import(pathToFileURL(join(builtRelease(), 'dist/pool/index.js')).href)).Pool;
 }, 900_000);
 
 async function startLeader(server: JetstreamCluster, build: string, bucket: string): Promise<Pool> {
@@ -27,10 +25,8 @@ async function startLeader(server: JetstreamCluster, build: string, bucket: stri
 
 test.concurrent.each([
   ['current', 'current'],
-  ['current', '413ddf5'],
-  ['413ddf5', 'current'],
-  ['current', '03c27d7'],
-  ['03c27d7', 'current'],
+  ['current', '1.2'],
+  ['1.2', 'current'],
 ])('a pool on %s and a later one on %s both lead, also after a restart', async (first, second) => {
   await using server = await JetstreamCluster.start(1);
   await using staging = await startLeader(server, first, 'staging');
@@ -41,8 +37,7 @@ test.concurrent.each([
     () => expect([production, restarted].map((pool) => pool.isLeader('archive'))).toEqual([true, true]),
     LIMIT,
   );
-  // A member of 03c27d7 takes the other pool's release for its own, whichever build sent it.
-  if (second !== '03c27d7') expect(production.status().errors).not.toHaveProperty('SECOND_LEADER');
+  expect(production.status().errors).not.toHaveProperty('SECOND_LEADER');
 });
 
 test.concurrent('graft status lists only the members of the given bucket, and reports the other pool', async () => {

@@ -21,10 +21,8 @@ const WAIT = { timeout: 120_000, interval: 10 };
 let server: JetstreamCluster;
 let folder: string;
 let released: string;
-let previous: string;
 beforeAll(async () => {
-  released = join(builtRelease('03c27d7'), 'dist/cli/main.js');
-  previous = join(builtRelease('413ddf5'), 'dist/cli/main.js');
+  released = join(builtRelease(), 'dist/cli/main.js');
   server = await JetstreamCluster.start(1);
   folder = mkdtempSync(join(tmpdir(), 'graft-schedule-'));
 }, 300_000);
@@ -201,44 +199,7 @@ test(`a job that fails, hangs and is triggered by hand runs through ${FAULTS} ki
   );
 });
 
-test('members of this release and of 413ddf5 take turns on one record, and a pending retry is not lost', async () => {
-  const { note, lines } = runFile('mixed.txt');
-  const flags = (member: string) => [
-    'run',
-    ...poolFlags('turns'),
-    '--election',
-    'report',
-    '--promise',
-    '3s',
-    '--member',
-    member,
-    ...EVERY_SECOND,
-  ];
-  const startNew = async (member: string, script: string) =>
-    kept(
-      await GraftProcess.start([...flags(member), '--retries', '1', '--retry-delay', '10m', '--', 'sh', '-c', script]),
-    );
-  const untilRunsOn = (name: string) =>
-    vi.waitUntil(() => lines().filter(({ member }) => member === name).length >= 3, WAIT);
-  const succeeds = `trap '' TERM; ${note('end')}`;
-  const failing = await startNew('failing', `${note('fail')}; exit 1`);
-  await failing.logs(/retry 1 of 1 is at/);
-  const old = kept(GraftProcess.startProgram(previous, [...flags('old'), '--', 'sh', '-c', succeeds]));
-  await old.logs(/has joined/);
-  await failing.end('SIGTERM');
-  await untilRunsOn('old');
-  const current = await startNew('new', succeeds);
-  await current.logs(/has joined/);
-  await old.end('SIGTERM');
-  await untilRunsOn('new');
-
-  const [failed, ...ends] = lines();
-  expect(ends[0]).toEqual({ what: 'end', second: failed.second, attempt: '2', member: 'old' });
-  expect(ends.map(({ second }) => second - failed.second)).toEqual([...ends.keys()]);
-  expect((old.stderr + current.stderr).replaceAll('EVENT_LOOP_BLOCKED', '')).not.toMatch(/[A-Z]+_[A-Z]+/);
-});
-
-test('a member and the commands of release 03c27d7 share the pool with a schedule, and report nothing', async () => {
+test('a member and the commands of release 1.2 share the pool with a schedule, and report nothing', async () => {
   const flags = [...poolFlags('mixed'), '--promise', '3s'];
   const old = (...words: string[]) => kept(GraftProcess.startProgram(released, words));
   const member = old('run', ...flags, '--election', 'other', '--member', 'old', '--', 'sleep', '600');

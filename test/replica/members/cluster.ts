@@ -24,10 +24,10 @@ export interface StartOptions extends Partial<Omit<MapOptions, 'storage'>> {
   readonly voters?: readonly string[];
   /** Default: an empty directory. */
   readonly storage?: SimulatedLogStorage;
-  /** Its driver does not declare format 2, so to the others it looks like release 03c27d7. */
+  /** Its driver does not declare format 2, so it keeps the cluster in format 1. */
   readonly isOld?: boolean;
   readonly address?: string;
-  /** The class of an earlier release. */
+  /** Starts something else in place of a map. */
   readonly release?: typeof ReplicatedMap;
 }
 

@@ -51,7 +51,7 @@ test('each directory has its members and its log, and together they serve the va
 }, 90_000);
 
 test('a stored configuration tells a replaced directory so, which stores that and refuses to start', async () => {
-  const start = storedReplacement(ReplicatedMap);
+  const start = storedReplacement();
   await start('a');
   const old = await start('c');
   await vi.waitFor(() => expect(old.replica.election.status().state).toBe('CLOSED'), { timeout: 40_000 });

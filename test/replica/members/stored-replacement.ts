@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-import type { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap } from '../../../src/host/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 
 const ARCHIVE = fileURLToPath(new URL('../../fixtures/stored-former-members/map.tar.gz', import.meta.url));
 
 /** Unpacks test/fixtures/stored-former-members, and returns a function that starts a replica on one of its directories. */
-export function storedReplacement(release: typeof ReplicatedMap) {
+export function storedReplacement() {
   const root = mkdtempSync(join(tmpdir(), 'graft-former-members-'));
   execFileSync('tar', ['-xzf', ARCHIVE, '--no-same-owner', '-C', root]);
   onTestFinished(() => rmSync(root, { recursive: true }));
@@ -22,7 +22,12 @@ export function storedReplacement(release: typeof ReplicatedMap) {
     handler: { asyncError: () => undefined },
   };
   return async (id: string) => {
-    const map = await release.start({ ...options, id, rpc: new MockRpcDriver(network), directory: join(root, id) });
+    const map = await ReplicatedMap.start({
+      ...options,
+      id,
+      rpc: new MockRpcDriver(network),
+      directory: join(root, id),
+    });
     onTestFinished(() => map.close());
     return map;
   };

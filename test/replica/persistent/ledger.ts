@@ -138,9 +138,9 @@ export function inMemory(ledger = new Ledger()) {
 }
 
 /** The options with which a `Cluster` runs this machine in place of a map. */
-export function memberWith(machine, type = Replica) {
+export function memberWith(machine) {
   async function start(options) {
-    const replica = await type.start(options);
+    const replica = await Replica.start(options);
     return { replica, set: (command) => replica.propose(command) };
   }
   return { release: { start }, machine };

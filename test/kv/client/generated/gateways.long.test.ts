@@ -3,34 +3,32 @@
 import { inspect } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { EndpointChecks } from '../../../../src/kv/client/kv-checks.js';
-import { currentProgram, programOf, startCluster, untilWriteIds } from '../cluster.js';
-import { RELEASE_0_6, restart } from '../upgrade.js';
+import { WriteCopies } from '../../../../src/kv/client/kv-copies.js';
+import { currentProgram, startCluster, untilWriteIds } from '../cluster.js';
 import { Upstreams } from './generated-gateway.js';
 import { type Check, refusesTxn, type World } from './promises.js';
 import { drawWorld, runSeed, type Setting } from './scenario.js';
-import { CURRENT, clientOfRelease } from './simulated-client.js';
+import { releasedClient } from './simulated-client.js';
 
 const [FIRST, LAST = FIRST] = (process.env['GRAFT_GATEWAY_SEEDS'] ?? '1-40').split('-').map(Number);
-const [RELEASE_1_0, RELEASE_1_1] = ['4860aa58', '09f9201a'];
 /** A search for a known fault gives up after running this many seeds. */
 const MAX_SEARCHED = 100;
 
 vi.setConfig({ testTimeout: 600_000 + 2_000 * (LAST - FIRST) });
 
-/** Starts a new cluster, which has write ids, and one that was upgraded from 0.6, which has none. */
+/** Starts a cluster with write ids, and one without. */
 async function setUp(): Promise<Setting> {
-  const [current, ids] = [await currentProgram(), ['a', 'b', 'c']];
-  const [created, upgraded] = await Promise.all(
-    [current, programOf(RELEASE_0_6)].map((each) => startCluster(each, ids)),
+  const program = await currentProgram();
+  const [withIds, withoutIds] = await Promise.all(
+    [true, false].map((hasIds) => startCluster(program, ['a', 'b', 'c'], { hasIds })),
   );
-  for (const node of upgraded) await restart(node, current);
-  await untilWriteIds(created);
-  const clusters = { withIds: new Upstreams(created), withoutIds: new Upstreams(upgraded) };
+  await untilWriteIds(withIds);
+  const clusters = { withIds: new Upstreams(withIds), withoutIds: new Upstreams(withoutIds) };
   onTestFinished(() => {
     for (const upstreams of Object.values(clusters)) upstreams.close();
     vi.restoreAllMocks();
   });
-  return { client: CURRENT, reference: await clientOfRelease(RELEASE_1_0), clusters };
+  return { reference: await releasedClient(), clusters };
 }
 
 test('behind generated gateways, the client keeps its promises', async () => {
@@ -48,8 +46,8 @@ test('behind generated gateways, the client keeps its promises', async () => {
 
 interface Fault {
   readonly name: string;
-  /** The release whose client has it, or a change to the current one. */
-  readonly cause: string | (() => unknown);
+  /** Changes the current client. */
+  readonly cause: () => unknown;
   readonly check: Check;
   /** The search skips other worlds, to save time and to tell the faults apart. */
   readonly needs: (world: World) => boolean;
@@ -58,20 +56,26 @@ interface Fault {
 const hasBursts = ({ gateway }: World) => gateway.bursts.length > 0;
 const FAULTS: readonly Fault[] = [
   {
-    name: '1.0 applies a write twice',
-    cause: RELEASE_1_0,
+    name: 'mutant: if a later copy gets a new id, a write is applied twice',
+    cause: () => vi.spyOn(WriteCopies.prototype, 'repetition').mockReturnValue(undefined),
     check: 'applied twice',
     needs: (world) => world.hasIds && world.gateway.repeats.includes('POST') && hasBursts(world),
   },
   {
-    name: '1.1 sends PUT after passing errors',
-    cause: RELEASE_1_1,
+    name: 'mutant: if an error of /txn counts as its refusal, writes stay PUTs after an outage',
+    cause() {
+      const [{ passesTxn }, refused] = [EndpointChecks.prototype, new WeakSet()];
+      vi.spyOn(EndpointChecks.prototype, 'passesTxn').mockImplementation(async function (...args) {
+        if (refused.has(this)) return false;
+        return await passesTxn.apply(this, args).catch(() => !refused.add(this));
+      });
+    },
     check: 'lasting harm',
     needs: (world) => world.hasIds && !refusesTxn(world) && hasBursts(world),
   },
   {
-    name: '1.1 stops writing behind a proxy that refuses POST',
-    cause: RELEASE_1_1,
+    name: 'mutant: without the check of /txn, writes fail behind a proxy that refuses POST',
+    cause: () => vi.spyOn(EndpointChecks.prototype, 'passesTxn').mockResolvedValue(true),
     check: 'lasting harm',
     needs: ({ gateway: { refuses, refusalStatus, droppedHeaders, bursts } }) =>
       refuses === 'POST' && refusalStatus !== 503 && !droppedHeaders.includes('graft-batch') && bursts.length === 0,
@@ -101,9 +105,8 @@ const FAULTS: readonly Fault[] = [
 test('the checks find known faults, and a seed replays them', async () => {
   const setting = await setUp();
   for (const { name, cause, check, needs } of FAULTS) {
-    const client = typeof cause === 'string' ? await clientOfRelease(cause) : CURRENT;
-    if (typeof cause !== 'string') cause();
-    const run = async (seed: number) => (await runSeed(seed, { ...setting, client })).violations;
+    cause();
+    const run = async (seed: number) => (await runSeed(seed, setting)).violations;
     let [found, searched] = [undefined, 0];
     for (let seed = 1; found === undefined && searched < MAX_SEARCHED; seed++) {
       if (!needs(drawWorld(seed))) continue;

@@ -1,4 +1,4 @@
-// One seed: two new clients make calls through a gateway and its faults. Then they, a third one and one of release 1.0 make
+// One seed: two new clients make calls through a gateway and its faults. Then they, a third one and one of release 1.2 make
 // the same calls without faults.
 import { isDeepStrictEqual } from 'node:util';
 import type { KvClient } from '../../../../src/kv/client/kv-client.js';
@@ -26,8 +26,7 @@ const MAX_CALLBACKS = 40;
 const tagOf = (value: string | undefined) => value?.split(' ')[0];
 
 export interface Setting {
-  readonly client: ClientCode;
-  /** The client of release 1.0. */
+  /** The client of release 1.2. */
   readonly reference: ClientCode;
   readonly clusters: { readonly withIds: Upstreams; readonly withoutIds: Upstreams };
 }
@@ -38,7 +37,7 @@ export function drawWorld(seed: number): World {
   return { hasIds: chance(0.65), direct: chance(0.4), endpoints: pick(1, 1, 2, 3), gateway: drawTraits(random) };
 }
 
-export async function runSeed(seed: number, { client, reference, clusters }: Setting) {
+export async function runSeed(seed: number, { reference, clusters }: Setting) {
   const world = drawWorld(seed);
   const upstreams = world.hasIds ? clusters.withIds : clusters.withoutIds;
   const [clock, store] = [new SteppedClock(), new Store(upstreams)];
@@ -47,8 +46,8 @@ export async function runSeed(seed: number, { client, reference, clusters }: Set
   const create = (code: ClientCode) =>
     new code.KvClient({ endpoints, ...(code === CURRENT && world.direct && { direct: true }) });
   const since = await store.reset(BYSTANDERS);
-  const restore = simulate([client, reference], { clock, random: dice(seed + 2e9).next, send: gateway.send });
-  const clients = [create(client), create(client), create(client), create(reference)];
+  const restore = simulate([CURRENT, reference], { clock, random: dice(seed + 2e9).next, send: gateway.send });
+  const clients = [create(CURRENT), create(CURRENT), create(CURRENT), create(reference)];
   try {
     const random = dice(seed + 3e9);
     const workloads = clients.slice(0, 2).map((kv, at) => runWorkload(kv, drawCallers(random, world, `c${at}`), clock));
@@ -187,7 +186,7 @@ function compareRoutines(world: World, [first, second, fresh, reference]): Viola
     .map((report) => `after the faults: ${JSON.stringify(report)}; a new client: ${JSON.stringify(fresh)}`);
   for (const name of Object.keys(ROUTINE))
     if (reference.results[name] && !fresh.results[name] && !cannotAvoidTxn(world))
-      texts.push(`${name} succeeds only with the client of 1.0`);
+      texts.push(`${name} succeeds only with the client of 1.2`);
   return texts.map((text) => ({ check: 'lasting harm', text }));
 }
 

@@ -1,4 +1,4 @@
-// Runs a client of any release in simulated time, while its requests reach real nodes. Time stands still during each of those
+// Runs a client of this code or of release 1.2 in simulated time, while its requests reach real nodes. Time stands still during each of those
 // requests, and only one is in flight, so a seed decides the order of everything.
 import { join } from 'node:path';
 import { builtRelease } from '../../../../scripts/build/built-release.mjs';
@@ -14,8 +14,8 @@ export const CURRENT = { KvClient, kvClock, KvTransport };
 export type ClientCode = typeof CURRENT;
 
 /** Loads the source, since the bundle of a release hides the clock and the transport. */
-export async function clientOfRelease(commit: string): Promise<ClientCode> {
-  const load = (name: string) => import(join(builtRelease(commit), `src/kv/client/kv-${name}.ts`));
+export async function releasedClient(): Promise<ClientCode> {
+  const load = (name: string) => import(join(builtRelease(), `src/kv/client/kv-${name}.ts`));
   return Object.assign({}, ...(await Promise.all(['client', 'clock', 'transport'].map(load))));
 }
 
