@@ -41,7 +41,7 @@ function storedHost(sample = 'closed') {
 const isOriginal = (folder) => readdirSync(join(folder, 'tenants/acme')).includes('marker');
 
 async function renameFolders(folder) {
-  const { path, text } = await readPage('docs/operations/upgrading-older-releases.md');
+  const { path, text } = await readPage('docs/operations/upgrading.md');
   writeFileSync(
     join(folder, 'rename.mjs'),
     codeBlocks(path, text).find(({ code }) => code.includes('renameSync')).code,
