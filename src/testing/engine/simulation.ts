@@ -4,7 +4,7 @@
 //   simulation.ts       one world: clock, network and machines. Checks the invariants after every event
 //   machine.ts          runs one process after another, on a drifting clock and a simulated disk
 //   fault-injector.ts   starts and ends network, process and disk faults
-//   monitor.ts          dispatches events to invariants, coverage counters (coverage.ts) and the trace (report.ts)
+//   monitor.ts          dispatches events to invariants, listeners and the trace (report.ts)
 
 import { AssertionError } from 'node:assert';
 import { GraftError } from '../../base/errors.js';

@@ -2,7 +2,6 @@ import { checkOptions, type OptionGroup, type OptionNames } from '../../base/opt
 import { drainingWork } from '../engine/machine.js';
 import { describeRun, type FailureOptions } from '../engine/report.js';
 import { Playback, type RunReport, runScenario, type Scenario, type ShrunkRun, shrinkRun } from '../engine/runner.js';
-import { NODE_COVERAGE } from './coverage.js';
 import { drawPlan } from './draw-plan.js';
 import { describeEvent, type Hearer, type Invariant, type WorldEvent, type WorldView } from './events.js';
 import { healingMs } from './invariants/liveness.js';
@@ -59,7 +58,7 @@ type Phase = (world: World, playback: Playback<Fault>) => Promise<void>;
  */
 export function nodeScenario(service?: ServiceFactory, beforeHealing?: Phase): Scenario<Plan, WorldEvent, WorldView> {
   return {
-    coverage: NODE_COVERAGE,
+    coverage: [],
     drawPlan,
     describePlan,
     describeFault,

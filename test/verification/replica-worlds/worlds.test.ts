@@ -1,10 +1,10 @@
 // Real replicas in simulated worlds: processes are killed or paused, machines lose power or their disks, writes fail or
 // stall, and links are cut in one direction or both. `npm run simulate -- --replicas` runs more seeds.
 import { expect, test } from 'vitest';
-import { CoverageCounter } from '../../../src/testing/engine/coverage.js';
 import { describeRun } from '../../../src/testing/engine/report.js';
 import { runScenario } from '../../../src/testing/engine/runner.js';
 import { variants } from '../../support/rounds.js';
+import { CoverageCounter } from '../simulation/coverage-counter.js';
 import { MAP_BUGS } from '../simulation/replica-bugs/map-bugs.js';
 import { REPLICA_BUGS } from '../simulation/replica-bugs/replica-bugs.js';
 import { COMMON_COVERAGE, MAP_SCENARIO } from '../simulation/replicas/scenario.js';

@@ -1,12 +1,12 @@
 /** A run that was idle where it matters fails: --ci for what is common, a long one for the rest too. */
 import { describe, expect, test } from 'vitest';
-import { allSometimes } from '../../../../src/testing/nodes/coverage.js';
+import { NODE_COVERAGE } from '../node-coverage.js';
 import { EXIT } from './arguments.js';
 import { conclude } from './cli.js';
 import { ciSeeds } from './seeds.js';
 import { EMPTY_TALLY } from './tally.js';
 
-const NAMES = allSometimes().map(({ name }) => name);
+const NAMES = NODE_COVERAGE.map(({ name }) => name);
 const RARE = 'a vote is given again after a restart';
 const COMMON = 'a lease is ended by wall time';
 

@@ -1,4 +1,3 @@
-import { CoverageCounter } from '../../../../src/testing/engine/coverage.js';
 import type { Occurrence } from '../../../../src/testing/engine/monitor.js';
 import type { PlanFormat } from '../../../../src/testing/engine/report.js';
 import {
@@ -8,6 +7,7 @@ import {
   type ScenarioOptions,
   type ScheduledPlan,
 } from '../../../../src/testing/engine/runner.js';
+import { CoverageCounter } from '../coverage-counter.js';
 
 type CommandPlan = ScheduledPlan & { readonly harm?: string };
 

@@ -1,11 +1,11 @@
 // The command's worlds of nodes. The public `drawPlan` keeps equal timings, because users have pinned its seeds.
 import type { PlanTimings } from '../../../../src/testing/engine/process-timings.js';
-import { NODE_COVERAGE } from '../../../../src/testing/nodes/coverage.js';
 import { drawPlan } from '../../../../src/testing/nodes/draw-plan.js';
 import { timingsOn } from '../../../../src/testing/nodes/invariants/ground-rules.js';
 import { describePlan, type Plan } from '../../../../src/testing/nodes/plan.js';
 import { nodeScenario } from '../../../../src/testing/nodes/scenario.js';
 import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
+import { NODE_COVERAGE } from '../node-coverage.js';
 import {
   describeProcessTimings,
   drawProcessTimings,

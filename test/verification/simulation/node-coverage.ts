@@ -1,7 +1,7 @@
-import type { VoteResponse } from '../../base/messages.js';
-import type { State } from '../../base/states.js';
-import { type CoverageCondition, matcherOf, SometimesOf } from '../engine/coverage.js';
-import type { WorldEvent, WorldView } from './events.js';
+import type { VoteResponse } from '../../../src/base/messages.js';
+import type { State } from '../../../src/base/states.js';
+import type { CoverageCondition } from '../../../src/testing/engine/coverage.js';
+import type { WorldEvent, WorldView } from '../../../src/testing/nodes/events.js';
 
 type Condition = CoverageCondition<WorldEvent, WorldView>;
 
@@ -289,26 +289,3 @@ export const NODE_COVERAGE: readonly Condition[] = [
     matches: (event) => event.kind === 'error' && event.code === 'TOO_MANY_VOTERS',
   },
 ];
-
-/** Counts a coverage condition in a world of nodes. Extend it to count one of your own. */
-export abstract class Sometimes extends SometimesOf<WorldEvent, WorldView> {}
-
-class TableSometimes extends Sometimes {
-  readonly name: string;
-  readonly source: string;
-  readonly hears: Condition['hears'];
-  declare readonly messages?: NonNullable<Condition['messages']>;
-  protected readonly happensIn: (event: WorldEvent, world: WorldView) => boolean;
-
-  constructor(condition: Condition) {
-    super();
-    ({ name: this.name, source: this.source, hears: this.hears } = condition);
-    if (condition.messages !== undefined) this.messages = condition.messages;
-    this.happensIn = matcherOf(condition);
-  }
-}
-
-/** Creates a counter for each of the library's coverage conditions, for one world. */
-export function allSometimes(): readonly Sometimes[] {
-  return NODE_COVERAGE.map((condition) => new TableSometimes(condition));
-}

@@ -1,7 +1,6 @@
 // Events that runs of many worlds must have seen. Each is counted when it happens, and not in a world where little
 // happens.
 import { describe, expect, test } from 'vitest';
-import { allSometimes } from '../../../src/testing/nodes/coverage.js';
 import {
   heartbeat,
   heartbeatResponse,
@@ -10,13 +9,15 @@ import {
   voteRefusal,
   voteRequest,
 } from '../../core/election/electors.js';
-import { HandMadeWorld, planOf } from './invariants/hand-made-world.js';
+import { HandMadeWorld, planOf } from '../../testing/nodes/invariants/hand-made-world.js';
+import { CoverageCounter } from './coverage-counter.js';
+import { NODE_COVERAGE } from './node-coverage.js';
 
 type Story = (world: HandMadeWorld) => unknown;
 
 /** Counts each of them in a story. */
 function countsOf(story: Story): ReadonlyMap<string, number> {
-  const counters = allSometimes();
+  const counters = NODE_COVERAGE.map((condition) => new CoverageCounter(condition));
   const counting = {
     name: 'counting',
     kind: 'safety',
@@ -85,11 +86,7 @@ describe('what happens in a world is counted', () => {
   });
 
   test('and there is a story for each', () => {
-    expect(Object.keys(STORIES).sort()).toEqual(
-      allSometimes()
-        .map(({ name }) => name)
-        .sort(),
-    );
+    expect(Object.keys(STORIES).sort()).toEqual(NODE_COVERAGE.map(({ name }) => name).sort());
   });
 });
 
