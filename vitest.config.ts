@@ -65,7 +65,7 @@ const expensive = [
   'test/cli/live/{commands,exclusive,first-process,launchers,trigger}.test.ts',
   'test/cli/{backup/files,flags/wrong-values}.test.ts',
   'test/client/{accounts,nats}.test.ts',
-  'test/compatibility/{programs,stored-data-pools,stored-data-replicas}.test.ts',
+  'test/compatibility/{stored-data-pools,stored-data-replicas}.test.ts',
   'test/core/election/{stories/gone-peers,worlds}.test.ts',
   'test/core/pool/{foreign-worlds,jetstream/{many-elections,shares,worlds},mutants/shares,rules/many-shards}.test.ts',
   'test/demo/demo.test.ts',
@@ -130,6 +130,15 @@ const longAtAnySpeed = [
   'test/replica/members/{hazards,mutants}.long.test.ts',
   'test/verification/{model,replica-model,simulation/command}/*.long.test.ts',
 ];
+/** These run the listings and examples of the manual. With `--all`, they also run those of the last release (test/docs/pages.ts). */
+const releasedManual = [
+  'test/docs/{backup-program,cli,client,examples,pools,programs,readme,replica}.test.ts',
+  'test/docs/{grpc,kv}.long.test.ts',
+  'test/docs/recipes/{pausable,preferred-leader}.test.ts',
+  'test/deploy/kubernetes/service.long.test.ts',
+  'test/sqlite/sqlite.long.test.ts',
+  'test/transport/{examples/drivers,http/example}.long.test.ts',
+];
 /** These need Go: `npm run test:interop`. */
 const withGo = 'test/verification/interop/**';
 /** Trial runs of benchmarks and development tools, searches for mutants, and fault matrices. `--ci` leaves them out. */
@@ -152,7 +161,6 @@ const excluded = [...inNoProject, long, ...(mode === 'quick' ? expensive : []), 
 const slow = [
   'test/client/nats.test.ts',
   'test/cli/live/run.test.ts',
-  'test/compatibility/programs.test.ts',
   'test/docs/examples.test.ts',
   'test/docs/programs.test.ts',
   'test/transport/http/grpc-peer.test.ts',
@@ -263,6 +271,13 @@ const projects = [
     name: 'long',
     include: [long],
     exclude: [...inNoProject, ...longAtAnySpeed, ...longAlone],
+    maxWorkers: 3,
+  },
+  {
+    ...waiting,
+    name: 'long, released manual',
+    env: { ...waiting.env, GRAFT_MANUAL: 'released' },
+    include: releasedManual,
     maxWorkers: 3,
   },
   { ...waiting, name: 'long, alone', include: longAlone, exclude: inNoProject, maxWorkers: 1 },

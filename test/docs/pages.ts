@@ -4,7 +4,8 @@ import { fileURLToPath } from 'node:url';
 import { builtRelease } from '../../scripts/build/built-release.mjs';
 
 const project = fileURLToPath(new URL('../..', import.meta.url));
-const manual = process.env['GRAFT_MANUAL'] === 'released' ? builtRelease() : project;
+export const isReleasedManual = process.env['GRAFT_MANUAL'] === 'released';
+const manual = isReleasedManual ? builtRelease() : project;
 
 /**
  * Resolves a path from the project's folder. With `GRAFT_MANUAL=released`, the README, the docs and the examples are

@@ -11,7 +11,7 @@ import { MemoryNetwork, MockRpcDriver, simulateStateMachine } from '../../src/te
 import { createImage, editProgram, LIMIT } from '../deploy/kubernetes/pods.js';
 import { startStorePod, visit } from '../deploy/kubernetes/store.js';
 import { codeBlocks } from '../docs/code-blocks.js';
-import { readPage } from '../docs/pages.js';
+import { isReleasedManual, readPage } from '../docs/pages.js';
 import { RunningService } from '../docs/running-service.js';
 import { UserProject } from '../docs/user-project.js';
 import { BankCluster, IDS } from './bank-cluster.js';
@@ -38,7 +38,7 @@ const shown = (mark: string) => blocks.find((block) => block.mark === mark).code
 const load = createRequire(import.meta.url);
 const ALONE = { voters: ['a'] };
 
-describe.each([
+const RULES = [
   ...FILE_RULES,
   ...COMMAND_RULES,
   ...CLUSTER_RULES,
@@ -49,7 +49,10 @@ describe.each([
   ...GENERATED_SQL,
   ...GENERATED_SCRIPTS,
   ...GENERATED_DEPLOYS,
-])('the state machine', ({ title, check, mutants }) => {
+];
+
+// The run with the manual of the last release is for the listings and examples below.
+describe.each(isReleasedManual ? [] : RULES)('the state machine', ({ title, check, mutants }) => {
   test(title, async () => {
     await using example = loadMachine();
     await check(example);
