@@ -1,2 +1,11 @@
 /** The version of this package, as nodes tell it; a test holds it equal to package.json. */
 export const VERSION = '2.0.0';
+
+/**
+ * Describes a process that is too old to run beside this release, if it is. The text leaves out its version, since
+ * several releases report 0.1.0.
+ */
+export function tooOldText(id: string, version: string): string | undefined {
+  if (!/^(?:0|1\.[01])\./.test(version)) return undefined;
+  return `${id} runs a release older than 1.2: upgrade all nodes to 1.2 before you upgrade any further`;
+}

@@ -42,7 +42,7 @@ const OPTIONS = {
 export interface ClusterMembers {
   /**
    * Resolves with the leader's list. It needs no `allowAdmin`.
-   * @throws GraftError `NO_LEADER`; `UPGRADE_NEEDED` if the leader is not a replica, or is of release 0.2.
+   * @throws GraftError `NO_LEADER`; `UPGRADE_NEEDED` if the leader is not a replica.
    */
   list(options?: ChangeLimit): Promise<readonly ReplicaMember[]>;
   /** Reserves an id, or lets a removed one come back. A new node needs only `join`. */
@@ -70,7 +70,7 @@ export class RemoteMembers implements ClusterMembers {
     const { leader, members } = status;
     if (leader === undefined) throw noLeaderError(status);
     if (members !== undefined) return members;
-    throw new GraftError('UPGRADE_NEEDED', `${leader} reports no members: it is not a replica, or needs an upgrade`);
+    throw new GraftError('UPGRADE_NEEDED', `${leader} reports no members: it is not a replica`);
   }
 
   add(id: string, options: AddMemberRequest = {}): Promise<void> {

@@ -2,6 +2,7 @@ import type { NodeId } from '../base/names.js';
 import { SHORTAGES } from '../base/states.js';
 import { degraded, type Finding, outage, scheduleFinding } from '../base/verdict.js';
 import type { NodeReport } from '../transport/control/node-report.js';
+import { tooOldText } from '../version.js';
 import { absentVoters, possibleHandovers, silentLearners, unhealthyGroups } from './absent-members.js';
 import { clusterSchedules } from './cluster-schedules.js';
 import { differingTimings } from './differing-timings.js';
@@ -27,6 +28,7 @@ export function findingsAmong(all: readonly NodeReport[], voters: readonly NodeI
     silent.length + lost.length + learners.length > 0 || absent.some(({ code }) => code === 'hostDown');
   return [
     ...held(all),
+    ...tooOld(all),
     ...severalClusters(nodes),
     ...silent,
     ...absent,
@@ -64,6 +66,13 @@ function held(nodes: readonly NodeReport[]): readonly Finding[] {
           'docs/operations/recovery.md',
       ),
     );
+}
+
+function tooOld(nodes: readonly NodeReport[]): readonly Finding[] {
+  return nodes.flatMap(({ id, version }) => {
+    const text = tooOldText(id, version);
+    return text === undefined ? [] : degraded('tooOld', id, text);
+  });
 }
 
 function severalClusters(nodes: readonly NodeReport[]): readonly Finding[] {

@@ -12,7 +12,7 @@ export interface StreamPeer {
 
 interface DownloadOptions {
   readonly stream: string;
-  /** The replica's limit for the window, unchecked. Release 0.3 sends none, and serves one part at a time by offset. */
+  /** The replica's limit for the window, unchecked. Unless it allows several parts, as it does not over NATS, they are read by offset. */
   readonly window: unknown;
   /** The timeout for each part. */
   readonly limitMs: number;

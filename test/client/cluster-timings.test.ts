@@ -54,31 +54,20 @@ describe('the advice for a cluster', () => {
     });
   });
 
-  test('is undefined if no voter reports its timings, as with an older version', () => {
+  test('is undefined if no voter reports its timings', () => {
     const older = { ...toldReport('a', { leads: true }), timings: undefined, measured: undefined };
     expect(adviseCluster(round(older))).toBeUndefined();
     expect(adviseCluster(round())).toBeUndefined();
   });
 });
 
-test('voters whose lease timings differ are a problem only beside an older node; heartbeat intervals may differ', () => {
+test('voters whose lease timings differ are no problem', () => {
   const leader = toldReport('b', { leads: true });
   const other = toldReport('c', {
     timings: { electionTimeoutMinMs: 400, maxClockDrift: 0.01, heartbeatIntervalMs: 50 },
   });
   const web = toldReport('web', { observer: true, timings: { electionTimeoutMaxMs: 900 } });
-  for (const version of ['0.5.0', '0.10.0', '1.0.0']) {
-    expect(round({ ...toldReport('a'), version }, leader, other, { ...web, version: '0.4.0' }).troubles).toEqual([]);
-  }
-  const older = { ...toldReport('a'), version: '0.4.0' };
-  const advice =
-    'two nodes can lead while a runs 0.4.0; restore equal timings, and upgrade all nodes before you change them';
-  expect(round(older, leader, other, web).troubles).toEqual([
-    `c has electionTimeoutMinMs 400, and b 500: ${advice}`,
-    `c has maxClockDrift 0.01, and b 0.05: ${advice}`,
-  ]);
-  // Control: the same everywhere is not a problem.
-  expect(round(older, leader, toldReport('c')).troubles).toEqual([]);
+  expect(round(toldReport('a'), leader, other, web).troubles).toEqual([]);
 });
 
 test('is printed with the settings to use, as options of Node.start and of graft run', () => {
@@ -122,8 +111,8 @@ test('is printed with the settings to use, as options of Node.start and of graft
 
 test('during a rollout the shortest timings are judged, and afterwards the leases that they cost no longer count', () => {
   const leader = toldReport('a', { leads: true, timings: 'relaxed', measured: { ...FAST, leaseGap: steady(800, 5) } });
-  const status = round(leader, { ...toldReport('b'), version: '0.4.0' });
+  const status = round(leader, toldReport('b'));
   const text = tuneLines(status, adviseCluster(status), { paint: (_style, each) => each }).join('\n');
-  expect(text).toMatch(/too tight.*\na +3000 +6000 +300\nb +500 +1000 +100\n.*upgrade all nodes first: b/s);
+  expect(text).toMatch(/too tight.*\na +3000 +6000 +300\nb +500 +1000 +100\n.*restart one node at a time/s);
   expect(adviseCluster(round(leader, toldReport('b', { timings: 'relaxed' })))?.verdict).toBe('fits');
 });

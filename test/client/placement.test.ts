@@ -91,14 +91,11 @@ test.each(Object.keys(NONE))('the advice for %s is not to start hosts that answe
 
 test.each([
   [[{ groups: undefined, allowAdmin: undefined }], /no groups on a: graft groups needs a cluster of ReplicaHost/],
-  [[{ version: '0.1.0' }], /release 0.4 or newer: upgrade a/],
   [[{ allowAdmin: undefined }], /allowAdmin/],
-  [[{ version: '0.1.0' }, {}], /asked b/],
   [[1, 9].map((appliedIndex) => ({ leader: undefined, replica: { appliedIndex } })), /asked b/],
 ])('a request for groups to %j: %s', async (reports, expected) => {
   const nodes = reports.map((more, at) => ({
     ...clusterOf('a b').nodes[at],
-    version: '0.4.0',
     allowAdmin: true,
     ...more,
   }));

@@ -53,7 +53,7 @@ export const membersCommand: Command = {
     const { cluster, leader, members, nodes } = status;
     if (members === undefined && change === undefined) {
       if (nodes.length === 0) throw new GraftError('DRIVER_FAILED', `no node of cluster ${cluster} answers`);
-      throw new GraftError('UPGRADE_NEEDED', `${cluster} is not a cluster of replicas, or its leader needs an upgrade`);
+      throw new GraftError('UPGRADE_NEEDED', `${cluster} is not a cluster of replicas, or its leader does not answer`);
     }
     call.terminal.result({ cluster, leader, members }, memberLines(status, call.terminal));
     return leader === undefined && change === undefined ? EXIT.noLeader : EXIT.done;
@@ -85,7 +85,7 @@ async function apply({ verb, ids }: Change, client: ClusterClient, call: Command
   const { flags, signal } = call;
   const { members } = client;
   const limit = { limitMs: flags.durationMs('timeout'), signal };
-  // Single replicas, and clusters with a host of release 0.3, report no progress.
+  // Single replicas report no progress.
   if (verb === 'remove' && (await client.status({ signal })).nodes.some(({ groups }) => groups?.hosts)) {
     return await removeHosts(client, ids, call);
   }

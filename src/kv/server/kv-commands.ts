@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import type { KeyCommand, MapWrite, TransactionCommand, WriteCommand, WriteStamp } from '../../replica/map/commands.js';
 import type { WriteId } from '../protocol/write-id.js';
 
-/** Only a transaction can carry a lifetime. Every other write stays a command that release 03c27d7 applies. */
+/** Only a transaction can carry a lifetime. Every other write stays a command that a map of version 1 applies. */
 export function commandFor(
   { key, value, ttlMs, id }: MapWrite<string> & { readonly id: WriteId | undefined },
   only: KeyCommand<string>['only'],
@@ -26,7 +26,7 @@ export function transactionWith(
 }
 
 /**
- * `KvClient` sets keys with transactions, which must not make an older map wait for all members or lose its rollback. A delete
+ * `KvClient` sets keys with transactions, which must not make a map of version 1 wait for all members or lose its rollback. A delete
  * stays a transaction, since a key command does not return the version of a removal. So does one with an id, since all its
  * copies must become the same command.
  */

@@ -193,7 +193,7 @@ function readInteger(query: Query, name: string, min: number, max: number): numb
 }
 
 /**
- * Decodes a prefix as a key is decoded, so `+` is a plus sign. Two forms that release 03c27d7 understood still find
+ * Decodes a prefix as a key is decoded, so `+` is a plus sign. Two other forms also find
  * their keys: `+` for a blank, as HTTP libraries encode a query, and a `%` that begins no escape.
  */
 function readPrefix(sent: string): readonly string[] {
@@ -211,7 +211,7 @@ function decode(what: 'key' | 'prefix' | 'after', encoded: string): string {
   }
 }
 
-/** A read ignores a malformed header, as in release 03c27d7. A write must not, or it would overwrite a newer value. */
+/** A read ignores a malformed header, and returns the value. A write must not, or it would overwrite a newer value. */
 function readPreconditions(request: IncomingMessage): Preconditions {
   if ((request.headers['if-match'] ?? request.headers['if-none-match']) === undefined) return NO_PRECONDITIONS;
   const [match, noneMatch] = ['If-Match', 'If-None-Match'].map((name) => {
@@ -236,19 +236,10 @@ async function readText(
   if ('bytes' in body) {
     const bytes = buffer.take();
     if (isUtf8(bytes)) return bytes.toString('utf8');
-    throw badRequest(explainInvalidText(request, what, bytes));
+    throw badRequest(`the ${what} is not valid UTF-8: send it uncompressed, and encode binary data as base64`);
   }
   if (body.rejection === 'bodyTooLarge') {
     throw new KvError('COMMAND_TOO_LARGE', `a ${what} may have at most ${maxBytes} bytes`);
   }
   throw new KvError('SLOW_BODY', `the ${what} was not received completely within ${timeoutMs} ms`);
-}
-
-/** `Content-Encoding` alone rejects nothing: some clients put a charset there, and release 03c27d7 stored their text. */
-function explainInvalidText({ headers }: IncomingMessage, what: 'value' | 'transaction', bytes: Buffer): string {
-  const encoding = headers['content-encoding'] ?? '';
-  if (/gzip|deflate|compress|zstd|\bbr\b/i.test(encoding))
-    return `Content-Encoding is ${describe(encoding)}: send the ${what} uncompressed`;
-  if (['fffe', 'feff'].includes(bytes.toString('hex', 0, 2))) return `the ${what} looks like UTF-16: send it as UTF-8`;
-  return `the ${what} is not valid UTF-8: encode binary data as base64`;
 }

@@ -96,7 +96,7 @@ export class KvRoutes {
   async #checkLocalState(response: ServerResponse, signal: AbortSignal): Promise<void> {
     const { replica, machine } = this.#store;
     // A new node has no local state to serve, so it waits for a leader as any request does. At a first start, clients
-    // of release 03c27d7 expect an empty map, not an error.
+    // expect an empty map, not an error.
     if (replica.election.status().replica?.lastIndex === 0) await this.#store.catchUp({ signal }).catch(() => false);
     const { leader, replica: log } = replica.election.status();
     const { appliedIndex = 0, lastIndex = 0 } = log ?? {};
@@ -123,7 +123,7 @@ export class KvRoutes {
   }
 
   /**
-   * A command in the log has at most one condition: replicas of release 03c27d7 would apply any other differently. Other
+   * A command in the log has at most one condition: the stored format has room for no more. Other
    * preconditions are evaluated here, and the command then requires the version that they were evaluated for.
    */
   async #writeIfMet(request: KvChangeRequest, signal: AbortSignal): Promise<MapResult> {

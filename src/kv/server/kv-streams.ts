@@ -282,7 +282,7 @@ const MISSED = { error: 'CHANGES_MISSED', message: 'too many changes were left u
  */
 function endOfPage(view: MapView<string>, { prefixes, after, limit }: KvStreamRequest): string | undefined {
   let last = limit === undefined ? undefined : view.page({ prefixes, after, limit }).next;
-  while (last !== undefined && (/\p{Surrogate}/u.test(last) || encodeURIComponent(last).length > MAX_AFTER_LENGTH))
+  while (last !== undefined && (!last.isWellFormed() || encodeURIComponent(last).length > MAX_AFTER_LENGTH))
     last = view.page({ prefixes, after: last, limit: 1 }).next;
   return last;
 }

@@ -93,7 +93,7 @@ export function readKey(key: unknown, name: string): string {
 /** JSON can escape half of a surrogate pair. No URL could name such a key, and no response could return such a value. */
 function readText(text: unknown, name: string): string {
   if (typeof text !== 'string') throw badRequest(`${name} is ${typeOfValue(text)}: give a string`);
-  if (/\p{Surrogate}/u.test(text)) throw badRequest(`${name} has half of a surrogate pair: give valid Unicode`);
+  if (!text.isWellFormed()) throw badRequest(`${name} has half of a surrogate pair: give valid Unicode`);
   return text;
 }
 

@@ -52,7 +52,7 @@ export interface NodeReport {
   readonly leaseLeftMs: number;
   /** The state of its work under `lead()`; `undefined` if its version does not report it. */
   readonly work?: WorkState | undefined;
-  /** True if work other than a schedule is failing. Absent before release 0.4. */
+  /** True if work other than a schedule is failing. */
   readonly isLeadFailing?: boolean | undefined;
   readonly heir: NodeId | undefined;
   readonly priority: number;
@@ -70,7 +70,7 @@ export interface NodeReport {
   readonly replica?: ReplicaStatus;
   /** The summary of its groups. Absent unless it is a `ReplicaHost`, whose catalogue the other fields describe. */
   readonly groups?: GroupsStatus;
-  /** Its schedules, the unhealthy ones first. Only the leader knows their runs. Absent before release 0.4. */
+  /** Its schedules, the unhealthy ones first. Only the leader knows their runs. */
   readonly schedules?: readonly ScheduleStatus[];
   /** How many of the leader's schedules had no room in the response. */
   readonly omittedSchedules?: number;
@@ -222,7 +222,7 @@ const readGroups = objectWith<GroupsStatus>({
     noLeader: count,
     catchingUp: count,
     voterSilent: count,
-    // Release 0.3 does not send it.
+    // Optional, so that a host that is too old to send it is still listed, with the advice to upgrade it.
     underReplicated: (value) => count(value ?? 0),
   }),
   // A newer version may report a problem that is unknown here.

@@ -56,7 +56,7 @@ export class ReplyStream {
     this.#source.return?.().catch(() => undefined);
   }
 
-  /** Clients of release 0.3 read one part at a time, and identify it by its offset. */
+  /** A client that reads one part at a time, as for every backup over NATS, identifies it by its offset. */
   #numberAt(offset: unknown): number {
     if (offset !== undefined && offset === this.#lastOffset) return this.#nextNumber - 1;
     if (offset !== this.#bytes) {

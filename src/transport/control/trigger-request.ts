@@ -1,7 +1,7 @@
 // A manual run is requested on the route of a step-down, so that the same permissions apply on every transport.
 //
-// The request is in the field `to`, as `trigger:SCHEDULE:TERM:ID`. That is not a valid node id, so a node of release 0.3
-// rejects it. It would skip a new field, in JSON as in gRPC, and then step down.
+// The request is in the field `to`, as `trigger:SCHEDULE:TERM:ID`. Nodes of 1.2 read it there. It is not a valid node id,
+// so it cannot be taken for a step-down.
 
 import { parseJsonObject } from '../../base/json.js';
 import type { NodeId } from '../../base/names.js';

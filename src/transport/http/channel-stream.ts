@@ -14,7 +14,7 @@ interface StreamLimits {
   readonly bytes: number;
 }
 
-/** Release 0.3 accepts no more. The times bound the delay at a gateway that holds a body back until it is complete. */
+/** Every stream begins with these limits. The times bound the delay at a gateway that holds a body back until it is complete. */
 const SHORT_STREAM: StreamLimits = { idleMs: 5, durationMs: 50, bytes: 16_384 };
 /** Only a response shows that the connection still works, so even these are short. */
 const LONG_STREAM: StreamLimits = { idleMs: 50, durationMs: 250, bytes: MAX_STREAM_BYTES };
@@ -102,7 +102,7 @@ export class OutgoingStream implements AsyncIterable<Buffer> {
 }
 
 /**
- * Decides whether to stream to one peer. The peer has to offer it, since an older release reads a body to its end first. A
+ * Decides whether to stream to one peer. The peer has to offer it, since its server may read a body to its end first. A
  * stream that fails or is buffered on the way pauses streaming, with exponential backoff.
  *
  * Streams begin short, and grow while the peer reports that they arrive piece by piece.

@@ -50,7 +50,7 @@ export function routeAt(path: string): Route | undefined {
 export const ID_PATH = '/id';
 export const CHANNEL_PATH = '/replica';
 
-/** Each name has a route of its own. An older release would ignore a header, and give the payloads to its replica. */
+/** Each name has a route of its own. If a gateway dropped a header with the name, the payloads would go to the replica. */
 export function channelPathOf(name: string | undefined): string {
   return name === undefined ? CHANNEL_PATH : `/${wireNameOf(name)}`;
 }

@@ -16,11 +16,6 @@ function failover(): Observation {
 }
 
 describe('a failover', () => {
-  test('has its periods under the deprecated name `reigns` too', () => {
-    const { periods, reigns } = failover().snapshot(2_500, 5);
-    expect(reigns).toEqual(periods);
-  });
-
   test('has three periods: the old leader, no leader, and the new leader, which still lasts', () => {
     expect(failover().snapshot(2_500, 5).periods).toEqual([
       { kind: 'leader', leader: 'a', term: 1, sinceMs: 1_000, untilMs: 2_000 },

@@ -127,11 +127,11 @@ test('a byte order mark before a transaction is ignored, and one in its value is
   expect(await ask('GET /kv/k')).toBe('200 "1" \uFEFFv');
 });
 
-test.each(['PUT /kv/k', 'POST /txn'])('%s names the reason why its body is not UTF-8', async (line) => {
+test.each(['PUT /kv/k', 'POST /txn'])('%s refuses a body that is not UTF-8, and says what to send', async (line) => {
   const { open } = await serve();
   for (const [body, headers, reason] of [
-    [gzipSync('{}'), { 'content-encoding': 'gzip' }, /Content-Encoding is "gzip": send the \w+ uncompressed/],
-    [Buffer.from('\uFEFF{}', 'utf16le'), {}, /UTF-16: send it as UTF-8/],
+    [gzipSync('{}'), { 'content-encoding': 'gzip' }, /send it uncompressed/],
+    [Buffer.from('\uFEFF{}', 'utf16le'), {}, /not valid UTF-8/],
     [Buffer.of(0xff), { 'content-encoding': 'Identity' }, /base64/],
   ] as const) {
     const answer = JSON.parse(await text(await open(line, body, headers)));
@@ -139,7 +139,7 @@ test.each(['PUT /kv/k', 'POST /txn'])('%s names the reason why its body is not U
   }
 });
 
-test('text is stored whatever its Content-Encoding says, as in release 03c27d7', async () => {
+test('text is stored whatever its Content-Encoding says', async () => {
   const { ask } = await serve();
   for (const encoding of ['utf-8', 'gzip']) {
     expect(await ask('PUT /kv/k', encoding, { 'content-encoding': encoding })).toMatch(/^200/);
@@ -269,7 +269,7 @@ describe('a token', () => {
     await expect(serve({}, tokenFile)).rejects.toThrow(/^--token-file .* has only comments/);
   });
 
-  test('stays valid if the file is emptied, as in release 03c27d7, and the error says how to revoke it', async () => {
+  test('stays valid if the file is emptied, and the error says how to revoke it', async () => {
     recordWarnings();
     const secretFile = await (await temporaryFiles())('tokens', TOKEN);
     const credentials = new Credentials({ secretFile }, '--token-file');
