@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { readCredentialFile } from '../../src/transport/credential-files.js';
-import { Credentials } from '../../src/transport/peers/credentials.js';
+import { Credentials, checkCredentialOptions } from '../../src/transport/peers/credentials.js';
 import { SAVED_FORMS, temporaryFiles } from '../support/temporary-files.js';
 import { recordWarnings } from '../support/warnings.js';
 import { Authority, type Identity } from './http/certificates.js';
@@ -78,16 +78,36 @@ describe('a secret file', () => {
   });
 
   test.each([
-    [`"${FIRST}"`, 'quotation marks'],
-    [`'${FIRST}'`, 'quotation marks'],
-    [`#${FIRST}`, 'it is used as the secret'],
-    [`//${FIRST}`, 'if it is a comment'],
-  ])('with the only line %s works as in release 03c27d7, with a warning', async (secret, warning) => {
-    const warnings = recordWarnings();
-    expect((await load({ secret })).secrets).toEqual([secret]);
-    expect(await warnings()).toMatchObject([{ message: expect.stringContaining(warning) }]);
-    expect(String(await warnings())).not.toContain(FIRST);
+    [`#${FIRST}`, 'has only comments'],
+    ...['-'.repeat(20), '=-'.repeat(10), '*'.repeat(20), '---production-nodes---', '===production-nodes===']
+      .concat(`//${FIRST}`, `//${'5f0c1d7e'.repeat(4)}`, `;${FIRST}`)
+      .map((line) => [`${line}\n${SECOND}`, 'begin it with #']),
+  ])('%j is refused: %s', async (secret, advice) => {
+    const error = await load({ secret }).catch((cause) => cause);
+    expect(error).toMatchObject({ code: 'DRIVER_FAILED', message: expect.stringContaining(advice) });
+    expect(error.message).not.toMatch(/long-secret|5f0c|production/);
   });
+
+  test.each([
+    '5f0c1d7e9a3b48c2a6e1f4d8',
+    '3b241101-e2bb-4255-8caf-4136c566a962',
+    'eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiJybyJ9.c2lnbmF0dXJl',
+    Buffer.alloc(32, 'ffff01', 'hex').toString('base64'),
+    Buffer.alloc(24, 'ffff01', 'hex').toString('base64'),
+    '---Zq8sVb2LmXw4Tn6Rk_p0',
+  ])('may have the random secret %s', async (secret) => {
+    expect((await load({ secret })).secrets).toEqual([secret]);
+  });
+
+  test.each([`"${FIRST}"`, `'${FIRST}'`])(
+    'has the quotation marks in %s as part of it, with a warning',
+    async (secret) => {
+      const warnings = recordWarnings();
+      expect((await load({ secret })).secrets).toEqual([secret]);
+      expect(await warnings()).toMatchObject([{ message: expect.stringContaining('quotation marks') }]);
+      expect(String(await warnings())).not.toContain(FIRST);
+    },
+  );
 });
 
 test('quotation marks around the option secret cause one warning', async () => {
@@ -95,4 +115,8 @@ test('quotation marks around the option secret cause one warning', async () => {
   const credentials = new Credentials({ secret: `"${FIRST}"` });
   expect([await credentials.read(), await credentials.read()]).toEqual([true, false]);
   expect(await warnings()).toMatchObject([{ message: expect.stringMatching(/^secret has quotation marks/) }]);
+});
+
+test('a row of dashes is no secret as an option either', () => {
+  expect(() => checkCredentialOptions({ secret: '-'.repeat(20) })).toThrow(/^secret has no letter or digit/);
 });

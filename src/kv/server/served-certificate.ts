@@ -54,8 +54,8 @@ export class ServedCertificate {
     const pem = { cert: cert.text, key: key.text, ca: ca?.text };
     if (JSON.stringify(pem) === JSON.stringify(this.#pem)) return false;
     checkTlsStrictly({ cert, key, ...(ca && { ca }) });
+    this.ownCertificate = OwnCertificate.require(cert, 'serverAuth');
     this.#pem = pem;
-    this.ownCertificate = new OwnCertificate(cert, 'serverAuth');
     return true;
   }
 }

@@ -1,6 +1,6 @@
 // What the HTTP and gRPC drivers do alike. The files of this folder, in the order in which a driver uses them:
 //
-//   options, addresses, credentials   what the user has given
+//   options, addresses, credentials, secret-file   what the user has given
 //   listener, authentication          incoming connections
 //   open-channels                     who receives the payloads
 //   peer-table, join-targets          where the others are

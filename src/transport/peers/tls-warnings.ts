@@ -3,6 +3,7 @@
 // fatal, and anybody who can reach the port can fail a handshake.
 import { X509Certificate } from 'node:crypto';
 import type { Server } from 'node:tls';
+import { GraftError } from '../../base/errors.js';
 import { warn } from '../../runtime/warnings.js';
 import type { NamedText } from '../credential-files.js';
 
@@ -27,21 +28,28 @@ export function warnAboutHandshakes(server: Server, address: string): void {
   });
 }
 
+/** A certificate without the extension allows every usage. */
+function allows(cert: NamedText, usage: keyof typeof KEY_USAGES): boolean {
+  return new X509Certificate(cert.text).keyUsage?.includes(KEY_USAGES[usage]) ?? true;
+}
+
 /** Warns about a certificate of this process that others will refuse, once for each problem. */
 export class OwnCertificate {
   readonly #name: string;
   readonly #expiresAt: Date;
   #hasWarned = false;
 
+  /** @throws GraftError `DRIVER_FAILED` if `cert` does not allow `usage`, where the constructor only warns. */
+  static require(cert: NamedText, usage: keyof typeof KEY_USAGES): OwnCertificate {
+    if (allows(cert, usage)) return new OwnCertificate(cert, usage);
+    throw new GraftError('DRIVER_FAILED', `${cert.name} lacks the extended key usage ${usage}: issue one that has it`);
+  }
+
   /** @param cert must have passed `checkTls`. */
   constructor(cert: NamedText, usage: keyof typeof KEY_USAGES) {
-    const { keyUsage, validTo } = new X509Certificate(cert.text);
     this.#name = cert.name;
-    this.#expiresAt = new Date(validTo);
-    // A certificate without the extension allows every usage.
-    if (keyUsage !== undefined && !keyUsage.includes(KEY_USAGES[usage])) {
-      this.#warn(`lacks the extended key usage ${usage}`, 'issue one that has it');
-    }
+    this.#expiresAt = new Date(new X509Certificate(cert.text).validTo);
+    if (!allows(cert, usage)) this.#warn(`lacks the extended key usage ${usage}`, 'issue one that has it');
     this.warnIfExpired();
   }
 

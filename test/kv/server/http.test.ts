@@ -255,9 +255,7 @@ describe('a token', () => {
     const { statusFor } = await serveWith(`${BANNER}\n#${RETIRED}\n# ${RETIRED}\n${TOKEN}  # the shop\n`);
     for (const line of [BANNER, `#${RETIRED}`, RETIRED]) expect(await statusFor(`Bearer ${line}`)).toBe('401');
     expect(await statusFor(`Bearer ${TOKEN}`)).toBe('200');
-    expect(await warnings()).toMatchObject([
-      { message: expect.stringMatching(/^line 2 of --token-file .* is a comment/) },
-    ]);
+    expect(await warnings()).toEqual([]);
   });
 
   test('is retired with # even if it is the last one, and such a file is rejected at the start', async () => {

@@ -7,7 +7,6 @@ import { KvAccess } from '../../../src/kv/server/kv-access.js';
 import { Credentials } from '../../../src/transport/peers/credentials.js';
 import { graftHere } from '../../cli/graft-here.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
-import { recordWarnings } from '../../support/warnings.js';
 import { serve, until } from './served-map.js';
 
 const [READER, WRITER] = ['Zq8sVb2LmXw4Tn6RkYp0', 'HdJc5Ue7Ga1Fo3Ki9NyB'];
@@ -52,11 +51,6 @@ test('mutant: without authorization, a read-only token writes', async () => {
 });
 
 test.each([
-  // Files of release 0.4 keep their meaning.
-  [`${READER} # read-only`, READER, '200 "1"'],
-  [`# read-only\n${READER}`, READER, '200 "1"'],
-  [`read-only:${READER}`, `read-only:${READER}`, '200 "1"'],
-  [`read-only:${READER}`, READER, '401 WRONG_TOKEN'],
   [`${WRITER}\n#read-only ${READER}`, READER, '401 WRONG_TOKEN'],
   [` read-only\t ${READER}\r\n`, READER, '403 WRONG_TOKEN'],
   [`${READER}\nread-only ${READER}\n${READER}`, READER, '403 WRONG_TOKEN'],
@@ -80,17 +74,21 @@ test.each([
   [`# read-only\nread-only ${READER} # read-only\n${WRITER}`, undefined],
   [`# read-only ${READER}\n${WRITER}`, undefined],
   [`ro-${READER}ro # from the euro zone`, undefined],
-])('the file %j causes a warning about read-only in line %s', async (text, line) => {
-  const warnings = recordWarnings();
-  await new Credentials({ secretFile: await (await temporaryFiles())('tokens', text) }, '--token-file').read();
-  const messages = (await warnings()).map(({ message }) => message);
-  expect(messages).toEqual(line ? [expect.stringMatching(`^line ${line} of .* can write.*read-only TOKEN`)] : []);
-  expect(messages.join()).not.toContain(READER);
+])('the file %j is refused for a misplaced mark in line %s', async (text, line) => {
+  const problem = await new Credentials({ secretFile: fileOf(text) }, '--token-file').read().then(() => '', String);
+  expect(problem).toMatch(line ? new RegExp(`line ${line} of .* looks read-only.*read-only TOKEN`) : /^$/);
+  expect(problem).not.toContain(READER);
+});
+
+test("a client's own file may say in a comment that its token is read-only", async () => {
+  const { server } = await serve({}, TOKENS);
+  const args = ['kv', 'list', '--endpoints', server.url, '--token-file', fileOf(`${READER} # read-only`)];
+  expect(await graftHere(args)).toMatchObject({ code: 0, stderr: '' });
 });
 
 test('the advice after a wrong token asks for the token alone', async () => {
-  const { server } = await serve({}, fileOf(`read-only:${READER}`));
-  for (const token of [READER, `read-only ${READER}`]) {
+  const { server } = await serve({}, TOKENS);
+  for (const token of [`read-only:${READER}`, `read-only ${READER}`]) {
     const { stderr } = await graftHere(['kv', 'get', 'k', '--endpoints', server.url], {
       env: { GRAFT_KV_TOKEN: token },
     });

@@ -1,11 +1,10 @@
-// A token file whose only line begins with #, across restarts of graft kv.
-import { rm, writeFile } from 'node:fs/promises';
+// Token files that graft kv refuses at a start, and what they do to a running node.
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { KvAccess } from '../../../src/kv/server/kv-access.js';
 import { graftHere } from '../../cli/graft-here.js';
-import { SAMPLES, SAMPLES_413DDF5, UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { until } from './served-map.js';
@@ -39,60 +38,46 @@ async function nodeWith(content: string) {
   return { file, directory, run, start, statusFor };
 }
 
-test('a lone token that begins with # is accepted with a warning, also after a restart', async () => {
-  const warnings = recordWarnings();
-  const node = await nodeWith(`#${TOKEN}\n`);
-  await (await node.start(`#${TOKEN}`))();
-  await node.start(`#${TOKEN}`);
-  expect(await node.statusFor(TOKEN)).toBe(401);
-  expect(String(await warnings())).toMatch(/the only line of --token-file .* is accepted as a token/);
+test.each([
+  [`#${TOKEN}`, 'has only comments'],
+  [`# ${TOKEN}`, 'has only comments'],
+  [`#${TOKEN}\n#2${TOKEN}`, 'has only comments'],
+  ['#', 'has only comments'],
+  [`${'-'.repeat(20)}\n${TOKEN}`, 'begin it with #'],
+  [`${TOKEN} # read-only`, 'write the line as `read-only TOKEN`'],
+])('the file %j is refused before anything is written: %s', async (content, advice) => {
+  const node = await nodeWith(content);
+  const { code, stderr } = await node.run();
+  expect([code, stderr]).toEqual([2, expect.stringContaining(advice)]);
+  expect(stderr).not.toContain(TOKEN);
+  expect(existsSync(node.directory)).toBe(false);
+});
+
+test.each(['token-literal', 'token-comments'])('the stored marker %s is ignored', async (marker) => {
+  const node = await nodeWith(`#${TOKEN}`);
+  await mkdir(node.directory);
+  await writeFile(join(node.directory, marker), '');
+  expect(await node.run()).toMatchObject(REFUSED);
+  await writeFile(node.file, TOKEN);
+  await node.start(TOKEN);
+  expect((await readdir(node.directory)).filter((name) => name.startsWith('token-'))).toEqual([marker]);
+});
+
+test('at a reload a refused line admits nobody, and the rest of the file applies', async () => {
+  const [warnings, ruler] = [recordWarnings(), '-'.repeat(20)];
+  const node = await nodeWith(`demoted-${TOKEN}\nremoved-${TOKEN}`);
+  await node.start(`demoted-${TOKEN}`);
+  await writeFile(node.file, `demoted-${TOKEN} # read-only\n${ruler}\nadded-${TOKEN}`);
+  await until(async () => (await node.statusFor(`added-${TOKEN}`)) === 200);
+  for (const token of [`demoted-${TOKEN}`, `removed-${TOKEN}`, ruler]) expect(await node.statusFor(token)).toBe(401);
+  expect(String(await warnings())).toMatch(/line 1 of --token-file .*read-only TOKEN.*next start fails/);
   expect(String(await warnings())).not.toContain(TOKEN);
 });
 
-test('a token that is commented out while the node is stopped stays retired; mutant: not without the marker', async () => {
-  const node = await nodeWith(`#first-${TOKEN}`);
-  await (await node.start(`#first-${TOKEN}`))();
-  await writeFile(node.file, TOKEN);
-  await (await node.start(TOKEN))();
-  await writeFile(node.file, `#${TOKEN}\n`);
-  expect(await node.run()).toMatchObject(REFUSED);
-  await rm(join(node.directory, 'token-comments'));
-  await writeFile(join(node.directory, 'token-literal'), '');
-  await node.start(`#${TOKEN}`);
-});
-
-test('a token that replaces a lone # line and is then commented out stays retired, while running and after a restart', async () => {
-  const node = await nodeWith(`#first-${TOKEN}`);
-  const stop = await node.start(`#first-${TOKEN}`);
-  await writeFile(node.file, TOKEN);
-  await until(async () => (await node.statusFor(TOKEN)) === 200);
-  await writeFile(node.file, `#${TOKEN}`);
+test.each([`#${TOKEN}`, `${TOKEN} # read-only`])('the last token is revoked by a reload of %j', async (content) => {
+  const node = await nodeWith(TOKEN);
+  await node.start(TOKEN);
+  await writeFile(node.file, content);
   await until(async () => (await node.statusFor(TOKEN)) === 401);
   expect(await node.statusFor(`#${TOKEN}`)).toBe(401);
-  await stop();
-  expect(await node.run()).toMatchObject(REFUSED);
 });
-
-test.each([
-  ['0.2 wrote', 'accepted', SAMPLES.kv],
-  ['0.3 founded', 'has only comments', SAMPLES_413DDF5.kv],
-])('a lone # line in a directory that release %s: %s', async (_release, expected, stored) => {
-  await using sample = await UnpackedSample.of(stored);
-  const tokenFile = await (await temporaryFiles())('tokens', `#${TOKEN}\n`);
-  const open = async () => {
-    using _access = await KvAccess.open({
-      host: '127.0.0.1',
-      tokenFile,
-      directory: sample.path('a'),
-      warn: expect.fail,
-    });
-    return 'accepted';
-  };
-  expect(await open().catch(String)).toContain(expected);
-  expect(await open().catch(String)).toContain(expected);
-});
-
-test.each([`# ${TOKEN}`, `##${TOKEN}`, `#${TOKEN}\n#2${TOKEN}`, '#the tokens of the shop', `#${'-'.repeat(20)}`, '#'])(
-  'the file %j has no token, even for a new node',
-  async (content) => expect(await (await nodeWith(content)).run()).toMatchObject(REFUSED),
-);

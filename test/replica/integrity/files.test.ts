@@ -1,9 +1,8 @@
 // Rule 30, damage: whatever happens to a file, a start or a recovery gives the whole state, or refuses and changes nothing.
-import { mkdirSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, readlinkSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { forceNewCluster } from '../../../src/host/index.js';
-import { mayHaveLoneToken, writeMarker } from '../../../src/kv/server/token-comments.js';
 import { nodeFileSystem } from '../../../src/storage/files/node-file-system.js';
 import { inspectLog } from '../../../src/storage/segments/directory-log-storage.js';
 import { scratchDirectory } from '../../storage/scratch.js';
@@ -174,12 +173,4 @@ test('lost+found, and an old lock whose socket is missing, block nothing', async
   symlinkSync(lock, join(directory, 'log.lock'));
   mkdirSync(join(directory, 'lost+found'), { mode: 0o700 });
   expect(await world.count(await world.start('a'))).toBe(COMMANDS);
-});
-
-test('a retired token stays retired if token-comments is lost', async () => {
-  const { directory } = await prepare(['a'], () => ({}));
-  await writeMarker(directory, 'token-literal');
-  await writeMarker(directory, 'token-comments');
-  rmSync(join(directory, 'token-comments'));
-  expect(await mayHaveLoneToken(directory)).toBe(false);
 });

@@ -1,6 +1,7 @@
-// A certificate with the wrong extended key usage is named as the cause. These tests wait until a node reports the outage
-// of its peer; refused-handshakes.test.ts has the warnings that come at once.
-import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+// A certificate with the wrong extended key usage is named as the cause.
+import { beforeAll, describe, expect, test } from 'vitest';
+import { ServedCertificate } from '../../../src/kv/server/served-certificate.js';
+import { temporaryFiles } from '../../support/temporary-files.js';
 import { Authority, type Identity } from '../http/certificates.js';
 import { PeerCluster, TRANSPORTS, until } from './peer-cluster.js';
 
@@ -14,24 +15,13 @@ beforeAll(async () => {
   };
 });
 
-let warnings: string[];
-beforeEach(() => {
-  warnings = [];
-  vi.spyOn(process, 'emitWarning').mockImplementation((text) => void warnings.push(String(text)));
-});
-afterEach(() => vi.restoreAllMocks());
-
 describe.each(TRANSPORTS)('over $name', (transport) => {
-  test('a certificate without clientAuth is named by its owner, and by the peer that refuses it', async () => {
+  test('a certificate without clientAuth fails the start of its node', async () => {
     await using cluster = await PeerCluster.of(transport, ['a', 'b'], { isSecure: true });
-    await cluster.join('a', { tls: identities.a });
-    const { node } = await cluster.join('b', { tls: identities.serverOnly, ...transport.patient });
-    await until(() => warnings.length >= 2 && node.errors.length > 0);
-    expect(warnings).toEqual([
-      expect.stringContaining('tls.cert lacks the extended key usage clientAuth'),
-      expect.stringMatching(/INVALID_PURPOSE.*clientAuth/),
-    ]);
-    expect(node.errors[0].message).toContain("If it refuses this node's certificate, its log says why");
+    await expect(cluster.join('b', { tls: identities.serverOnly })).rejects.toMatchObject({
+      code: 'DRIVER_FAILED',
+      message: expect.stringContaining('tls.cert lacks the extended key usage clientAuth'),
+    });
   });
 
   test('a certificate without serverAuth is named by the peer that dials it', async () => {
@@ -41,4 +31,12 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
     await until(() => node.errors.length > 0);
     expect(node.errors[0].message).toContain('certificate purpose');
   });
+});
+
+test('graft kv refuses to serve a certificate without serverAuth', async () => {
+  const write = await temporaryFiles();
+  const { cert, key } = identities.clientOnly;
+  await expect(
+    ServedCertificate.open({ cert: await write('cert', cert), key: await write('key', key) }),
+  ).rejects.toThrow(/^--serve-cert .* lacks the extended key usage serverAuth/);
 });
