@@ -7,6 +7,7 @@ import type { Pieces } from '../../replica/backup/backup-stream.js';
 import { errnoOf, unlessMissing } from '../../storage/files/file-system.js';
 import { isSameFile, type NamedFile } from '../../storage/files/named-files.js';
 import { syncDirectory } from '../../storage/files/node-file-system.js';
+import { UsageError } from '../exit.js';
 import { type BackupTarget, checkDataDirectory, type TargetOptions } from './target.js';
 
 /** Gives the backup its name only when it is durable and verified, so that a failure never replaces a good one. */
@@ -19,6 +20,12 @@ export class FileTarget implements BackupTarget {
   readonly #handle: FileHandle;
 
   static async open(target: NamedFile, options: TargetOptions): Promise<FileTarget> {
+    if (/\.(?:gz|zst|xz|bz2)$/.test(options.file)) {
+      const advice = 'give another name, or pipe graft snapshot save - into a compressor';
+      throw new UsageError(
+        `${options.file} is the name of a compressed file, and this command does not compress: ${advice}`,
+      );
+    }
     await checkDataDirectory(target.path, options);
     // Not the pid, which is the same in two containers that share a volume.
     const temporary = `${target.path}.${randomBytes(4).toString('hex')}.part`;
@@ -44,10 +51,6 @@ export class FileTarget implements BackupTarget {
     await rename(this.#temporary, path);
     await syncDirectory(dirname(path));
     if ((stats?.nlink ?? 1) > 1) warn(`the other hard links of ${file} keep their previous content`);
-    // Release 0.3 saves a plain file under such a name, and could not restore a compressed one.
-    if (/\.(?:gz|zst|xz|bz2)$/.test(file)) {
-      warn(`${file} is not compressed, despite its name: pipe graft snapshot save - into a compressor`);
-    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

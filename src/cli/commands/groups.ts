@@ -38,12 +38,7 @@ export const groupsCommand: Command = {
     {
       title: 'The group',
       flags: {
-        hosts: {
-          value: 'IDS',
-          isList: true,
-          rejectsRepeat: true,
-          help: 'for move: comma-separated hosts that become its voters',
-        },
+        hosts: { value: 'IDS', isList: true, help: 'for move: comma-separated hosts that become its voters' },
         copies: { value: 'N', help: 'for move: 1, 3 or 5 hosts that the cluster chooses and repairs' },
         from: { value: 'ID', help: 'the host to ask', default: 'the leader' },
       },

@@ -1,7 +1,5 @@
-import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { ClusterClient } from '../../client/index.js';
-import { warn } from '../../runtime/warnings.js';
 import type { Inquirer } from '../../transport/control/inquirer.js';
 import { HttpInquirer, type HttpTlsOptions } from '../../transport/http/index.js';
 import { NatsInquirer } from '../../transport/nats/index.js';
@@ -91,7 +89,14 @@ export async function readHttpFlags(
   { isSelected = false } = {},
 ): Promise<HttpFlagValues | undefined> {
   const peers = flags.list('peers');
-  if (peers === undefined && !isSelected) return undefined;
+  if (peers === undefined && !isSelected) {
+    flags.refuse(
+      Object.keys(HTTP_FLAGS),
+      'is for HTTP or gRPC, and this command uses NATS: give --peers too, or leave it out',
+    );
+    return undefined;
+  }
+  flags.refuse(Object.keys(NATS_FLAGS), 'is for NATS, and this command has addresses for HTTP or gRPC: leave it out');
   const pairs = (peers ?? []).map((peer) => {
     const [, id, url] = /^([^=:@]+)=(.+)$/.exec(peer) ?? [];
     if (id === undefined || url === undefined)
@@ -100,7 +105,7 @@ export async function readHttpFlags(
   });
   const [twice] = pairs.find(([id], index) => pairs.findIndex(([other]) => other === id) !== index) ?? [];
   if (twice !== undefined)
-    warn(new GraftError('INVALID_OPTION', `--peers names ${describe(twice)} twice: the last URL is used`));
+    throw new UsageError(`${flags.source('peers')} names ${describe(twice)} twice: give each id once`);
   return {
     peers: peers && Object.fromEntries(pairs),
     prefix: flags.text('prefix') ?? '/cluster',

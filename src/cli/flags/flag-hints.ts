@@ -56,8 +56,8 @@ const SUBJECTS: Readonly<Record<string, readonly [pattern: RegExp, show?: Show]>
 export function withFlagHint(message: string, flags: FlagValues | undefined): string {
   if (flags === undefined) return message;
   const hints = Object.entries(SUBJECTS).flatMap(([name, [pattern, show = describe]]) => {
-    const value = flags.text(name);
-    if (value === undefined || !pattern.test(message)) return [];
+    const value = flags.unchecked(name);
+    if (!value || !pattern.test(message)) return [];
     const shown = show(value);
     return shown === undefined || message.includes(shown) ? flags.source(name) : `${flags.source(name)} ${shown}`;
   });

@@ -1,5 +1,4 @@
 import { describe } from '../../base/names.js';
-import { warn } from '../../runtime/warnings.js';
 import { UsageError } from '../exit.js';
 import type { Flags, FlagValues } from './flags.js';
 
@@ -20,11 +19,6 @@ export const AWAITS_CLUSTER_TEXT = 'has an empty directory, and waits for the ex
 
 /** @throws UsageError for an unknown state. A misspelling must not turn the protection off. */
 export function readInitialStateFlag(flags: FlagValues): 'new' | 'existing' {
-  // A template with a missing value leaves the variable empty. `parseFlags` warns only about an empty flag.
-  if (flags.text(NAME) === undefined && flags.source(NAME) !== `--${NAME}`) {
-    const message = `${flags.source(NAME)} is empty, so empty directories may found a new cluster: give new or existing`;
-    warn({ code: 'INVALID_OPTION', message });
-  }
   const state = flags.text(NAME) ?? 'new';
   if (state === 'new' || state === 'existing') return state;
   throw new UsageError(`${flags.source(NAME)} is ${describe(state)}: give new or existing`);

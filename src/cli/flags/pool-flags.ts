@@ -1,4 +1,3 @@
-import { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { type ElectionName, parsePoolName } from '../../core/pool/ids.js';
 import { queryByGivenName } from '../../pool/client/given-names.js';
@@ -6,7 +5,6 @@ import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/po
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
 import type { PoolName } from '../../pool/index.js';
 import { DEFAULT_BUCKET } from '../../pool/member/options.js';
-import { warnIgnored } from '../../runtime/warnings.js';
 import { NatsRpcDriver } from '../../transport/nats/index.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import type { CommandCall } from '../command.js';
@@ -24,6 +22,13 @@ export const JETSTREAM_FLAGS = {
   'js-domain': { value: 'NAME', help: "JetStream domain of the bucket, such as a hub's" },
   'js-api-prefix': { value: 'PREFIX', help: 'prefix of a JetStream API imported from another account' },
 } as const satisfies Flags;
+
+/** @throws UsageError if a flag that needs `--jetstream` is given without it. */
+export function readJetstreamFlag(flags: FlagValues): boolean {
+  if (flags.switch('jetstream')) return true;
+  flags.refuse([...Object.keys(JETSTREAM_FLAGS), 'promise'], 'is for pools on JetStream: give --jetstream too');
+  return false;
+}
 
 /** Pools use NATS only. */
 export const POOL_TRANSPORT_FLAGS = [
@@ -54,12 +59,7 @@ export async function createQueryDriver({ flags, env }: CommandCall): Promise<Na
 /** Opens a client for a pool on voters or, with `--jetstream`, on a bucket. */
 export async function openPoolClient(call: CommandCall, pool: PoolName): Promise<PoolClient> {
   const { flags, env, signal } = call;
-  if (!flags.switch('jetstream')) {
-    for (const flag of Object.keys(JETSTREAM_FLAGS).filter((name) => flags.text(name) !== undefined)) {
-      warnIgnored(new GraftError('INVALID_OPTION', `--${flag} is for pools on JetStream: give --jetstream too`));
-    }
-    return VoterClient.open(await createQueryDriver(call), pool, signal);
-  }
+  if (!readJetstreamFlag(flags)) return VoterClient.open(await createQueryDriver(call), pool, signal);
   const apiPrefix = await jetstreamApiPrefix(flags, env);
   const timeouts = { openTimeoutMs: 5_000, closeTimeoutMs: 1_000 };
   const driver = new JetstreamBucketDriver(await natsSource(flags, env, 'graft'), timeouts, apiPrefix);

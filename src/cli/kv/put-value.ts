@@ -1,4 +1,4 @@
-// The value of `graft kv put`. Scripts rely on what it stores, so a likely mistake gets a warning and is stored all the
+// The value of `graft kv put`. Any text is a valid value, so a likely mistake gets a warning and is stored all the
 // same. No message shows the value, which may be a secret, or the key, which may be a misplaced value.
 import { isUtf8 } from 'node:buffer';
 import { stat } from 'node:fs/promises';
@@ -18,6 +18,13 @@ const STREAM_NAME = /^@?(?:-|\/dev\/stdin|\/(?:dev|proc\/self)\/fd\/\d+)$/;
 export async function readPutValue({ flags, signal }: CommandCall): Promise<string> {
   const [key = '', argument] = flags.words;
   if (argument !== undefined) {
+    // Node.js has already replaced the bytes of an argument that are not UTF-8, so they cannot be stored.
+    if (argument.includes('\uFFFD')) {
+      throw new UsageError(
+        'VALUE contains U+FFFD, which replaces bytes that are not UTF-8: convert the text, or encode binary data as ' +
+          'base64. To store that character, leave VALUE out and redirect the standard input',
+      );
+    }
     const mistake = await argumentMistake(argument);
     if (mistake !== undefined) warnAboutValue(`VALUE is stored as it was given, but ${mistake}`);
     return argument;
@@ -36,8 +43,6 @@ async function argumentMistake(value: string): Promise<string | undefined> {
     return 'it looks like the name of a file or a pipe. To store the content, leave VALUE out and redirect the standard input';
   if (value.endsWith('\r'))
     return 'it ends with a carriage return: check the script and its input for CRLF line endings';
-  if (value.includes('\uFFFD'))
-    return 'it contains U+FFFD, which replaces bytes that are not UTF-8: convert the text, or encode binary data as base64';
   return undefined;
 }
 

@@ -4,7 +4,6 @@ import { PoolMetrics } from '../../metrics/index.js';
 import { Pool } from '../../pool/index.js';
 import { DEFAULT_PROMISE_MS, defaultMemberName, type KeeperOptions } from '../../pool/member/options.js';
 import type { Command, CommandCall } from '../command.js';
-import { UsageError } from '../exit.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
 import { NODE_FLAGS } from '../flags/node-flags.js';
 import {
@@ -13,6 +12,7 @@ import {
   JETSTREAM_FLAGS,
   POOL_FLAGS,
   POOL_TRANSPORT_FLAGS,
+  readJetstreamFlag,
 } from '../flags/pool-flags.js';
 import { serveMetrics } from '../http/status-server.js';
 import { durationText } from '../text/time-text.js';
@@ -85,6 +85,7 @@ export const poolRunCommand: Command = {
     const { flags, terminal } = call;
     const [name, candidacy] = [flags.required('pool'), readCandidacy(flags)];
     const member = flags.text('member') ?? defaultMemberName();
+    const marginsOf = readJetstreamFlag(flags) ? marginsOnJetstream : defaultMargins;
     const log = new RunLog(terminal, member);
     const run = new ProgramRun(call, program, log, await readScheduleFlags(flags));
     await using server = await serveMetrics(flags);
@@ -93,7 +94,6 @@ export const poolRunCommand: Command = {
       const backend = await backendOf(call, `graft run ${name}/${member}`);
       const pool = await Pool.join({ ...options, ...backend, name, member, logger: log.logger });
       metrics?.watchMember(pool);
-      const marginsOf = flags.switch('jetstream') ? marginsOnJetstream : defaultMargins;
       return participantOf({ pool, candidacy, log, marginsOf });
     });
   },
@@ -104,8 +104,6 @@ async function backendOf(call: CommandCall, connection: string): Promise<KeeperO
   const { flags } = call;
   const [bucket, promiseMs] = [flags.text('bucket'), flags.durationMs('promise')];
   if (flags.switch('jetstream')) return { jetstream: await createBucketDriver(call, connection), bucket, promiseMs };
-  const unused = ['bucket', 'promise', 'js-domain', 'js-api-prefix'].find((flag) => flags.text(flag) !== undefined);
-  if (unused !== undefined) throw new UsageError(`--${unused} is for pools on JetStream: give --jetstream too`);
   return { rpc: await createPoolDriver(call, connection) };
 }
 

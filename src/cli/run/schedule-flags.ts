@@ -53,15 +53,11 @@ export interface ProgramSchedule {
  */
 export async function readScheduleFlags(flags: FlagValues): Promise<ProgramSchedule | undefined> {
   const pattern = flags.text('schedule');
-  const given = (names: readonly string[]) => names.find((name) => flags.text(name) !== undefined);
   if (pattern === undefined) {
-    // An unset shell variable must not turn a nightly job into one that is restarted all day.
-    if (flags.isGiven('schedule')) throw new UsageError("--schedule is empty: give a pattern, such as '0 3 * * *'");
-    const unused = given(Object.keys(SCHEDULE_FLAGS));
-    if (unused !== undefined) throw new UsageError(`--${unused} is for schedules: give --schedule too`);
+    flags.refuse(Object.keys(SCHEDULE_FLAGS), 'is for schedules: give --schedule too');
     return undefined;
   }
-  const excluded = given(['on-exit', 'shards']);
+  const excluded = ['on-exit', 'shards'].find((name) => flags.text(name) !== undefined);
   if (excluded !== undefined) throw new UsageError(`--schedule and --${excluded} are mutually exclusive`);
   const policies = {
     missed: readChoice(flags, 'missed', ['all', 'latest', 'skip']),

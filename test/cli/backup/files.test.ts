@@ -64,7 +64,8 @@ test('a target that cannot hold a backup is refused, and a doubtful one gets a w
   }
   expect(await save('a/mine.snapshot')).toMatchObject(ended(0, /would be lost with it/));
   expect(await save('a/mine.tmp')).toMatchObject(ended(0, /would be lost with it/));
-  expect(await save('x.gz')).toMatchObject(ended(0, /not compressed/));
+  expect(await save('x.gz')).toMatchObject(ended(2, /does not compress.*into a compressor/));
+  expect((await readdir(path('.'))).filter((name) => name.startsWith('x.gz'))).toEqual([]);
 });
 
 test('a named pipe carries a backup to a restore, and fails without a reader that takes all', async () => {

@@ -11,11 +11,11 @@ const FLAGS: Flags = {
 const parse = (args: readonly string[], env: NodeJS.ProcessEnv = {}) => parseFlags(FLAGS, args, env);
 
 describe('the command line', () => {
-  test('overrides the environment, and an empty value counts as absent', () => {
+  test('overrides the environment, which must not have an empty value', () => {
     expect(parse([], { NATS_URL: 'n1' }).text('server')).toBe('n1');
     expect(parse(['-s', 'n2'], { NATS_URL: 'n1' }).text('server')).toBe('n2');
     expect(parse(['--server=n3']).text('server')).toBe('n3');
-    expect(parse([], { NATS_URL: '' }).text('server')).toBeUndefined();
+    expect(() => parse([], { NATS_URL: '' }).text('server')).toThrow('$NATS_URL is empty');
     expect(parse(['--json', 'word']).switch('json')).toBe(true);
   });
 

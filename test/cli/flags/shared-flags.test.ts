@@ -1,12 +1,15 @@
 // Every command treats a flag that it shares with others in the same way.
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { allFlags } from '../../../src/cli/command.js';
 import { HTTP_FLAGS, readHttpFlags } from '../../../src/cli/flags/cluster-flags.js';
 import { parseFlags } from '../../../src/cli/flags/flags.js';
 import { INITIAL_STATE_FLAG, readInitialStateFlag } from '../../../src/cli/flags/initial-state-flag.js';
 import { COMMANDS, KV_COMMANDS, POOL_COMMANDS, SNAPSHOT_COMMANDS } from '../../../src/cli/program.js';
-import { recordWarnings } from '../../support/warnings.js';
+import { scratchDirectory } from '../../storage/scratch.js';
 import { graftHere } from '../graft-here.js';
+import { VALID_LINES } from './wrong-values.js';
 
 const OF_CLUSTERS = ['status', 'watch', 'dashboard', 'step-down', 'tune'];
 const OF_POOLS = ['status', 'watch', 'dashboard', 'step-down'].map((name) => `${name} --pool p`);
@@ -29,71 +32,92 @@ test.each([
 
 const FLAGS = { ...HTTP_FLAGS, timeout: { value: 'TIME', help: '' } };
 
-test.each([
-  [['--secret-file='], { secretFile: undefined }, '--secret-file is empty'],
-  [['--prefix=/a', '--prefix=/b'], { prefix: '/b' }, '--prefix is given more than once'],
-])('%j works as in release 03c27d7, with a warning', async (args, expected, warning) => {
-  const warnings = recordWarnings();
-  expect(await readHttpFlags(parseFlags(FLAGS, ['--peers=a=http://a', ...args], {}))).toMatchObject(expected);
-  expect(await warnings()).toMatchObject([{ code: 'INVALID_OPTION', message: expect.stringContaining(warning) }]);
-});
+const ALL_COMMANDS = [...COMMANDS, ...POOL_COMMANDS, ...KV_COMMANDS, ...SNAPSHOT_COMMANDS];
 
-test('an id that --peers names twice has its last URL, with a warning', async () => {
-  const warnings = recordWarnings();
-  const flags = parseFlags(FLAGS, [], { GRAFT_PEERS: 'a=http://a, b = http://b,a=http://c' });
-  expect((await readHttpFlags(flags))?.peers).toEqual({ a: 'http://c', b: 'http://b' });
-  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('--peers names "a" twice') }]);
-});
-
-test('an empty --token-file causes a warning', async () => {
-  const warnings = recordWarnings();
-  await graftHere(['kv', '--token-file', '']);
-  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('--token-file is empty') }]);
-});
-
-test('a timeout beyond the range of a timer becomes the maximum, with a warning', async () => {
-  const warnings = recordWarnings();
-  expect(parseFlags(FLAGS, ['--timeout=999999h'], {}).durationMs('timeout')).toBe(576 * 3_600_000);
-  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('the maximum, 576h, is used') }]);
-});
-
-test('a timeout of zero, which the pool commands of release 03c27d7 accepted, is ignored with a warning', async () => {
-  const warnings = recordWarnings();
-  expect(parseFlags(FLAGS, ['--timeout=0s'], {}).durationMs('timeout')).toBeUndefined();
-  expect(await warnings()).toMatchObject([
-    { message: expect.stringContaining('--timeout is "0s": give at least 1ms') },
-  ]);
-});
-
-test('a repeated --hosts is refused, since its last value alone would delete the other copies', async () => {
-  const line = 'groups move g -c shop --hosts a --hosts b --hosts c --server=:::x';
-  expect(await graftHere(line.split(' '))).toMatchObject({
-    code: 2,
-    stderr: expect.stringContaining('--hosts is given more than once: give it once, with commas between the values'),
-  });
-});
-
-test('every other repeated list keeps its last value, as in release 0.4, and the warning says what to write', async () => {
-  const lists = ['voters', 'peers', 'endpoints', 'server', 'join', 'tls-members', 'allow-host'];
-  const commands = [...COMMANDS, ...POOL_COMMANDS, ...KV_COMMANDS, ...SNAPSHOT_COMMANDS];
-  const warnings = recordWarnings();
-  for (const [command, load] of commands) {
+test('every flag refuses an empty value, and a second value without showing either', async () => {
+  for (const [command, load] of ALL_COMMANDS) {
     const flags = allFlags(await load());
-    for (const name of lists.filter((each) => each in flags)) {
-      expect(parseFlags(flags, [`--${name}=a`, `--${name}=b,c`], {}).list(name)).toEqual(['b', 'c']);
-      expect((await warnings()).at(-1)?.message, command).toMatch(new RegExp(`^--${name} .* with commas`));
+    for (const [name, { value, isList }] of Object.entries(flags).filter(([, flag]) => flag.value !== undefined)) {
+      expect(() => parseFlags(flags, [`--${name}`, ''], {}), command).toThrow(`--${name} is empty: give ${value}`);
+      const advice = isList ? ', with commas between the values' : '';
+      expect(() => parseFlags(flags, [`--${name}=hunter2`, `--${name}=hunter3`], {}), command).toThrow(
+        new RegExp(`^--${name} is given more than once, with different values: give it once${advice}$`),
+      );
     }
   }
 });
 
+test('a flag may be repeated with the same value, and may override its variable, even an empty one', () => {
+  const flags = { ...FLAGS, json: { help: '' } };
+  for (const GRAFT_PEERS of ['b=http://b', '']) {
+    const parsed = parseFlags(flags, ['--peers=a=http://a', '--json', '--peers', 'a=http://a', '--json'], {
+      GRAFT_PEERS,
+    });
+    expect([parsed.list('peers'), parsed.switch('json')]).toEqual([['a=http://a'], true]);
+  }
+});
+
+test.each(['1ms', '576h'])('--timeout %s is in range', (text) => {
+  expect(parseFlags(FLAGS, ['--timeout', text], {}).text('timeout')).toBe(text);
+});
+
+test('the ids and URLs in --peers are trimmed', async () => {
+  const flags = parseFlags(FLAGS, [], { GRAFT_PEERS: 'a=http://a, b = http://b' });
+  expect((await readHttpFlags(flags))?.peers).toEqual({ a: 'http://a', b: 'http://b' });
+});
+
+const PEERS = '--peers=a=http://127.0.0.1:1';
+const POOL_QUERIES = [
+  'drain',
+  'status --pool',
+  'watch --pool',
+  'dashboard --pool',
+  'step-down --pool',
+  'trigger --pool',
+];
+
 test.each([
-  [[], '', 'new', ['$GRAFT_INITIAL_CLUSTER_STATE is empty']],
-  [['--initial-cluster-state='], undefined, 'new', ['--initial-cluster-state is empty']],
-  [['--initial-cluster-state=existing'], '', 'existing', []],
-  [[], undefined, 'new', []],
-])('%j with GRAFT_INITIAL_CLUSTER_STATE=%j means %s, and warns %j', async (args, value, state, texts) => {
-  const warnings = recordWarnings();
-  const flags = parseFlags(INITIAL_STATE_FLAG, args, { GRAFT_INITIAL_CLUSTER_STATE: value });
-  expect(readInitialStateFlag(flags)).toBe(state);
-  expect(await warnings()).toMatchObject(texts.map((text) => ({ message: expect.stringContaining(text) })));
+  ['kv', '--token-file=', {}, '--token-file is empty: give FILE'],
+  ['kv', '--voters=a', {}, '--voters is given more than once'],
+  ['run', '--tlsca=', {}, '--tlsca is empty: give FILE'],
+  ['run --pool', '--jetstream --bucket=', {}, '--bucket is empty: give NAME'],
+  ['run', `${PEERS},a=http://127.0.0.1:2`, {}, '--peers names "a" twice: give each id once'],
+  ['status', '--timeout=0s', {}, '--timeout is "0s": give 1ms to 576h'],
+  ['status --pool', '--timeout=577h', {}, '--timeout is "577h": give 1ms to 576h'],
+  ...[...POOL_QUERIES, 'run --pool'].flatMap((command) =>
+    ['--bucket', '--js-domain', '--js-api-prefix'].map((flag) => [
+      ...[command, `${flag}=staging`, {}],
+      `${flag} is for pools on JetStream: give --jetstream too`,
+    ]),
+  ),
+  ['run --pool', '--promise=5s', {}, '--promise is for pools on JetStream'],
+  ['kv', '--secret-file=secret', {}, '--secret-file is for HTTP or gRPC'],
+  ['status', '--prefix=/a', {}, '--prefix is for HTTP or gRPC'],
+  ['run', `${PEERS} --password=hunter2`, {}, '--password is for NATS'],
+  ['status', '--tlsfirst', { GRAFT_PEERS: 'a=http://127.0.0.1:1' }, '--tlsfirst is for NATS'],
+  ['run', '', { NATS_CA: '' }, '$NATS_CA is empty: set it to FILE, or unset it'],
+  ['voters', '', { NATS_PASSWORD: '' }, '$NATS_PASSWORD is empty'],
+  ['kv', '', { GRAFT_PEERS: '' }, '$GRAFT_PEERS is empty'],
+  ['kv', '', { GRAFT_INITIAL_CLUSTER_STATE: '' }, '$GRAFT_INITIAL_CLUSTER_STATE is empty'],
+  ['voters', '', { GRAFT_INITIAL_CLUSTER_STATE: '' }, '$GRAFT_INITIAL_CLUSTER_STATE is empty'],
+])('graft %s %s with %j is refused, and writes nothing', async (command, extra, env, message) => {
+  const folder = await scratchDirectory();
+  const line = `${command.replace(' --pool', '')} ${VALID_LINES[command]} ${extra}`.trim().split(' ');
+  const program = command.startsWith('run') ? ['--', process.execPath, '--version'] : [];
+  const args = [...line.map((word) => word.replace('$NEW', join(folder, 'new'))), ...program];
+  // With this address, a command that accepts its input fails before it connects anywhere.
+  const result = await graftHere(args, { env: { NATS_URL: ':::x', ...env }, signal: AbortSignal.timeout(10_000) });
+  expect(result).toEqual({ code: 2, stdout: '', stderr: expect.stringContaining(message) });
+  expect(result.stderr).not.toContain('hunter2');
+  expect(await readdir(folder)).toEqual([]);
+});
+
+test('the variables for NATS do not concern a command over HTTP, even if they are empty', async () => {
+  const flags = allFlags(await COMMANDS.get('status')());
+  const parsed = parseFlags(flags, [PEERS], { NATS_URL: 'nats://n1', NATS_CA: '', NATS_TOKEN: '' });
+  expect(await readHttpFlags(parsed)).toMatchObject({ tls: undefined });
+});
+
+test('the initial cluster state is new by default', () => {
+  expect(readInitialStateFlag(parseFlags(INITIAL_STATE_FLAG, [], {}))).toBe('new');
 });

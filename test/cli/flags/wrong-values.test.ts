@@ -88,7 +88,10 @@ function casesOf(name: string, flag: string): readonly WrongValues[] {
 }
 
 function runWith(name: string, flag: string, value: string, wrong: WrongValues) {
-  const valid = `${name.replace(' --pool', '')} ${VALID_LINES[name]} ${wrong.with ?? ''}`.split(' ');
+  const added = (wrong.with ?? '').split(' ');
+  const isReplaced = (word: string) => added.some((each) => each.split('=')[0] === word.split('=')[0]);
+  const line = `${name.replace(' --pool', '')} ${VALID_LINES[name]}`.split(' ');
+  const valid = [...line.filter((word) => !isReplaced(word)), ...added];
   const kept = valid.filter(
     (word) => word !== '' && ![flag, wrong.without].some((each) => word.startsWith(`--${each}=`)),
   );

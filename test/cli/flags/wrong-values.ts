@@ -119,7 +119,7 @@ export const WRONG_VALUES: Readonly<Record<string, readonly WrongValues[]>> = {
   timings: [{ values: ['fast', 'constructor'] }],
   'on-exit': [{ values: ['never'] }],
 
-  timeout: [{ values: TIMES }],
+  timeout: [{ values: TIMER_TIMES }],
   interval: [{ values: [...TIMES, '1ms'] }],
   for: [{ values: TIMES }],
   grace: [{ values: [...TIMES, '999999h'] }],
@@ -176,10 +176,7 @@ export const WRONG_VALUES: Readonly<Record<string, readonly WrongValues[]>> = {
     { values: URLS, with: '--address=http://$FREE' },
     { values: ['http://me:$SECRET@$TAKEN'], with: '--address=http://$FREE', shown: '$TAKEN' },
   ],
-  prefix: [
-    { values: ['cluster', 'cluster/'], with: HTTP },
-    { values: ['/cluster/', '/a b'], with: HTTP, only: /^(run|kv)$/ },
-  ],
+  prefix: [{ values: ['cluster', 'cluster/', '/cluster/', '/a b'], with: HTTP }],
 
   context: [{ values: ['missing', 'a/b', '$JUNK'] }],
   user: login(),

@@ -77,7 +77,6 @@ test.each([
   ['k /dev/fd/63', '', '/dev/fd/63', /leave VALUE out/],
   ['k @package.json', '', '@package.json', /leave VALUE out/],
   ['k hunter2\r', '', 'hunter2\r', /carriage return/],
-  ['k hunter2\uFFFD', '', 'hunter2\uFFFD', /not UTF-8/],
   ['k', '', '', /standard input is empty/],
   ['k --json', '', '', /standard input is empty/],
   ['k=hunter2', '', '', /not KEY=VALUE/],
@@ -87,15 +86,24 @@ test.each([
   ['k @alice', '', '@alice', /^$/],
   ['k package.json', '', 'package.json', /^$/],
   ['k', '-', '-', /^$/],
+  ['k', '\uFFFD', '\uFFFD', /^$/],
   ['k=1', 'v\r\n', 'v\r\n', /^$/],
   ['k -- -5', '', '-5', /^$/],
-])('put %j with the input %j stores %j as release 0.4 did, and warns %s', async (words, input, stored, warning) => {
+])('put %j with the input %j stores %j, and warns %s', async (words, input, stored, warning) => {
   const [{ server, machine }, warnings] = [await serve(), recordWarnings()];
   pipeToStdin().end(input);
   expect((await kvAt(server, `put ${words}`)).code).toBe(0);
   expect(machine.get(words.split(' ')[0]).value).toBe(stored);
   expect(String(await warnings())).toMatch(warning);
   expect(String(await warnings())).not.toContain('hunter2');
+});
+
+test('put refuses a VALUE whose bytes were not UTF-8, and stores nothing', async () => {
+  const { server, machine } = await serve();
+  const { code, stderr } = await kvAt(server, 'put k hunter2\uFFFD');
+  expect([code, machine.get('k')]).toEqual([2, undefined]);
+  expect(stderr).toMatch(/not UTF-8.*base64/);
+  expect(stderr).not.toContain('hunter2');
 });
 
 test('put says that it is waiting for a standard input that stays silent', async () => {
