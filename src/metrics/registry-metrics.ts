@@ -1,4 +1,5 @@
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
+import { checkOptions } from '../base/options.js';
 
 /** The name of a metric, its help text, and its labels besides the common ones. */
 interface MetricSpec {
@@ -62,6 +63,7 @@ export class RegistryMetrics<Registry extends RegistryLike> {
         'registry is not a Registry of prom-client or @prometheus-io/client: give prom.register, or another',
       );
     }
+    checkOptions(options, { prefix: '', names: { prom: true, registry: true } });
     this.#commonLabels = commonLabels;
     this.#prom = prom;
     this.#registry = registry;

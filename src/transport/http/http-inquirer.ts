@@ -2,12 +2,13 @@ import { Agent as HttpAgent, request as httpRequest, type IncomingMessage, type 
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import type { LookupFunction } from 'node:net';
 import { GraftError } from '../../base/errors.js';
+import { checkValue } from '../../base/options.js';
 import type { AskFailure } from '../control/inquirer.js';
 import { HTTP } from '../peers/addresses.js';
 import type { CredentialOptions } from '../peers/credentials.js';
 import { MISSING_ALPN, withGrpcAdvice } from '../peers/peer-health.js';
 import { type ControlConnection, type ControlReply, PeerInquirer } from '../peers/peer-inquirer.js';
-import { checkClientPrefix } from './options.js';
+import { PREFIX } from './options.js';
 import { JSON_TYPE } from './protocol.js';
 
 export interface HttpInquirerOptions extends CredentialOptions {
@@ -15,7 +16,7 @@ export interface HttpInquirerOptions extends CredentialOptions {
   readonly peers?: Readonly<Record<string, string>> | undefined;
   /** Instead of `peers`: the addresses of some replicas, or of a service in front of them. They name the others. */
   readonly endpoints?: readonly string[] | undefined;
-  /** The path below which the routes are. Default `/cluster`. */
+  /** The path below which the routes are. Default `/cluster`. Empty if the addresses include it. */
   readonly prefix?: string | undefined;
 }
 
@@ -31,7 +32,7 @@ export class HttpInquirer extends PeerInquirer {
       { protocol: HTTP, parseBase: (name, address) => parseBase(name, address, options), connect },
       { prefix: true },
     );
-    checkClientPrefix(options.prefix, [...Object.values(options.peers ?? {}), ...(options.endpoints ?? [])]);
+    if ((options.prefix ?? '') !== '') checkValue('prefix', options.prefix, PREFIX);
   }
 }
 

@@ -1,6 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { invalidOption, milliseconds, type OptionGroup, type OptionTable, oneOf, orNull } from '../../base/options.js';
-import { warn } from '../../runtime/warnings.js';
+import { milliseconds, type OptionGroup, type OptionTable, oneOf, orNull } from '../../base/options.js';
 import { HTTP } from '../peers/addresses.js';
 import type { CredentialOptions } from '../peers/credentials.js';
 import { type HttpListenOptions, PEER_OPTIONS, type PeerSettings, parsePeerOptions } from '../peers/options.js';
@@ -43,22 +42,10 @@ export interface HttpDriverOptions extends CredentialOptions {
   readonly bodyTimeoutMs?: number;
 }
 
-const PREFIX = {
+export const PREFIX = {
   accepts: (prefix: unknown): boolean => /^(?:\/[\w.~-]+)+$/.test(String(prefix)),
   advice: "give a path such as '/cluster'",
 } as const;
-
-/**
- * Checks the prefix of a client. It may be empty if the addresses include it. A path that no node serves only causes a
- * warning, because a gateway may rewrite it.
- * @throws GraftError `INVALID_OPTION` if the prefix would become part of the host or port of one of `addresses`.
- */
-export function checkClientPrefix(prefix: unknown, addresses: readonly string[]): void {
-  if ((prefix ?? '') === '' || PREFIX.accepts(prefix)) return;
-  const error = invalidOption('prefix', prefix, PREFIX.advice);
-  if (!String(prefix).startsWith('/') && addresses.some((address) => new URL(address).pathname === '/')) throw error;
-  warn(error);
-}
 
 const GROUP: OptionGroup = {
   prefix: '',
