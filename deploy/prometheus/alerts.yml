@@ -79,19 +79,6 @@ groups:
           summary: 'The nodes of cluster {{ $labels.cluster }} differ in how many voters it has'
           description: 'Voters are added and removed one at a time, on every node, before the next.'
 
-      # Unequal timings are safe among the releases that export graft_info.
-      - alert: GraftTimingsDiffer
-        expr: >-
-          max by (namespace, cluster) (graft_election_timeout_min_seconds and graft_is_voter == 1)
-          != min by (namespace, cluster) (graft_election_timeout_min_seconds and graft_is_voter == 1)
-          and on (namespace, cluster) (graft_is_voter == 1 unless on (namespace, cluster, id) graft_info)
-        for: 5m
-        labels:
-          severity: critical
-        annotations:
-          summary: 'The voters of cluster {{ $labels.cluster }} have different election timeouts'
-          description: 'One of them runs an older release, so a second leader could be elected while the lease of the first still holds. `graft status` names them.'
-
       - alert: GraftNoLeaderKnown
         expr: graft_knows_leader == 0
         for: 1m

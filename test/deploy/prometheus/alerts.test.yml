@@ -408,22 +408,6 @@ tests:
         eval_time: 3m
         exp_samples: [{ labels: '{cluster="jobs"}', value: 1 }]
 
-  - name: a voter has another election timeout; an observer may
-    interval: 15s
-    input_series:
-      - { series: 'graft_election_timeout_min_seconds{cluster="jobs",id="a"}', values: '0.5x30' }
-      - { series: 'graft_election_timeout_min_seconds{cluster="jobs",id="b"}', values: '2x30' }
-      - { series: 'graft_election_timeout_min_seconds{cluster="other",id="a"}', values: '0.5x30' }
-      - { series: 'graft_election_timeout_min_seconds{cluster="other",id="b"}', values: '2x30' }
-      - { series: 'graft_is_voter{cluster="jobs",id="a"}', values: '1x30' }
-      - { series: 'graft_is_voter{cluster="jobs",id="b"}', values: '1x30' }
-      - { series: 'graft_is_voter{cluster="other",id="a"}', values: '1x30' }
-      - { series: 'graft_is_voter{cluster="other",id="b"}', values: '0x30' }
-    promql_expr_test:
-      - expr: count by (cluster) (ALERTS{alertname="GraftTimingsDiffer",alertstate="firing"})
-        eval_time: 6m
-        exp_samples: [{ labels: '{cluster="jobs"}', value: 1 }]
-
   - name: errors that came before the first scrape fire, and end after ten minutes
     interval: 15s
     input_series:

@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { findingsAmong } from '../../src/client/problems.js';
+import { toldReport } from './told-voters.js';
+
+function findingsWith(version: string) {
+  const nodes = [toldReport('a', { leads: true }), { ...toldReport('b'), version }, toldReport('c')];
+  return findingsAmong(nodes, nodes[0].voters);
+}
+
+test.each(['0.1.0', '0.4.0', '0.10.0', '1.0.0', '1.1.3'])('a node of version %s gets one finding', (version) => {
+  expect(findingsWith(version)).toMatchObject([
+    { severity: 'degraded', subject: 'b', text: expect.stringMatching(/^b runs a release older than 1.2: upgrade/) },
+  ]);
+});
+
+test.each(['1.2.0', '1.10.0', '2.0.0', '10.1.0'])('a node of version %s gets none', (version) => {
+  expect(findingsWith(version)).toEqual([]);
+});
