@@ -27,6 +27,6 @@ export function keyPath(key: string): string {
 }
 
 export function percentEncode(name: string, text: string): string {
-  if (!text.isWellFormed()) throw invalidOption(name, text, 'give valid Unicode');
+  if (LONE_SURROGATE.test(text)) throw invalidOption(name, text, 'give valid Unicode');
   return encodeURIComponent(text);
 }

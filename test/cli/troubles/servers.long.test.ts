@@ -79,7 +79,8 @@ test('three graft run survive every problem of their servers, and the cluster ha
   const urls = servers.map(urlOf).join(',');
 
   await renew(3_600_000);
-  const asked = ['--cluster', 'jobs', '--server', urls, '--creds', credentials, '--tlsca', caFile];
+  const common = ['--cluster', 'jobs', '--tlsca', caFile];
+  const asked = [...common, '--server', urls, '--creds', credentials];
   const nodes: GraftProcess[] = [];
   for (const id of VOTERS) {
     const own = ['--voters', VOTERS.join(','), '--id', id, '--log', join(folder, `${id}.json`)];
@@ -148,7 +149,9 @@ test('three graft run survive every problem of their servers, and the cluster ha
         await server.freeze();
         if (index > 0) return;
         // A command that knows only this server fails, and ends.
-        expect(await graft(['status', ...asked, '--server', urlOf(server)])).toMatchObject({ code: 6 });
+        expect(await graft(['status', ...common, '--server', urlOf(server), '--creds', credentials])).toMatchObject({
+          code: 6,
+        });
       },
       end: async () => server.thaw(),
       leadsMeanwhile: true,
@@ -192,7 +195,7 @@ test('three graft run survive every problem of their servers, and the cluster ha
     await untilShown(dashboard.stdout.trim(), { test: hasTerm });
     // A question from another NATS account, through a service import. It may go to a server that has no routes yet.
     await vi.waitFor(async () => {
-      const answer = await graftHere(['status', ...asked, '--creds', people, '--json']);
+      const answer = await graftHere(['status', ...common, '--server', urls, '--creds', people, '--json']);
       expect(JSON.parse(answer.stdout)).toMatchObject({ nodes: VOTERS.map((id) => ({ id })), missing: [] });
     }, LIMIT);
   }

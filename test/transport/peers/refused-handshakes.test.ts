@@ -42,6 +42,7 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
     const { port, driver, node } = await cluster.join('a', { tls: identities.a });
     const clients = [
       [/UNABLE_TO_VERIFY_LEAF_SIGNATURE|SELF_SIGNED|CERT_SIGNATURE/, () => handshake(port, identities.foreign)],
+      [/INVALID_PURPOSE.*clientAuth/, () => handshake(port, identities.serverOnly)],
       [/PEER_DID_NOT_RETURN_A_CERTIFICATE/, () => handshake(port, {})],
       [/UNSUPPORTED_PROTOCOL/, () => handshake(port, { ...identities.a, maxVersion: 'TLSv1.2' })],
       [/HTTP_REQUEST/, () => closed(connect(port, '127.0.0.1').end('GET / HTTP/1.1\r\n\r\n'))],
