@@ -1,6 +1,7 @@
 import { describeMissingCluster } from '../../base/cluster-search.js';
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
+import { tooOldText } from '../../version.js';
 import type { Report } from '../../wire/pool/codec.js';
 import type { SpreadOverview } from './spread-overview.js';
 
@@ -22,6 +23,10 @@ export function hasVoterSet(reports: readonly Pick<Report, 'membership'>[]): boo
 
 /** The problems that need an operator. */
 export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
+  return [...votingTroublesOf(reports), ...reports.flatMap(({ voter, version }) => tooOldText(voter, version) ?? [])];
+}
+
+function votingTroublesOf(reports: readonly Report[]): readonly string[] {
   const voters = votersOf(reports);
   const voting = reports.filter(({ voter, votes }) => votes && voters.includes(voter)).length;
   const quorum = quorumSize(voters.length);
