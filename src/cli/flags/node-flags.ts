@@ -4,6 +4,7 @@ import type { GrpcRpcDriver } from '../../transport/grpc/index.js';
 import { HttpRpcDriver } from '../../transport/http/index.js';
 import { NatsRpcDriver } from '../../transport/nats/index.js';
 import { HTTP } from '../../transport/peers/addresses.js';
+import { Credentials } from '../../transport/peers/credentials.js';
 import type { CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import { readHttpFlags } from './cluster-flags.js';
@@ -85,6 +86,8 @@ export async function createDriver(
     const protocol = chooseProtocol(flags, http.peers);
     const listen = listenText === undefined ? {} : parseListenFlag(listenText, protocol, tls);
     const options = { ...common, tls: tls && { ...tls, members }, address, listen, allowStepDown, allowAdmin };
+    // The driver reads these files only after the log has been created, and warns about them then.
+    await new Credentials(options).read(() => undefined);
     if (protocol === HTTP) return new HttpRpcDriver({ ...options, prefix });
     const grpc = await import('../../transport/grpc/index.js');
     return new grpc.GrpcRpcDriver(options);

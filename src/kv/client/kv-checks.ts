@@ -36,7 +36,7 @@ interface Verdict {
 
 /** The checks of one endpoint. Methods reject with a `KvFailure`. */
 export class EndpointChecks {
-  /** Whether a node of release 0.5 or older has responded to the check of `/txn`. */
+  /** Whether a node without batches has responded to the check of `/txn`. */
   hasOldNode = false;
   readonly #endpoint: CheckedEndpoint;
   readonly #closed: AbortSignal;

@@ -1,4 +1,4 @@
-// What a write needs only if it cannot be a call in a batch: its node is of release 0.5 or older, its map has no transactions,
+// What a write needs only if it cannot be a call in a batch: its node takes no batches, its map has no transactions,
 // a gateway restricts requests, or it is too large (docs/internals/commands.md, writes through a gateway).
 //
 // A gateway may repeat a PUT or a DELETE whose response it has lost (RFC 9110, 9.2.2), and nginx does. Without an id, the

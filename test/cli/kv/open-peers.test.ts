@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
@@ -24,6 +25,15 @@ test.each(['http', 'grpc'])('over %s, tokens for clients without a secret for pe
   expect(await warns(`${await address()} --token-file FILE`)).toBe(true);
   expect(await warns(`${await address()} --token-file FILE --secret-file FILE`)).toBe(false);
   expect(await warns(await address())).toBe(false);
+});
+
+test('an unusable secret file is refused before the directory is created', async () => {
+  const file = await (await temporaryFiles())('secret', '-'.repeat(20));
+  const directory = join(dirname(file), 'a');
+  const args = `kv -c c --voters a --id a --serve 0 --address http://127.0.0.1:${await freePort()}`.split(' ');
+  const { code, stderr } = await graftHere([...args, '--secret-file', file, '--dir', directory]);
+  expect([code, stderr]).toEqual([6, expect.stringContaining('begin it with #')]);
+  expect(existsSync(directory)).toBe(false);
 });
 
 const USERS = 'authorization { users: [{ user: u, password: p }] }';
