@@ -1,6 +1,6 @@
 // The names in the pages that no vocabulary has. An entry that no page needs fails the test.
 const BY_ORIGIN = {
-  JavaScript: 'Omit Pick await false implements import instanceof keyof null switch true using yield',
+  JavaScript: 'await false import null true using yield',
   'Node.js': `AbortError AsyncLocalStorage ERR_MODULE_NOT_FOUND ExperimentalWarning UV_THREADPOOL_SIZE execFileSync fetch process.env
     process.on() process.once() requestCert signal.throwIfAborted()`,
   'npm, TypeScript and bundlers': `--allow-git --external --format -g EALLOWGIT ERR_PNPM_GIT_DEP_PREPARE_NOT_ALLOWED allowScripts
@@ -15,24 +15,27 @@ const BY_ORIGIN = {
   'Next.js': 'NEXT_MANUAL_SIG_HANDLE',
   NestJS: 'Logger',
   Jest: 'jest.useFakeTimers()',
-  Kubernetes:
-    'LeaseDuration OnDelete ReadWriteOnce ReadWriteOncePod emptyDir enableServiceLinks failureThreshold minReadySeconds',
-  Prometheus: 'PodMonitor __meta_kubernetes_namespace namespace rule_files static_configs',
-  'croner and SQL': 'BIGINT Cron()',
+  Kubernetes: 'LeaseDuration emptyDir failureThreshold',
+  Prometheus: 'PodMonitor __meta_kubernetes_namespace rule_files static_configs',
+  'croner and SQL': 'BIGINT Cron Cron() maxRuns stopAt',
   'time zones': 'BST EST PST',
   'Go graft': `AsyncError Close ClusterInfo CurrentState CurrentTerm() ErrClusterName ErrClusterSize ErrHandlerReq ErrLogCorrupt
     ErrLogNoExist ErrLogNoState ErrLogReq ErrRpcDriverReq GrantVote HeartBeat Init Leader() New() NewChanHandler() NewMockRpc()
     NewChanHandlerWithStateMachine NewNatsRpc() NewNatsRpcFromConn() RPCDriver RequestVote SendVoteResponse`,
   SQLite: `ANALYZE ATTACH BEGIN COMMIT CURRENT_TIMESTAMP RAISE() REINDEX ROLLBACK SQLITE_TMPDIR VACUUM datetime() dbstat graft_migrations last_insert_rowid()
-    localtime now randomblob() sqlite_version() state.db unixepoch() utc INTEGER WITH pragma_table_info`,
+    localtime now randomblob() sqlite_version() state.db unixepoch() utc INTEGER pragma_table_info`,
   'drizzle, and code in the SQLite guide':
     'blob db.batch() error.cause.code migrations.slice() query.toSQL() randomUUID() select super.execute()',
   'units and time zones': 'UTC',
   'examples and placeholders':
     'Acme BACKUP_DIR BACKUP_PORT DIR.SUFFIX LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu x x.b',
-  'ours, but described as removed or internal': 'VoteRequest.leadershipTransfer d0ad369 d0b6a89',
+  'ours, but described as removed or internal': `DEFAULT_TIMINGS GraftTimingsDiffer INPUT_OVERFLOW MISSING_HANDLER NodeClock
+    OWN_CONNECTION_DEFAULTS Patience RELAXED_TIMINGS Refusal Replica.takeSnapshot SharedParts Sometimes StateMachine.defersVersion SteppedDown
+    Trace adviseTimings allSometimes b059ac5f crowd describePlan describeSchedule drawPlan isClusterName isNodeId onEncoded rehearse
+    systemClock warmUp`,
+  'mistakes that are refused': 'demoted grantVotes onStateChange',
   'ours, in input or output that has no public type':
-    'CRON_TZ GraftPoolSchedule GraftWarning TZ current err err.cause periods reigns rejects ttl yes',
+    'CRON_TZ GraftPoolSchedule GraftWarning TZ current err periods reigns rejects ttl yes',
 };
 
 export const EXCEPTIONS: readonly string[] = Object.values(BY_ORIGIN).join(' ').split(/\s+/);
