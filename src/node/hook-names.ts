@@ -19,20 +19,23 @@ export function checkSpelling(owner: object, what: string, hooks: readonly strin
   for (const hook of hooks) {
     if (members.has(hook) && Reflect.get(owner, hook)) continue;
     for (const [name, value] of members) {
-      if (typeof value !== 'function' || !misspells(name, hook)) continue;
-      const advice = `did you mean ${hook}? If it is a method for your own use, rename it`;
-      throw new GraftError('INVALID_OPTION', `${what}.${name} is not a hook: ${advice}`);
+      if (typeof value === 'function' && misspells(name, hook)) throw notAHook(what, name, hook);
     }
   }
 }
 
+export function notAHook(what: string, name: string, meant: string): GraftError {
+  const advice = `did you mean ${meant}? If it is a method for your own use, rename it`;
+  return new GraftError('INVALID_OPTION', `${what}.${name} is not a hook: ${advice}`);
+}
+
 /**
  * Whether `name` is `meant`, apart from at most one typo. Case (Go's `GrantVote`), underscores and the prefix `on` do
- * not count.
+ * not count. A leading underscore marks a private method.
  */
 export function misspells(name: string, meant: string): boolean {
   const given = name.toLowerCase().replaceAll('_', '').replace(/^on/, '');
-  return !UNRELATED.has(given) && isWithinOneTypo(given, meant.toLowerCase());
+  return !name.startsWith('_') && !UNRELATED.has(given) && isWithinOneTypo(given, meant.toLowerCase());
 }
 
 export function isObjectLiteral(value: object): boolean {

@@ -29,8 +29,8 @@ const FORMS = {
 };
 
 const UNRELATED = methodsNamed(
-  ...['start', 'state', 'current', 'vote', 'onError', 'stateChanges', 'stopJobs', 'grant', 'grantRole', 'change'],
-  ...['currentStatus', 'currentStats', 'currentDate', 'getCurrentState', 'handleStateChange', 'syncError'],
+  ...['start', 'state', 'current', 'vote', 'stateChanges', 'stopJobs', 'grant', 'grantRole', 'change'],
+  ...['currentStatus', 'currentStats', 'currentDate', 'syncError', '_currentState'],
 );
 
 describe.each(Object.entries(FORMS))('a handler that is %s', (_, create) => {
@@ -67,6 +67,27 @@ describe.each(Object.entries(FORMS))('a handler that is %s', (_, create) => {
 test('an object literal with listeners in place of hooks is refused', async () => {
   const started = new Sim().start('a', { handler: methodsNamed('onElected', 'onDeposed') });
   await expect(started).rejects.toEqual(refusal('handler.onElected is not a hook: the hooks are stateChange'));
+});
+
+test.each([
+  [['onDemoted'], 'handler.onDemoted is not a hook: the hooks are stateChange'],
+  [['onError'], 'handler.onError is not a hook: the hooks are stateChange'],
+  [['shouldGrantVote', 'stateChange'], 'handler.shouldGrantVote is not a hook: did you mean grantVote?'],
+  [['getCurrentState', 'grantVote'], 'handler.getCurrentState is not a hook: did you mean currentState?'],
+  [['handleStateChange'], 'handler.handleStateChange is not a hook: did you mean stateChange?'],
+])('the methods %j are refused in an object literal, and accepted in a class', async (names, text) => {
+  await expect(new Sim().start('a', { handler: methodsNamed(...names) })).rejects.toEqual(refusal(text));
+  await new Sim(['a']).elect(() => ({ handler: FORMS['a class'](methodsNamed(...names)) }));
+});
+
+test('an object literal may have a listener that one of its hooks calls', async () => {
+  await new Sim(['a']).elect(() => ({ handler: methodsNamed('asyncError', 'onError') }));
+});
+
+test.each(['grantVote', 'currentState'])('an async %s, with which nobody is elected, is refused', async (name) => {
+  const handler = { [name]: async () => true };
+  await expect(new Sim().start('a', { handler })).rejects.toEqual(refusal(`handler.${name} is async`));
+  expect(() => new ChanHandler(handler)).toThrow(refusal(`options.${name} is async`));
 });
 
 test('the getters of a handler are not called', async () => {
