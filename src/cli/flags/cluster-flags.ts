@@ -56,7 +56,7 @@ export async function openClient(call: CommandCall): Promise<ClusterClient> {
 
 async function createInquirer({ flags, env }: CommandCall): Promise<Inquirer> {
   const endpoints = flags.list('endpoints');
-  const http = await readHttpFlags(flags, { isSelected: endpoints !== undefined });
+  const http = await readHttpFlags(flags, 'endpoints');
   if (http === undefined) return new NatsInquirer(await natsSource(flags, env, 'graft'));
   const { prefix, ...options } = { ...http, endpoints };
   if (chooseProtocol(flags, http.peers) === HTTP) return new HttpInquirer({ ...options, prefix });
@@ -83,20 +83,21 @@ interface HttpFlagValues {
   readonly tls: HttpTlsOptions | undefined;
 }
 
-/** Reads the flags for HTTP and gRPC. Returns `undefined` without `--peers`, unless another flag has ruled out NATS. */
-export async function readHttpFlags(
-  flags: FlagValues,
-  { isSelected = false } = {},
-): Promise<HttpFlagValues | undefined> {
+/** Reads the flags for HTTP and gRPC. Returns `undefined` unless `--peers` or the flag `alternative` rules out NATS. */
+export async function readHttpFlags(flags: FlagValues, alternative = 'peers'): Promise<HttpFlagValues | undefined> {
   const peers = flags.list('peers');
-  if (peers === undefined && !isSelected) {
+  const selector = peers === undefined ? alternative : 'peers';
+  if (flags.text(selector) === undefined) {
     flags.refuse(
       Object.keys(HTTP_FLAGS),
       'is for HTTP or gRPC, and this command uses NATS: give --peers too, or leave it out',
     );
     return undefined;
   }
-  flags.refuse(Object.keys(NATS_FLAGS), 'is for NATS, and this command has addresses for HTTP or gRPC: leave it out');
+  flags.refuse(
+    Object.keys(NATS_FLAGS),
+    `is for NATS, but ${flags.source(selector)} selects HTTP or gRPC: leave out or unset one of them`,
+  );
   const pairs = (peers ?? []).map((peer) => {
     const [, id, url] = /^([^=:@]+)=(.+)$/.exec(peer) ?? [];
     if (id === undefined || url === undefined)

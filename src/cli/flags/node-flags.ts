@@ -73,7 +73,7 @@ export async function createDriver(
   command: string,
 ): Promise<GrpcRpcDriver | HttpRpcDriver | NatsRpcDriver> {
   const address = flags.text('address');
-  const http = await readHttpFlags(flags, { isSelected: address !== undefined });
+  const http = await readHttpFlags(flags, 'address');
   const allowAdmin = flags.switch('allow-admin');
   const members = flags.list('tls-members');
   if (members !== undefined && http?.tls === undefined) {

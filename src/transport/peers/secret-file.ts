@@ -59,7 +59,8 @@ export function parseSecretFile({ name, text }: NamedText, role: SecretRole): Se
 
 /** `ro` counts only between characters that a random token lacks. */
 const READ_ONLY_ATTEMPT = /read[-_ ]?only|(?:^|[\s#:,;=([])ro(?:$|[\s:,;=)\]])/i;
-const READ_ONLY_HEADING = /^[#\s]+read[-_ ]?only(?: tokens?)?\W*$/i;
+/** Not `# read-only TOKEN`, which is a revoked token. */
+const READ_ONLY_HEADING = /^[#\s=-]+read[-_ ]?only(?:\W*$| tokens?(?:[\s:]|$)| \()/i;
 
 /** Describes the line of a token that could write, if it or its heading says otherwise. */
 function readOnlyMistake(line: string, previous = ''): string | undefined {

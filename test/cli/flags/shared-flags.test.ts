@@ -95,6 +95,7 @@ test.each([
   ['status', '--prefix=/a', {}, '--prefix is for HTTP or gRPC'],
   ['run', `${PEERS} --password=hunter2`, {}, '--password is for NATS'],
   ['status', '--tlsfirst', { GRAFT_PEERS: 'a=http://127.0.0.1:1' }, '--tlsfirst is for NATS'],
+  ['status', '--tlsfirst', { GRAFT_ENDPOINTS: 'http://127.0.0.1:1' }, 'but $GRAFT_ENDPOINTS selects HTTP or gRPC'],
   ['run', '', { NATS_CA: '' }, '$NATS_CA is empty: set it to FILE, or unset it'],
   ['voters', '', { NATS_PASSWORD: '' }, '$NATS_PASSWORD is empty'],
   ['kv', '', { GRAFT_PEERS: '' }, '$GRAFT_PEERS is empty'],

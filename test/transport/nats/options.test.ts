@@ -60,6 +60,8 @@ const MISTAKES = [
   [{ nc: {} }, 'pass the connection itself'],
   [{ connection: Promise.resolve() }, 'pass the connection itself'],
   [{ credentialsFile: 'a', nkeyFile: 'b' }, 'give one of them'],
+  [{ credentialsFile: '' }, 'credentialsFile is empty or not a string'],
+  [{ nkeyFile: '' }, 'nkeyFile is empty or not a string'],
   [{ tls: { cafile: 'ca.pem' } }, 'tls.cafile is not an option: did you mean tls.caFile?'],
   [{ tls: { serverName: 'n1' } }, 'did you mean tls.servername?'],
   [{ tls: { caFile: '' } }, 'tls.caFile is empty or not a string'],
