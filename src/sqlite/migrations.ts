@@ -32,6 +32,8 @@ const DOWN_SECTION = /^[ \t]*--[ \t]*(migrate:down\b|\+(goose|migrate) down\b|do
 const BACKOFF = { minMs: 10_000, durations: 10 } as const;
 const CORRECT_IT = 'Add the missing semicolon, or correct the statement, but only for databases that have not run it';
 const CORRECT_OR_REPAIR = `${CORRECT_IT}. If one has, append a migration that makes up for it instead`;
+const REPAIR_SCHEMA =
+  'It has run when the database was created, so leave it as it is, and put what was skipped into `migrations`';
 
 /** The migrations of this instance. */
 export class MigrationList {
@@ -81,9 +83,7 @@ export class MigrationList {
   #assertSchemaComplete(commandIndex: number | undefined): void {
     const lost = commandIndex === 0 ? this.#schemaFault : undefined;
     if (lost === undefined) return;
-    const advice =
-      'The database exists already, so leave `schema` as it is, and put what was skipped into `migrations`';
-    throw invalidScript('schema', lost, `and was skipped up to the next semicolon. ${advice}`);
+    throw invalidScript('schema', lost, `and was skipped up to the next semicolon. ${REPAIR_SCHEMA}`);
   }
 
   /**
@@ -105,21 +105,16 @@ export class MigrationList {
 
   /** Only warns, since a database may have run these scripts already, and a later one may be their repair. */
   checkScripts(checked: Set<string>): void {
-    const check = (name: string, sql: string, skipped: readonly RegExp[]): void => {
+    const check = (name: string, sql: string, skipped: readonly RegExp[], advice: string): void => {
       if (checked.has(sql)) return;
       if (checked.size >= MAX_CHECKED_SCRIPTS) checked.clear();
       checked.add(sql);
       for (const lost of lostStatements(this.#driver, sql, skipped))
-        warn(
-          invalidScript(
-            name,
-            lost,
-            `and is skipped up to the next semicolon when the script runs. ${CORRECT_OR_REPAIR}`,
-          ),
-        );
+        warn(invalidScript(name, lost, `and is skipped up to the next semicolon when the script runs. ${advice}`));
     };
-    check('schema', this.#schema, SKIPPED_IN_SCHEMA);
-    for (const { position, sql } of this.all) check(`migrations[${position}]`, sql, SKIPPED_IN_MIGRATIONS);
+    check('schema', this.#schema, SKIPPED_IN_SCHEMA, REPAIR_SCHEMA);
+    for (const { position, sql } of this.all)
+      check(`migrations[${position}]`, sql, SKIPPED_IN_MIGRATIONS, CORRECT_OR_REPAIR);
   }
 
   /** Applies a migration from the log, whichever instance has proposed it. If `before` throws, the migration fails. */

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { causeText, GraftError } from '../base/errors.js';
 import { checkOptions, checkValue, type OptionTable, ofType, required } from '../base/options.js';
 import {
@@ -95,6 +96,12 @@ export class SqliteStateMachine<
     super();
     checkValue('options', options, ofType('object', 'give { folderOf, migrations }'));
     checkOptions(options, { prefix: '', names: OPTIONS });
+    if (types.isAsyncFunction(this.execute)) {
+      throw new GraftError(
+        'INVALID_OPTION',
+        'execute() is async, so every command would be rejected: make it synchronous',
+      );
+    }
     this.#options = { ...options };
     const nowMs = (): number => this.#replica?.clock.nowMs() ?? 0;
     this.#driver = loadSqliteDriver(options.driver ?? 'better-sqlite3');

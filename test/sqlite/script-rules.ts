@@ -77,6 +77,16 @@ const NEW_DATABASE_RULES: readonly Rule[] = [
     },
   },
   {
+    title: 'a machine with an async execute() is refused',
+    mutants: [],
+    async check({ create }) {
+      class Async extends create('a').constructor {
+        async execute() {}
+      }
+      expect(() => new Async({ folderOf: () => 'unused' })).toThrow('execute() is async');
+    },
+  },
+  {
     title: 'a new database accepts invalid SQL that hides no statement',
     mutants: [],
     async check({ create, start }) {
@@ -232,7 +242,7 @@ export const SCRIPT_RULES: readonly Rule[] = [
       });
       for (const name of ['ada', 'bob']) expect(await allValues(await host.open(name))).toEqual([1]);
       expect((await warnings()).filter(({ code }) => code === 'INVALID_OPTION').map(({ message }) => message)).toEqual([
-        expect.stringMatching(/^schema.*PRAGMA CACHE_SIZE/),
+        expect.stringMatching(/^schema.*PRAGMA CACHE_SIZE.*leave it as it is/),
         expect.stringMatching(/^migrations\[1\].*BEGIN TRANSACTION INSERT/),
       ]);
     },
