@@ -1,4 +1,4 @@
-// JSON changes many values without an error. Those that are lost as a whole are refused, and the others keep working.
+// JSON changes many values without an error. Those that lose content are refused, and the others keep working.
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -24,6 +24,7 @@ class Money {
     return this.#cents;
   }
 }
+class Euros extends Money {}
 const cycle = { self: undefined };
 cycle.self = cycle;
 
@@ -33,19 +34,23 @@ test.each([
   [{ jobs: [1, { owners: new Map([['a', 1]]) }] }, 'command.jobs[1].owners is an object of the class Map'],
   [{ 'a b': new Set([1]) }, 'command["a b"] is an object of the class Set'],
   [runInNewContext('({ owners: new Map() })'), 'command.owners is an object of the class Map'],
-  [{ ttl: Number.NaN, owners: new Map() }, 'command.owners'],
+  [{ ttl: Number.NaN }, 'command.ttl is NaN: JSON would store null'],
+  [[Number.POSITIVE_INFINITY], 'command[0] is Infinity'],
+  [Number.NaN, 'command is NaN'],
+  [{ id: 1, total() {} }, 'command.total is the function total: JSON would drop it'],
+  [{ state: Symbol('open') }, 'command.state'],
   [{ toJSON: () => ({ owners: new Map() }) }, 'command.owners'],
-  [{ error: new Error('why') }, 'command.error is an object of the class Error: JSON would store {}'],
+  [{ error: new Error('why'), owners: new Map() }, 'command.owners'],
   [[/pattern/], 'command[0] is an object of the class RegExp'],
   [{ bytes: new ArrayBuffer(4) }, 'class ArrayBuffer'],
   [{ bytes: new DataView(new ArrayBuffer(4)) }, 'class DataView'],
   [{ keys: [1].values() }, 'command.keys'],
   [{ price: new Money() }, 'class Money'],
+  [{ price: new Euros() }, 'class Euros'],
   [{ query: new URLSearchParams('a=1') }, 'class URLSearchParams'],
-])('command %# loses a part, and is stored with one warning about it', (command, text) => {
-  const { decoded, warnings } = carry(command, command);
-  expect(decoded).toEqual(Array(2).fill(JSON.parse(JSON.stringify(command))));
-  expect(warnings.filter((warning) => warning.includes(text))).toHaveLength(1);
+])('command %# would lose content, and is refused', (command, text) => {
+  const error = expect.objectContaining({ code: 'INVALID_VALUE', message: expect.stringContaining(text) });
+  expect(() => carry(command)).toThrow(error);
 });
 
 test.each([{ id: 1n }, cycle])(
@@ -58,10 +63,6 @@ test.each([{ id: 1n }, cycle])(
     );
   },
 );
-
-test('a value that is lost as a whole is refused even after a warning about its kind', () => {
-  expect(() => carry({ owners: new Map() }, new Map())).toThrow('command is an object of the class Map');
-});
 
 test.each([
   [Promise.resolve(1), 'command is an object of the class Promise: JSON would store {}. Await it first'],
@@ -78,6 +79,13 @@ test.each([
 test.each([
   [undefined, null],
   [{ at: new Date(0) }, { at: '1970-01-01T00:00:00.000Z' }],
+  [{ bytes: Uint8Array.of(7) }, { bytes: { 0: 7 } }],
+  [Buffer.of(7), { type: 'Buffer', data: [7] }],
+  [new Tick(), {}],
+  [{ error: new Error('why') }, { error: {} }],
+  [{ error: new DOMException('why') }, { error: {} }],
+  [{ error: Object.assign(new Error('why'), { headers: new Map() }) }, { error: { headers: {} } }],
+  [Object.assign(new Error('why'), { code: 'E' }), { code: 'E' }],
   [{ kept: 1, dropped: undefined }, { kept: 1 }],
   [{ url: new URL('nats://a') }, { url: 'nats://a' }],
   [Object.assign(new Map([['a', 1]]), { toJSON: () => ['a'] }), ['a']],
@@ -87,17 +95,6 @@ test.each([
   ],
 ])('command %# is changed as everybody expects of JSON, without a warning', (command, stored) => {
   expect(carry(command)).toEqual({ decoded: [stored], warnings: [] });
-});
-
-test.each([
-  [{ ttl: Number.POSITIVE_INFINITY }, { ttl: null }, 'command.ttl is Infinity: it is stored as null'],
-  [{ id: 1, run() {} }, { id: 1 }, 'command.run is the function run: it is not stored'],
-  [{ bytes: Uint8Array.of(7) }, { bytes: { 0: 7 } }, 'it comes back as a plain object'],
-  [new Tick(), {}, 'only its enumerable properties are stored'],
-  [Buffer.of(7), { type: 'Buffer', data: [7] }, 'it comes back as a plain object'],
-  [Object.assign(new Error('why'), { code: 'E' }), { code: 'E' }, 'only its enumerable properties are stored'],
-])('command %# is stored as before, with one warning', (command, stored, text) => {
-  expect(carry(command, command)).toEqual({ decoded: [stored, stored], warnings: [expect.stringContaining(text)] });
 });
 
 test('no JSON value is refused or warned about', () => {

@@ -1,7 +1,7 @@
 import { causeText, GraftError, isError, rawMessage } from '../../base/errors.js';
 import { INVALID, matching, objectWith, parseJsonObject } from '../../base/json.js';
 import { describe, type NodeId } from '../../base/names.js';
-import { JsonCheck } from '../../replica/machine/json-codec.js';
+import { stringifyChecked } from '../../replica/machine/json-codec.js';
 
 /** The kind of the requests that carry a call. */
 export const CALL_KIND = 'call';
@@ -32,7 +32,6 @@ const readError = objectWith<ErrorFields>({
  */
 export class CallCodec {
   readonly #limits: { readonly maxPayloadBytes: number };
-  readonly #checks = { request: new JsonCheck('request'), response: new JsonCheck('response') };
 
   constructor(limits: { readonly maxPayloadBytes: number }) {
     this.#limits = limits;
@@ -89,7 +88,7 @@ export class CallCodec {
   }
 
   #encode(what: 'request' | 'response', value: unknown, members: string[]): Uint8Array {
-    const json = this.#checks[what].stringify(value);
+    const json = stringifyChecked(value, what);
     if (json !== undefined) members.push(`"${what}":${json}`);
     else if (value !== undefined)
       throw new GraftError('INVALID_VALUE', `the ${what} is ${describe(value)}, which has no JSON: give data`);

@@ -78,7 +78,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     // The replica checks `clock` and `rpc` before anything here uses them.
     const getClock = (): Clock => Runtime.of(replication.clock, replication.rpc.shared).clock;
     const machine = new MapMachine<Value>({ historyBytes, writeIds, pause: () => nextTurn(getClock()) });
-    const codec = jsonCodec<MapCommand<Value>>({ stringify: stringifyData });
+    const codec = jsonCodec<MapCommand<Value>>(stringifyData);
     const size = {
       get keys() {
         return machine.size;
