@@ -33,8 +33,7 @@ export async function readPutValue({ flags, signal }: CommandCall): Promise<stri
   if (process.stdin.isTTY) throw new UsageError(`VALUE is missing: ${advice}, or redirect the standard input`);
   const input = await readInput(flags.durationMs('timeout') ?? KV_TIMEOUT_MS, signal);
   // An unset variable without quotes, or a failed command earlier in the pipeline.
-  if (input === '')
-    warnAboutValue(`there is no VALUE and the standard input is empty, so the value is empty: ${advice}`);
+  if (input === '') throw new UsageError(`VALUE is missing, and the standard input is empty: ${advice}`);
   return input;
 }
 

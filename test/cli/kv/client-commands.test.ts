@@ -77,9 +77,6 @@ test.each([
   ['k /dev/fd/63', '', '/dev/fd/63', /leave VALUE out/],
   ['k @package.json', '', '@package.json', /leave VALUE out/],
   ['k hunter2\r', '', 'hunter2\r', /carriage return/],
-  ['k', '', '', /standard input is empty/],
-  ['k --json', '', '', /standard input is empty/],
-  ['k=hunter2', '', '', /not KEY=VALUE/],
   // These are unambiguous. In a `while read` loop, the standard input has the remaining lines.
   ['k v', 'next line\n', 'v', /^$/],
   ['k ', '', '', /^$/],
@@ -96,6 +93,20 @@ test.each([
   expect(machine.get(words.split(' ')[0]).value).toBe(stored);
   expect(String(await warnings())).toMatch(warning);
   expect(String(await warnings())).not.toContain('hunter2');
+});
+
+test.each([
+  ['k', /standard input is empty.*"" for an empty one/],
+  ['k --json', /standard input is empty/],
+  ['k=hunter2', /not KEY=VALUE/],
+])('put %j with an empty input is a usage error, and changes nothing', async (words, reason) => {
+  const { server, machine } = await serve();
+  await kvAt(server, 'put k former');
+  pipeToStdin().end();
+  const { code, stderr } = await kvAt(server, `put ${words}`);
+  expect([code, machine.get('k').value, machine.get('k=hunter2')]).toEqual([2, 'former', undefined]);
+  expect(stderr).toMatch(reason);
+  expect(stderr).not.toContain('hunter2');
 });
 
 test('put refuses a VALUE whose bytes were not UTF-8, and stores nothing', async () => {
