@@ -62,20 +62,19 @@ export class FileTarget implements BackupTarget {
   /** Deals with a backup at the target that may have writes which the new one lacks. */
   async #protectPrevious(next: BackupSummary): Promise<void> {
     const { path, stats: atStart } = this.#target;
-    const { file, isStale, isGroup, signal } = this.#options;
+    const { file, isStale, signal } = this.#options;
     let stats = await unlessMissing(lstat(path));
     while (stats?.isFile() && !signal.aborted) {
       const previous = await inspectUnlessSuperseded(path, next);
       const isConcurrent = !isSameFile(stats, atStart) || stats.mtimeMs !== atStart?.mtimeMs;
       if (previous?.name === next.name) {
-        const isKeptAnyway = !isGroup && isOtherCluster(previous, next);
+        const isKeptAnyway = isOtherCluster(previous, next);
         if ((isStale || isConcurrent) && !isKeptAnyway && isNewer(previous, next)) {
           const text = `${file} has a newer backup, up to entry ${previous.place.index} instead of ${next.place.index}`;
           const why = isConcurrent ? 'another save has written it meanwhile' : 'ask another member with --from';
           throw new GraftError('UNSAFE_CHANGE', `${text}, and was kept: ${why}. To have both, give another FILE`);
         }
-        // A backup does not name its group, and a script may use one file for each group in turn.
-        if (!isGroup && isOtherHistory(previous, next)) await this.#keep(previous);
+        if (isOtherHistory(previous, next)) await this.#keep(previous);
       }
       // Verifying a large file takes long enough for another save to finish.
       const checked = stats;
@@ -84,8 +83,11 @@ export class FileTarget implements BackupTarget {
     }
   }
 
-  /** After all disks were lost, the nightly job would otherwise replace the last backup with one of an empty cluster. */
-  async #keep({ name, place }: BackupSummary): Promise<void> {
+  /**
+   * After all disks were lost, or a group was removed and created again, the nightly job would otherwise replace the last
+   * backup with an empty one.
+   */
+  async #keep({ place }: BackupSummary): Promise<void> {
     const { path } = this.#target;
     const kept = `${path}.${place.term}-${place.index}.kept`;
     try {
@@ -98,7 +100,8 @@ export class FileTarget implements BackupTarget {
       await copy.sync();
     }
     await syncDirectory(dirname(path));
-    this.#options.warn(`cluster ${name} was founded or recovered since the previous backup, which is kept as ${kept}`);
+    const text = 'the previous backup is of another cluster or group, or from before a recovery';
+    this.#options.warn(`${text}, and is kept as ${kept}`);
   }
 }
 

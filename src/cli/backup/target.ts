@@ -18,7 +18,6 @@ export interface TargetOptions {
   /** As on the command line. */
   readonly file: string;
   readonly isStale: boolean;
-  readonly isGroup: boolean;
   /** How long a named pipe may have no reader. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal;

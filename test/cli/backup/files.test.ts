@@ -8,7 +8,7 @@ import { FileTarget } from '../../../src/cli/backup/file-target.js';
 import { openStreamTarget } from '../../../src/cli/backup/stream-target.js';
 import { AdminClient } from '../../../src/client/admin-client.js';
 import { downloadSnapshot } from '../../../src/client/backups.js';
-import { ReplicatedMap, restoreSnapshot, verifySnapshot } from '../../../src/host/index.js';
+import { ReplicaHost, ReplicatedMap, restoreSnapshot, verifySnapshot } from '../../../src/host/index.js';
 import { Backups } from '../../../src/replica/backup/backups.js';
 import { inheritedFile, resolveFile } from '../../../src/storage/files/named-files.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
@@ -98,8 +98,8 @@ test('a stale, overtaken, corrupt or interrupted save keeps the previous backup;
   await expect(write(recent.subarray(0, 5_000))).rejects.toThrow(/truncated/);
   await expect(write(old, { signal: AbortSignal.abort() })).rejects.toThrow(/aborted/);
   expect([recent.equals(await readFile(path('x'))), await readdir(path('.'))]).toEqual([true, ['a', 'x']]);
-  await write(old, { isGroup: true });
-  expect([old.equals(await readFile(path('x'))), await readdir(path('.'))]).toEqual([true, ['a', 'x']]);
+  await write(old);
+  expect(old.equals(await readFile(path('x')))).toBe(true);
 });
 
 test('a backup of a cluster that was founded again keeps the last one of the old cluster, once', async () => {
@@ -110,6 +110,26 @@ test('a backup of a cluster that was founded again keeps the last one of the old
   expect(await founded.save('x')).toMatchObject(ended(0, /is kept as/));
   expect(await founded.save('x')).toMatchObject({ code: 0, stderr: '' });
   expect(await verifySnapshot(founded.path(`x.${last.term}-${last.index}.kept`))).toEqual(last);
+});
+
+test('a backup of a group that was removed and created again keeps the last one of the old group, once', async () => {
+  const { path } = await servedMap();
+  const [rpc, cluster] = [new MockRpcDriver(new MemoryNetwork()), { name: 'shop', voters: ['a'] }];
+  const options = { ...QUICK, id: 'a', cluster, rpc, directory: path('host'), initialClusterState: 'new' };
+  await using host = await ReplicaHost.start(options);
+  const writeAndSave = async (keys: string[]) => {
+    for (const key of keys) await (await host.open('acme')).set(key, 1);
+    await using target = await FileTarget.open(await resolveFile(path('x')), OPTIONS);
+    await target.write(await host.snapshot('acme'));
+  };
+  await writeAndSave(['orders']);
+  const last = await verifySnapshot(path('x'));
+  await host.remove('acme');
+  // The new group has the longer log.
+  await writeAndSave(['one', 'two', 'three']);
+  await writeAndSave(['four']);
+  const kept = `x.${last.term}-${last.index}.kept`;
+  expect([await readdir(path('.')), await verifySnapshot(path(kept))]).toEqual([['a', 'host', 'x', kept], last]);
 });
 
 test('a stale save is not refused because of a longer backup of another cluster, which it keeps', async () => {
