@@ -197,9 +197,9 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
    * Verifies a whole {@link backup}, and then restores its groups. Without `replace` it leaves existing groups alone, so after
    * an interruption it can be repeated. The hosts may differ from those of the backup.
    *
-   * **Admit requests, on any host, only after this call has resolved.** An earlier request can create its group empty. A group
-   * that is created during the call is kept, even with `replace`, and is reported in `failed` with `GROUP_EXISTS`. One that
-   * was created before the call, or before this host first reached the cluster, is an existing group.
+   * **Admit requests, on any host, only after this call has resolved.** An earlier request can create its group empty. Such a
+   * group is kept, and is reported in `failed` with `GROUP_EXISTS`. `replace` replaces it only if it was created before the
+   * call, or before this host first reached the cluster.
    * @throws GraftError `BACKUP_CORRUPT`, `LOG_READ_FAILED`, or as {@link move} for `copies`, before anything has changed; as
    *   {@link restore}.
    */

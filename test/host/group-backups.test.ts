@@ -117,6 +117,32 @@ describe('restore', () => {
     await expect(absent).rejects.toMatchObject({ code: 'LOG_READ_FAILED' });
   });
 
+  test.each(['the same', 'a new'])('a group that a request has created in %s cluster has failed', async (which) => {
+    const { hosts: old, directory } = await backedUp();
+    const hosts = which === 'a new' ? await Hosts.start() : old;
+    // Each simulated clock begins at the same date.
+    await hosts.clock.advance(60_000);
+    for (const name of ['g0', 'g1']) await hosts.settle(hosts.host('a').remove(name));
+    await hosts.settle(hosts.host('a').open('g0'));
+    const restoreAll = (options) => settle(hosts, hosts.host('b').restoreAll(directory, options));
+    const failed = [{ name: 'g0', code: 'GROUP_EXISTS' }];
+    expect(await restoreAll()).toMatchObject({ failed });
+    expect(await restoreAll()).toMatchObject({ failed, existing: ['g1', 'g2'] });
+    expect(await restoreAll({ replace: true })).toMatchObject({ failed: [] });
+    expect(await hosts.get('c', 'g0', 'name')).toBe('g0');
+  });
+
+  test('a group has also failed if a new cluster has given it the number of the saved one', async () => {
+    const { hosts: old, directory } = await backedUp();
+    const hosts = await Hosts.start();
+    await hosts.clock.advance(60_000);
+    await hosts.create(1);
+    const clusterIdOn = (each) => each.host('a').peek('g0').replica.status().clusterId;
+    expect(clusterIdOn(hosts)).toBe(clusterIdOn(old));
+    const { failed } = await settle(hosts, hosts.host('b').restoreAll(directory));
+    expect(failed).toMatchObject([{ name: 'g0', code: 'GROUP_EXISTS' }]);
+  });
+
   test('a repetition restores only what is missing, unless it is to replace the rest', async () => {
     const { hosts, names, directory } = await backedUp();
     await hosts.settle(hosts.host('a').peek('g0').set('name', 'newer'));

@@ -17,7 +17,7 @@ import {
 import { describe, isNodeId, type NodeId } from '../../base/names.js';
 import { invalidOption } from '../../base/options.js';
 import { MAX_MEMBERS } from '../../core/membership/roster.js';
-import { inspectBackup } from '../../replica/backup/backup-reader.js';
+import { type BackupSummary, inspectBackup } from '../../replica/backup/backup-reader.js';
 import { hashOf } from '../../replica/backup/recovering-log.js';
 import { errnoOf, logFailure, unlessMissing } from '../../storage/files/file-system.js';
 import { makeDirectory, syncDirectory } from '../../storage/files/node-file-system.js';
@@ -71,9 +71,9 @@ export type IncompleteGroup = NonNullable<HostBackup['incomplete']>[number];
 /** What `ReplicaHost.restoreAll` has done, and what its backup lacked. */
 export interface HostRestore extends Pick<HostBackup, 'missing' | 'isStale' | 'incomplete'> {
   readonly restored: readonly string[];
-  /** The groups that were left alone, since they exist and `replace` was not given. They may lack the backup's data. */
+  /** The groups that were left alone, since they exist and `replace` was not given. Each is the saved group, or comes from a restore or a recovery. */
   readonly existing: readonly string[];
-  /** The groups whose replica cannot start on the backup, that no majority of their hosts could take, or that a request created during the call. */
+  /** The groups whose replica cannot start on the backup, that no majority of their hosts could take, or that a request has created empty. */
   readonly failed: readonly GroupFailure[];
   /** The groups whose `voters` named a host that this cluster lacks. They are placed like new groups. */
   readonly unpinned: readonly string[];
@@ -202,15 +202,16 @@ export class BackupDirectory {
   }
 
   /** Checks a file against its checksum and the manifest. @throws GraftError `BACKUP_CORRUPT`, `LOG_READ_FAILED`. */
-  async verify(group: SavedGroup, signal?: AbortSignal): Promise<void> {
+  async verify(group: SavedGroup, signal?: AbortSignal): Promise<BackupSummary> {
     const path = this.pathOf(group.file);
     const what = `the file ${group.file} of group ${describe(group.name)}`;
     if ((await unlessMissing(stat(path)).catch(this.#unreadable)) === undefined)
       throw this.#corrupt(`${what} is missing`);
-    await inspectBackup(path, signal);
+    const summary = await inspectBackup(path, signal);
     if ((await hashOf(createReadStream(path)).catch(this.#unreadable)) !== group.sha256) {
       throw this.#corrupt(`${what} is not the one that was saved`);
     }
+    return summary;
   }
 
   /** @returns the SHA-256 of the file. */

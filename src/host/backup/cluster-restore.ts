@@ -1,7 +1,9 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { barrierNameOf } from '../../core/host/awaited-groups.js';
+import type { Listing } from '../../core/host/catalogue-records.js';
 import { capacityRefusal } from '../../core/host/restore-refusals.js';
+import type { BackupSummary } from '../../replica/backup/backup-reader.js';
 import { drawStorageId } from '../../replica/log/replica-log.js';
 import { forEachAtOnce } from '../../runtime/concurrency.js';
 import { untilAborted } from '../../runtime/timeouts.js';
@@ -36,6 +38,8 @@ export class ClusterRestore<Group> {
   readonly #host: ClusterRestoreHost<Group>;
   readonly #directory: BackupDirectory;
   readonly #options: RestoreAllOptions;
+  /** The verified files, by the name of their group. */
+  readonly #summaries = new Map<string, BackupSummary>();
   /** The names that this host must not create, and the catalogue does not protect. All, until the manifest has been read. */
   #unprotected: Set<string> | undefined;
   /** Set once names may have been marked in the catalogue. */
@@ -74,7 +78,7 @@ export class ClusterRestore<Group> {
       await this.#checkCapacity(backup.groups);
       await forEachAtOnce(backup.groups, FILES_AT_ONCE, async (group) => {
         this.#checkRunning();
-        await this.#directory.verify(group);
+        this.#summaries.set(group.name, await this.#directory.verify(group));
       });
     } catch (error) {
       if (this.#ticket !== undefined && this.#host.isOpen && !signal?.aborted) {
@@ -175,13 +179,13 @@ export class ClusterRestore<Group> {
     const handle = async (saved: SavedGroup): Promise<void> => {
       const { name } = saved;
       try {
-        if (this.#wasCreatedMeanwhile(name)) failed.push(failureOf(name, createdMeanwhile(name)));
+        if (this.#wasCreatedEmpty(name)) failed.push(failureOf(name, createdEmpty(name)));
         else if (this.#isSkipped(saved)) existing.push(name);
         else await restore(saved);
       } catch (error) {
         // Another call has restored or created it while this one waited for its slot.
         if (!(error instanceof GraftError && error.code === 'GROUP_EXISTS')) throw error;
-        if (this.#wasCreatedMeanwhile(name)) failed.push(failureOf(name, createdMeanwhile(name)));
+        if (this.#wasCreatedEmpty(name)) failed.push(failureOf(name, createdEmpty(name)));
         else existing.push(name);
       }
       this.#checkRunning();
@@ -202,12 +206,15 @@ export class ClusterRestore<Group> {
   }
 
   /**
-   * A creation can commit before the barrier, or after it was cancelled because this host seemed dead or was too slow.
-   * A group without a first configuration was restored.
+   * A creation can commit before the call, before the barrier, or after that was cancelled because this host seemed dead or
+   * was too slow. `replace` covers only the first case. A group without a first configuration was restored.
    */
-  #wasCreatedMeanwhile(name: string): boolean {
+  #wasCreatedEmpty(name: string): boolean {
     const listing = this.#host.catalogue.machine.listings.get(name);
-    return listing !== undefined && listing.seats.length > 0 && listing.number > this.#startIndex;
+    if (listing === undefined || listing.seats.length === 0) return false;
+    if (listing.number > this.#startIndex) return true;
+    const summary = this.#summaries.get(name);
+    return this.#options.replace !== true && summary !== undefined && !isBackupOf(summary, listing);
   }
 
   #isSkipped({ name }: SavedGroup): boolean {
@@ -230,8 +237,16 @@ export class ClusterRestore<Group> {
   }
 }
 
-function createdMeanwhile(name: string): GraftError {
-  const text = `group ${describe(name)} was created empty during this restore, and may have acknowledged writes since`;
+/**
+ * A created group has its number as its cluster id. Another cluster may have given out the same number, but the terms of a
+ * group begin at the date of its creation.
+ */
+function isBackupOf({ list, place }: BackupSummary, { number, firstTerm }: Listing): boolean {
+  return list?.roster?.clusterId === number && place.term >= firstTerm;
+}
+
+function createdEmpty(name: string): GraftError {
+  const text = `group ${describe(name)} was created empty before it could be restored, and may have acknowledged writes since`;
   const advice = 'save those, and then call restore() with replace: true';
   return new GraftError('GROUP_EXISTS', `${text}: ${advice}. Admit requests only after restoreAll() has resolved`);
 }
