@@ -62,6 +62,7 @@ export interface HostOptions<Group = unknown>
    * Deletes the database of a group's `PersistentStateMachine`, once this host has no further use for it. `id` is what its
    * `open` was given. The machine is closed, or was never opened. It is called again after an error or a crash.
    * Put `id` into the path: the call is skipped if the database may be another copy's (docs/guide/group-databases.md).
+   * Without it, a persistent group fails to start with `INVALID_OPTION`. `() => {}` keeps all databases.
    */
   readonly deleteDatabase?: ((id: string, name: string) => unknown) | undefined;
   /** False to leave each group with its leader, instead of handing it to its preferred host. Default true. */

@@ -19,18 +19,16 @@ import { DATABASES_GUIDE, type DatabaseCopy, type GroupDatabases } from './group
 import { ALL_HOSTS } from './group-driver.js';
 import { GroupRun, type RunContext, type RunListener } from './group-run.js';
 import { MachineProbe } from './machine-probe.js';
-import { explainStartFailure, StartCheck, wrongStart } from './start-check.js';
+import { explainStartFailure, StartCheck, type StartContext, wrongStart } from './start-check.js';
 
 /** What all copies of a host share. */
-export interface CopyContext<Group> extends RunContext {
+export interface CopyContext<Group> extends RunContext, StartContext {
   readonly log: SharedLog;
   readonly catalogue: Catalogue;
   readonly reconciler: Reconciler;
   readonly timeoutMs: number;
   /** The options that are the same for all groups. */
   readonly options: Pick<GroupOptions, 'cluster' | 'id'> & Partial<GroupOptions>;
-  /** The state machines that its replicas have had. */
-  readonly usedMachines: WeakSet<object>;
   readonly groups: {
     readonly copies: ReadonlyMap<GroupNumber, unknown>;
     readonly databases: GroupDatabases;
@@ -202,7 +200,7 @@ export class GroupCopy<Group> implements DatabaseCopy, HostTask, RunListener {
     const context = this.#context;
     const options = { ...this.#optionsFor(run.driver, aborts.signal), role, rejoin };
     try {
-      run.startCheck = new StartCheck(options, context.usedMachines);
+      run.startCheck = new StartCheck(options, context);
       const handle = await this.#callStart(options, aborts.signal);
       if (run.replica === undefined) throw wrongStart('has returned without starting a replica on its options');
       if (handle === undefined) throw wrongStart('has returned nothing');
@@ -231,7 +229,7 @@ export class GroupCopy<Group> implements DatabaseCopy, HostTask, RunListener {
 
   /** Calls the user's `start` function only to get a new machine for this copy. Undefined if that has no database. */
   async findMachine(): Promise<PersistentStateMachine<unknown, unknown> | undefined> {
-    const { clock, reconciler, timeoutMs, usedMachines } = this.#context;
+    const { clock, reconciler, timeoutMs } = this.#context;
     if (reconciler.isStopped) throw stopped(this.name);
     const aborts = new AbortController();
     const probe = new MachineProbe((started) => {
@@ -239,7 +237,7 @@ export class GroupCopy<Group> implements DatabaseCopy, HostTask, RunListener {
       aborts.abort(stopped(this.name));
     });
     const options = this.#optionsFor(probe, aborts.signal);
-    const check = new StartCheck(options, usedMachines);
+    const check = new StartCheck(options, this.#context);
     const timer = clock.setTimer(timeoutMs, () => aborts.abort(wrongStart(`has given no machine in ${timeoutMs} ms`)));
     const ended = this.#callStart(options, aborts.signal).then(
       () => wrongStart('has returned without starting a replica on its options'),

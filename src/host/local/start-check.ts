@@ -4,7 +4,8 @@ import {
   isPersistent,
   type PersistentStateMachine,
 } from '../../replica/machine/persistent/persistent-state-machine.js';
-import type { GroupOptions } from '../options.js';
+import type { GroupOptions, HostOptions } from '../options.js';
+import { DATABASES_GUIDE } from './group-databases.js';
 
 /**
  * The options on which the host's rules rely. With longer timings than the host's, for example, a group's lease would
@@ -15,17 +16,21 @@ const FIXED = ['id', 'cluster', 'storage', 'timings', 'clock', 'join', 'role', '
 const WITHOUT_OPTIONS: ReadonlySet<GraftErrorCode> = new Set(['INVALID_CLUSTER', 'INVALID_ID', 'MISSING_DRIVER']);
 const ADVICE = 'write (options) => Replica.start({ ...options, machine: new Machine() })';
 
+export interface StartContext extends Pick<HostOptions, 'deleteDatabase'> {
+  /** The state machines that this host's replicas have had. */
+  readonly usedMachines: WeakSet<object>;
+}
+
 /** Checks one call of the user's `start` function (docs/internals/groups.md, rule G1, ordinary replicas). */
 export class StartCheck {
   /** Set once options have passed the check. A machine in memory is left out, so that its state can be freed. */
   accepted: { readonly persistent: PersistentStateMachine<unknown, unknown> | undefined } | undefined;
   readonly #given: GroupOptions;
-  readonly #usedMachines: WeakSet<object>;
+  readonly #host: StartContext;
 
-  /** @param usedMachines the state machines that this host's replicas have had. */
-  constructor(given: GroupOptions, usedMachines: WeakSet<object>) {
+  constructor(given: GroupOptions, host: StartContext) {
     this.#given = given;
-    this.#usedMachines = usedMachines;
+    this.#host = host;
   }
 
   /** @throws GraftError `INVALID_OPTION`. */
@@ -35,11 +40,16 @@ export class StartCheck {
     const { machine } = options;
     // The replica rejects anything else.
     if (typeof machine !== 'object' || machine === null) return;
-    if (this.#usedMachines.has(machine)) {
+    if (this.#host.usedMachines.has(machine)) {
       const text = 'start() has used one machine twice, which would mix the states of two replicas';
       throw new GraftError('INVALID_OPTION', `${text}: create a new one in each call`);
     }
-    this.#usedMachines.add(machine);
+    if (isPersistent(machine) && this.#host.deleteDatabase === undefined) {
+      const text = 'deleteDatabase is missing, so the database of a removed group would stay for ever';
+      const advice = `give the host a function that deletes it, or () => {} to keep the files (${DATABASES_GUIDE})`;
+      throw new GraftError('INVALID_OPTION', `${text}: ${advice}`);
+    }
+    this.#host.usedMachines.add(machine);
     this.accepted = { persistent: isPersistent(machine) ? machine : undefined };
   }
 }

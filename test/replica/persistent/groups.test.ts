@@ -70,6 +70,26 @@ test('a deletion is repeated after an error and after a crash, and a re-created 
   expect(await read('a')).toEqual([]);
 });
 
+test('without deleteDatabase, a persistent group does not start, and its database is left alone', async () => {
+  const files = new Map();
+  const start = (options) => Replica.start({ ...options, machine: new Ledger(fileIn(files)) });
+  const hosts = await Hosts.start({ start }, ['a']);
+  const open = () => hosts.settle(hosts.host('a').open('tenant'));
+  const restart = async (options) => {
+    await hosts.settle(hosts.host('a').close());
+    await hosts.settle(hosts.start('a', options));
+  };
+  const refusal = { code: 'INVALID_OPTION', message: expect.stringContaining('deleteDatabase') };
+  await expect(open()).rejects.toMatchObject(refusal);
+  expect(files.size).toBe(0);
+  await restart({ deleteDatabase: () => undefined });
+  await hosts.settle((await open()).propose('saved'));
+  await restart({});
+  await expect(open()).rejects.toMatchObject(refusal);
+  await hosts.settle(hosts.host('a').remove('tenant'));
+  expect(files.size).toBe(1);
+});
+
 test('a refill replaces one database', async () => {
   const { hosts, files, deleted, read } = await startHosts();
   await hosts.untilResting();
