@@ -96,7 +96,7 @@ export interface OpenOptions extends MoveOptions {
 /** The options of `ReplicaHost.remove`. */
 export interface RemoveOptions extends Waiting {
   /**
-   * True to remove or replace a group with `copies` although no majority of its hosts answers. Stop those hosts first: if they
+   * True to remove or replace a group although no majority of its hosts answers. Stop those hosts first: if they
    * are only cut off, they go on acknowledging writes, which are lost. Default false.
    */
   readonly force?: boolean | undefined;

@@ -130,7 +130,7 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
    * Deletes a group with its data, on all hosts. Those that are down do it when they return. The name may be used again
    * afterwards: the call waits until the group has no leader and cannot elect one, provided that a majority of its hosts responds.
    * @returns whether there was such a group, or the name awaited a restore.
-   * @throws GraftError `UNSAFE_CHANGE` if it needs `force`; `OUTCOME_UNKNOWN` if a group with `copies` was removed without
+   * @throws GraftError `UNSAFE_CHANGE` if it needs `force`; `OUTCOME_UNKNOWN` if the group was removed without
    *   `force`, but its hosts have not confirmed that in time; as `Replica.propose`.
    */
   async remove(name: string, options: RemoveOptions = {}): Promise<boolean> {

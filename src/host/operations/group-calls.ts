@@ -10,7 +10,6 @@ import {
   stalledRefill,
   upgradeRefusal,
 } from '../../core/host/refusals.js';
-import { discardRefusal } from '../../core/host/restore-refusals.js';
 import { footprintOf, HostRoom } from '../../core/host/room.js';
 import { choiceOf } from '../../core/host/target.js';
 import { within } from '../../runtime/timeouts.js';
@@ -29,6 +28,7 @@ import { type GroupCopy, notReady } from '../local/group-copy.js';
 import { notHere } from '../local/local-groups.js';
 import { type MoveOptions, type OpenOptions, parsePlacement, type RemoveOptions } from '../options.js';
 import type { RemovalConfirmations } from './removal-confirmations.js';
+import { silentMajorityRefusal } from './removal-confirmations.js';
 
 type GroupCallParts<Group> = HostParts<Group> & { readonly removals: RemovalConfirmations<Group> };
 
@@ -200,9 +200,11 @@ export class GroupCalls<Group> {
     { force, signal }: RemoveOptions,
   ): Promise<GraftError | undefined> {
     const { catalogue, facts } = this.#host;
-    if (force === true || catalogue.machine.listings.get(name)?.copies === undefined) return undefined;
-    await confirmReachability(this.#host, { signal });
-    return await lastingRefusal(this.#host, () => discardRefusal(facts, name, action), { signal });
+    const listing = catalogue.machine.listings.get(name);
+    if (force === true || listing === undefined) return undefined;
+    // For a group on all hosts, the catalogue's own quorum is as recent a sign of life as a beat.
+    if (listing.voters !== undefined) await confirmReachability(this.#host, { signal });
+    return await lastingRefusal(this.#host, () => silentMajorityRefusal(facts, name, action), { signal });
   }
 
   /** See `ReplicaHost.remove`. */
@@ -215,12 +217,9 @@ export class GroupCalls<Group> {
   async #remove(name: string, options: RemoveOptions): Promise<boolean> {
     const { catalogue, groups, reconciler } = this.#host;
     const { signal } = options;
-    // Hosts register before the first group with `copies` is created.
-    if (!catalogue.isCurrent || catalogue.machine.profiles.size > 0) {
-      await catalogue.read({ signal });
-      const refusal = await this.findDiscardRefusal(name, 'removed', options);
-      if (refusal !== undefined) throw refusal;
-    }
+    await catalogue.read({ signal });
+    const refusal = await this.findDiscardRefusal(name, 'removed', options);
+    if (refusal !== undefined) throw refusal;
     const wasAwaited = catalogue.machine.awaited.has(name);
     const removed = await catalogue.propose({ op: 'remove', name }, { signal });
     const copy = removed && groups.copies.get(removed.number);

@@ -153,11 +153,48 @@ describe('remove() waits for no lease', () => {
     for (const name of hosts.names) expect(await hosts.settle(hosts.any.remove(name), LESS_THAN_A_LEASE_MS)).toBe(true);
   });
 
-  test('of a group with voters whose majority is down', async () => {
+  test('with force, of a group with voters whose majority is down', async () => {
     const hosts = await ZonedHosts.start('a b c');
     await hosts.fill(1, { voters: ['c'] });
     hosts.kill('c');
     await hosts.clock.advance(2_000);
-    expect(await hosts.settle(hosts.any.remove('g0'), LESS_THAN_A_LEASE_MS)).toBe(true);
+    expect(await hosts.settle(hosts.any.remove('g0', { force: true }), LESS_THAN_A_LEASE_MS)).toBe(true);
+  });
+});
+
+describe('a group with voters', () => {
+  async function startPinned() {
+    const hosts = await ZonedHosts.start('a b c', { copies: undefined, timeoutMs: 3_000 });
+    await hosts.fill(1, { voters: ['c'] });
+    await hosts.handTo('a');
+    return { hosts, caller: hosts.host('a'), backup: await backupOf(hosts, 'c', 'g0') };
+  }
+
+  test.each(['remove', 'restore'])('that is cut off and still leads: %s needs force', async (call) => {
+    const { hosts, caller, backup } = await startPinned();
+    hosts.network.isolate('c');
+    const calls = {
+      remove: () => caller.remove('g0'),
+      restore: () => caller.restore('g0', backup, { replace: true, voters: ['a'] }),
+    };
+    await expect(hosts.settle(calls[call]())).rejects.toMatchObject({
+      code: 'UNSAFE_CHANGE',
+      message: expect.stringMatching(/no answer from c.*force: true/),
+    });
+    expect([await hosts.settle(caller.names()), hosts.leadersOf('g0')]).toEqual([['g0'], ['c']]);
+  });
+
+  test('that is cut off after the check: remove() says that it may still be serving', async () => {
+    const { hosts, caller } = await startPinned();
+    beforeCommand('remove', () => hosts.network.isolate('c'));
+    await expect(hosts.settle(caller.remove('g0'))).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+  });
+
+  test('mutant: two lead if the group is removed without the check', async () => {
+    const { hosts, caller } = await startPinned();
+    hosts.network.isolate('c');
+    await hosts.settle(caller.remove('g0', { force: true }).then(() => caller.open('g0', { voters: ['a'] })));
+    await hosts.until(() => hosts.leadersOf('g0').includes('a'));
+    expect(hosts.leadersOf('g0')).toEqual(['a', 'c']);
   });
 });
