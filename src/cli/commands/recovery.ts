@@ -132,7 +132,7 @@ async function save(call: CommandCall, file: string) {
 
 async function openTarget({ flags, terminal, signal }: CommandCall, file: string): Promise<BackupTarget> {
   const options = {
-    ...{ file, signal, isStale: flags.switch('stale'), isGroup: flags.text('group') !== undefined },
+    ...{ file, signal, isStale: flags.switch('stale') },
     timeoutMs: flags.durationMs('timeout') ?? SNAPSHOT_LIMIT_MS,
     warn: (text: string): void => noteWarning(terminal, text),
   };
