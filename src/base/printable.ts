@@ -52,6 +52,18 @@ export function shortLine(text: string, maxLength = MAX_ERROR_LENGTH): string {
   return sanitizeRemoteText(redacted(text).replace(/\s+/g, ' '), maxLength);
 }
 
+/**
+ * Cuts an error off before its first value. Statuses, records and metrics have many readers and are stored for long, and
+ * errors quote command lines, connection strings and customers' data. So only plain words and status codes pass.
+ */
+export function openingWords(error: string): string {
+  const words = error.trim().split(/\s+/);
+  const isPlain = (word: string): boolean => /^([A-Z]?[a-z]{1,14}|[A-Z]{1,12}|\d{1,3})[,.:]?$/.test(word);
+  const introducesValue = (word = ''): boolean => /:$|pass|pwd|secret|token|key|credential|bearer|basic/i.test(word);
+  const end = words.findIndex((word, index) => !isPlain(word) || introducesValue(words[index - 1]));
+  return (end === -1 ? words : [...words.slice(0, end), '...']).join(' ');
+}
+
 const MAX_MESSAGE_LENGTH = 2_000;
 /** From the scheme of a URL to its last `@`, since passwords often have an unescaped `/`, `?` or `@`. */
 const LOGIN = /:\/\/(?!\/)((?:(?!:\/\/)[^\s"])*)@((?:(?![a-z]{0,16}:\/\/)[^\s"])*)/g;

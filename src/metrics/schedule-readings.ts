@@ -1,3 +1,4 @@
+import { openingWords } from '../base/printable.js';
 import type { ScheduleStatus } from '../base/schedule.js';
 import type { Labels, Reading, RegistryLike, RegistryMetrics } from './registry-metrics.js';
 
@@ -104,18 +105,6 @@ class FailureHistory {
     if (this.#errors.size < MAX_ERRORS_PER_DAY) this.#errors.add(text);
     return this.#errors.has(text) ? text : OTHER_ERROR;
   }
-}
-
-/**
- * Cuts an error off before its first value. Metrics are served without authentication and stored for long, and errors
- * quote command lines, connection strings and customers' data. So only plain words and status codes pass.
- */
-function openingWords(error: string): string {
-  const words = error.trim().split(/\s+/);
-  const isPlain = (word: string): boolean => /^([A-Z]?[a-z]{1,14}|[A-Z]{1,12}|\d{1,3})[,.:]?$/.test(word);
-  const introducesValue = (word = ''): boolean => /:$|pass|pwd|secret|token|key|credential|bearer|basic/i.test(word);
-  const end = words.findIndex((word, index) => !isPlain(word) || introducesValue(words[index - 1]));
-  return (end === -1 ? words : [...words.slice(0, end), '...']).join(' ');
 }
 
 function seconds(ms: number | undefined): number | undefined {

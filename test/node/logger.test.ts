@@ -144,7 +144,7 @@ describe('what is logged', () => {
       void node.schedule('rates', every(5), () => Promise.reject(thrown), { store });
       await sim.clock.advanceUntil(() => errors.length > 0 && store.record?.error !== undefined, 20_000);
       expect(text()).toContain('https://rates.example/?key=***: refused');
-      expect(store.record.error).toBe('https://rates.example/?key=***');
+      expect(store.record.error).toBe('...');
       for (const shown of [text(), store.text]) {
         expect(shown).not.toContain('hunter2');
         expect(shown.length).toBeLessThan(30_000);

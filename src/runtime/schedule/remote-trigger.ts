@@ -1,4 +1,4 @@
-import { causeText, GraftError, type GraftErrorCode } from '../../base/errors.js';
+import { GraftError, type GraftErrorCode, publishedText } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { readTriggerOutcome, type TriggerOutcome, type TriggerRequest } from '../../base/trigger.js';
 import type { Clock } from '../clock.js';
@@ -78,7 +78,7 @@ export async function toTriggerOutcome(recorded: Promise<Date>): Promise<Trigger
     return { scheduledAtMs: (await recorded).getTime() };
   } catch (error) {
     const code = error instanceof GraftError ? error.code : 'OUTCOME_UNKNOWN';
-    return readTriggerOutcome({ code, message: causeText(error) });
+    return readTriggerOutcome({ code, message: publishedText(error) });
   }
 }
 

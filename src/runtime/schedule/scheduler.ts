@@ -7,7 +7,7 @@
 //       ├──────── FailureHandover lets another member of a pool try a job that keeps failing
 //       └──────── SteadyDate, ScheduleLog
 import { BackOff } from '../../base/backoff.js';
-import { causeText, GraftError } from '../../base/errors.js';
+import { causeText, GraftError, publishedText } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { describe } from '../../base/names.js';
 import { shortLine } from '../../base/printable.js';
@@ -230,7 +230,7 @@ export class Scheduler {
     if (run === undefined) return;
     const end = await this.#runJob(run);
     const { state, cause } = end;
-    const outcome: RunOutcome = state === 'failed' ? { state, error: shortLine(causeText(cause)) } : { state };
+    const outcome: RunOutcome = state === 'failed' ? { state, error: shortLine(publishedText(cause)) } : { state };
     const endMs = this.#date.nowMs();
     schedule.open = {
       start: record,
@@ -354,8 +354,8 @@ export class Scheduler {
   #report(reason: string, cause?: unknown): GraftError {
     const { name, reporter } = this.#schedule;
     const error = new GraftError('SCHEDULE_BLOCKED', `schedule ${name} cannot run, since ${reason}`, { cause });
-    if (error.message === this.#problem) return error;
-    this.#problem = error.message;
+    if (publishedText(error) === this.#problem) return error;
+    this.#problem = publishedText(error);
     this.#showHealth();
     reporter.report(error);
     return error;

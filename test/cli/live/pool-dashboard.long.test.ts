@@ -1,9 +1,11 @@
 // graft dashboard --pool in a real browser, with real voters and members over a real nats-server (docs/operations/monitoring.md).
+
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { GraftError } from '../../../src/base/errors.js';
 import { Pool, type PoolOptions, Voter } from '../../../src/pool/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
@@ -151,7 +153,9 @@ test('the page names a failing shard and a draining member, and shows the error 
   const pool = await Pool.join({ name: 'failing', member: 'web-1', jetstream, promiseMs: PROMISE_MS });
   onTestFinished(() => pool.close());
   pool.on('asyncError', () => undefined);
-  void pool.lead({ name: 'tenant', shards: ['17'] }, () => Promise.reject(new Error('<i>no database</i>')), {
+  // Only the library's own errors are published whole, markup included.
+  const failure = new GraftError('INVALID_VALUE', '<i>no database</i>');
+  void pool.lead({ name: 'tenant', shards: ['17'] }, () => Promise.reject(failure), {
     retry: true,
   });
   await using dashboard = await startDashboard('--pool', 'failing', '--jetstream');

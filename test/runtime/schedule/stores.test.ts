@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { encodeScheduleRecord, parseScheduleRecord } from '../../../src/base/schedule.js';
 import { EPOCH_MS, every, range, Stage } from './stage.js';
 
-const ERROR = `no "mail" für ${'x'.repeat(180)}`;
+const ERROR = 'no mail is sent, '.repeat(12).slice(0, 200);
 const fail = () => Promise.reject(new Error(ERROR));
 
 const reparsed = (text) => text && JSON.stringify(JSON.parse(text));
