@@ -1,5 +1,4 @@
 // The syntax of the peers' secret file and of a token file. No message shows a line, since any line may be a secret.
-import { GraftError } from '../../base/errors.js';
 import { type NamedText, secretMistake } from '../credential-files.js';
 
 export const BAD_SECRET = 'not 16 to 1024 visible ASCII characters: try `openssl rand -base64 32`';
@@ -20,6 +19,8 @@ interface SecretFile {
   readonly secrets: readonly string[];
   /** Those of `secrets` that are marked as read-only. */
   readonly readOnly: ReadonlySet<string>;
+  /** Describes the first line that is neither a secret nor a comment. */
+  readonly malformed: string | undefined;
   /** Describes the lines that would give more access than they seem to. They are not among `secrets`. */
   readonly refusals: readonly string[];
   readonly warnings: readonly string[];
@@ -28,10 +29,7 @@ interface SecretFile {
 /** Begins the line of a token that cannot write. As a suffix, it could be missing from a half-written file. */
 const READ_ONLY = /^read-only[ \t]+/;
 
-/**
- * Reads one secret per line. A `#` at the start of a line, or after a blank, begins a comment.
- * @throws GraftError `DRIVER_FAILED` for a malformed line.
- */
+/** Reads one secret per line. A `#` at the start of a line, or after a blank, begins a comment. */
 export function parseSecretFile({ name, text }: NamedText, role: SecretRole): SecretFile {
   const hasTokens = role !== 'peerSecrets';
   const syntax = `A comment begins with #${hasTokens ? ', and a token that cannot write with `read-only `' : ''}`;
@@ -39,13 +37,17 @@ export function parseSecretFile({ name, text }: NamedText, role: SecretRole): Se
   const readOnly = new Set<string>();
   // Keyed by the mistake, so that a long file causes few messages.
   const [refusals, warnings] = [new Map<string, string>(), new Map<string, string>()];
+  let malformed: string | undefined;
   const lines = text.split('\n');
   for (const [index, line] of lines.entries()) {
     const entry = line.replace(/(?:^|\s)#.*/s, '').trim();
     if (entry === '') continue;
     const secret = hasTokens ? entry.replace(READ_ONLY, '') : entry;
     const where = `line ${index + 1} of ${name}`;
-    if (!isSecret(secret)) throw new GraftError('DRIVER_FAILED', `${where} is ${BAD_SECRET}. ${syntax}`);
+    if (!isSecret(secret)) {
+      malformed ??= `${where} is ${BAD_SECRET}. ${syntax}`;
+      continue;
+    }
     const canWrite = role === 'acceptedTokens' && secret === entry;
     const refusal = commentMistake(secret) ?? (canWrite ? readOnlyMistake(line, lines[index - 1]) : undefined);
     if (refusal === undefined) secrets.push(secret);
@@ -54,13 +56,13 @@ export function parseSecretFile({ name, text }: NamedText, role: SecretRole): Se
     const mistake = secretMistake(secret);
     if (mistake !== undefined && !warnings.has(mistake)) warnings.set(mistake, `${where} ${mistake}`);
   }
-  return { secrets, readOnly, refusals: [...refusals.values()], warnings: [...warnings.values()] };
+  return { secrets, readOnly, malformed, refusals: [...refusals.values()], warnings: [...warnings.values()] };
 }
 
 /** `ro` counts only between characters that a random token lacks. */
 const READ_ONLY_ATTEMPT = /read[-_ ]?only|(?:^|[\s#:,;=([])ro(?:$|[\s:,;=)\]])/i;
-/** Not `# read-only TOKEN`, which is a revoked token. */
-const READ_ONLY_HEADING = /^[#\s=-]+read[-_ ]?only(?:\W*$| tokens?(?:[\s:]|$)| \()/i;
+/** Not `# read-only TOKEN`, which is a revoked token. Without its `#` it is malformed, but a running node reads on. */
+const READ_ONLY_HEADING = /^[#\s=[-]*read[-_ ]?only(?:\W*$| tokens?(?:[\s:]|$)| \()/i;
 
 /** Describes the line of a token that could write, if it or its heading says otherwise. */
 function readOnlyMistake(line: string, previous = ''): string | undefined {

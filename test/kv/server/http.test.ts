@@ -1,6 +1,6 @@
 // Requests to graft kv as HTTP libraries and gateways send them. nginx.long.test.ts has a real gateway.
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
@@ -267,17 +267,50 @@ describe('a token', () => {
     await expect(serve({}, tokenFile)).rejects.toThrow(/^--token-file .* has only comments/);
   });
 
-  test('stays valid if the file is emptied, and the error says how to revoke it', async () => {
-    recordWarnings();
-    const secretFile = await (await temporaryFiles())('tokens', TOKEN);
-    const credentials = new Credentials({ secretFile }, '--token-file');
+  async function readFrom(content: string, name: 'secretFile' | '--token-file') {
+    const secretFile = await (await temporaryFiles())('tokens', content);
+    const credentials = new Credentials({ secretFile }, name);
     await credentials.read();
-    await writeFile(secretFile, '');
-    await expect(credentials.read()).rejects.toThrow(/the old tokens stay valid: .* a line with only #/);
-    expect(credentials.current.secrets).toEqual([TOKEN]);
-    await writeFile(secretFile, '#\n');
-    await credentials.read();
-    expect(credentials.current.secrets).toEqual([]);
+    /** Resolves with the secrets that are accepted after each of three reads. */
+    const poll = async () => {
+      const accepted = [];
+      for (let read = 0; read < 3; read++) {
+        await credentials.renew();
+        accepted.push(credentials.current.secrets);
+      }
+      return accepted;
+    };
+    return { secretFile, credentials, poll };
+  }
+
+  test.each([
+    ['', [], /is empty/],
+    [`short\n${TOKEN}`, [TOKEN], /line 1 of --token-file .* is not 16 to 1024/],
+    [`${TOKEN}\nread-only tokens:\n${RETIRED}`, [TOKEN], /line 3 of --token-file .* looks read-only/],
+  ])('outlasts a short rewrite, and is revoked if the file stays %j', async (content, valid, warning) => {
+    const warnings = recordWarnings();
+    const { secretFile, credentials, poll } = await readFrom(RETIRED, '--token-file');
+    for (let rewrite = 0; rewrite < 3; rewrite++) {
+      await writeFile(secretFile, content);
+      expect(await credentials.renew()).toBe(false);
+      await writeFile(secretFile, RETIRED);
+      expect(await credentials.renew()).toBe(false);
+    }
+    await writeFile(secretFile, content);
+    expect(await poll()).toEqual([[RETIRED], [RETIRED], valid]);
+    expect(String(await warnings())).toMatch(warning);
+  });
+
+  test('stays valid while the file is unreadable', async () => {
+    const { secretFile, poll } = await readFrom(TOKEN, '--token-file');
+    await rm(secretFile);
+    expect(await poll()).toEqual([[TOKEN], [TOKEN], [TOKEN]]);
+  });
+
+  test.each(['', `short\n${TOKEN}`])('of the peers stays valid if their file stays %j', async (content) => {
+    const { secretFile, poll } = await readFrom(RETIRED, 'secretFile');
+    await writeFile(secretFile, content);
+    expect(await poll()).toEqual([[RETIRED], [RETIRED], [RETIRED]]);
   });
 });
 

@@ -43,6 +43,8 @@ test.each([
   [`# ${TOKEN}`, 'has only comments'],
   [`#${TOKEN}\n#2${TOKEN}`, 'has only comments'],
   ['#', 'has only comments'],
+  ['', 'is empty'],
+  [`short\n${TOKEN}`, 'is not 16 to 1024'],
   [`${'-'.repeat(20)}\n${TOKEN}`, 'begin it with #'],
   [`${TOKEN} # read-only`, 'write the line as `read-only TOKEN`'],
 ])('the file %j is refused before anything is written: %s', async (content, advice) => {
@@ -74,7 +76,7 @@ test('at a reload a refused line admits nobody, and the rest of the file applies
   expect(String(await warnings())).not.toContain(TOKEN);
 });
 
-test.each([`#${TOKEN}`, `${TOKEN} # read-only`])('the last token is revoked by a reload of %j', async (content) => {
+test.each([`#${TOKEN}`, `${TOKEN} # read-only`, ''])('the last token is revoked by a reload of %j', async (content) => {
   const node = await nodeWith(TOKEN);
   await node.start(TOKEN);
   await writeFile(node.file, content);
