@@ -6,16 +6,19 @@ import { freePort } from '../../../scripts/harness/ports.mjs';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { graftHere } from '../graft-here.js';
 
-/** Starts a node, and returns whether it has warned. `FILE` in the flags stands for a file with a secret. */
-async function warns(flags: string): Promise<boolean> {
+/** Starts a node, and stops it once it serves. `FILE` in the flags stands for a file with a secret. */
+async function start(flags: string) {
   const file = await (await temporaryFiles())('secret', 'Zq8sVb2LmXw4Tn6RkYp0');
   const args = `kv -c c --voters a --id a --serve 0 ${flags}`.split(' ').map((arg) => (arg === 'FILE' ? file : arg));
   const exit = new AbortController();
   const onStderr = (text: string) => text.includes('serves http') && exit.abort();
-  const { code, stderr } = await graftHere([...args, '--dir', join(dirname(file), 'a')], {
-    signal: exit.signal,
-    onStderr,
-  });
+  const directory = join(dirname(file), 'a');
+  const { code, stderr } = await graftHere([...args, '--dir', directory], { signal: exit.signal, onStderr });
+  return { code, stderr, hasDirectory: existsSync(directory) };
+}
+
+async function warns(flags: string): Promise<boolean> {
+  const { code, stderr } = await start(flags);
   expect(code, stderr).toBe(0);
   return stderr.includes('can join as a peer');
 }
@@ -48,4 +51,31 @@ test.each([
   expect(await warns(`--token-file FILE --server ${server.url.replace(/^(nats:\/\/)?/, `nats://${login}`)}`)).toBe(
     expected,
   );
+});
+
+/** A short form of 127.0.0.1, which counts as another machine. */
+const REMOTE = '127.1';
+const GUARDED = '--token-file FILE --allow-admin';
+
+test.each([
+  ['', ''],
+  ['', 'u:p@'],
+  [`${USERS}, no_auth_user: u`, ''],
+])('backups over a remote NATS with the configuration "%s" and the login "%s" are refused', async (config, login) => {
+  await using server = await NatsServer.start({ config });
+  expect(await start(`${GUARDED} --server nats://${login}${REMOTE}:${server.port}`)).toEqual({
+    code: 2,
+    stderr: expect.stringContaining('could take a backup of every key'),
+    hasDirectory: false,
+  });
+});
+
+test.each([
+  [GUARDED, USERS, `u:p@${REMOTE}`],
+  [GUARDED, '', '127.0.0.1'],
+  ['--token-file FILE', '', REMOTE],
+  ['--allow-admin', '', REMOTE],
+])('a node starts with %s, the configuration "%s" and NATS at %s', async (flags, config, host) => {
+  await using server = await NatsServer.start({ config });
+  expect(await start(`${flags} --server nats://${host}:${server.port}`)).toMatchObject({ code: 0, hasDirectory: true });
 });
