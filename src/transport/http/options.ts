@@ -20,7 +20,10 @@ export interface HttpDriverOptions extends CredentialOptions {
   readonly address?: string | undefined;
   /** The path below which the routes are, the same on every node. Default `/cluster`. */
   readonly prefix?: string;
-  /** Where the driver's own server listens. With `'mounted'` it opens none, and you mount `handler` into yours. */
+  /**
+   * Where the driver's own server listens. With `'mounted'` it opens none, and you mount `handler` into yours. That
+   * needs a secret or `tls`.
+   */
   readonly listen?: HttpListenOptions | 'mounted';
   /** Whether `POST /stepdown` is served. Default false. */
   readonly allowStepDown?: boolean;

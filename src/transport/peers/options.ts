@@ -104,11 +104,23 @@ export function parsePeerOptions(options: PeerOptions, group: OptionGroup, proto
 function checkSecurity(settings: PeerSettings): void {
   const { peers, tls, listen } = settings;
   for (const [id, url] of peers) checkAgainstPolicy(`peers.${id}`, url, settings);
-  if (listen !== 'mounted' && listen.host !== undefined) {
-    requireLoopback(listen.host, `listen.host is ${listen.host}`, settings);
-  }
+  if (listen === 'mounted') checkMountable(settings);
+  else if (listen.host !== undefined) requireLoopback(listen.host, `listen.host is ${listen.host}`, settings);
   if (tls !== undefined && peers.size === 0 && tls.members === undefined) {
     const text = "tls is given without peers, so no certificate is a member's: give tls.members, such as 'kv-*'";
     throw new GraftError('INVALID_OPTION', text);
   }
+}
+
+/**
+ * A proxy in front of the user's server need not mark what it forwards, so requests from anywhere can look local.
+ * @throws GraftError `INVALID_OPTION` without credentials.
+ */
+export function checkMountable({ hasSecret, tls }: PeerSettings): void {
+  if (hasSecret || tls !== undefined) return;
+  throw new GraftError(
+    'INVALID_OPTION',
+    'a mounted driver needs secret, secretFile or tls, since whoever reaches your server through a proxy could vote: ' +
+      'give all nodes the same secret, such as one from `openssl rand -base64 32`',
+  );
 }

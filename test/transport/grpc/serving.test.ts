@@ -10,19 +10,24 @@ import { reaches, until } from '../peers/peer-cluster.js';
 import { grpcCluster } from './grpc-cluster.js';
 import { RawClient, userServer } from './grpc-js.js';
 
+const secret = 'the-secret-of-the-cluster';
+
 test("a mounted driver leaves the user's services alone, ignores the server's receive limit, and lets it shut down", async () => {
   await using cluster = await grpcCluster(['a', 'b']);
   using user = await userServer(await cluster.vacate('b'), undefined, { 'grpc.max_receive_message_length': 1_024 });
   user.server.addService(serviceDefinition('shop.Shop', { Echo: false }), {
     Echo: ({ request }, done) => done(null, request),
   });
-  const a = await cluster.join('a', { grpc });
+  const a = await cluster.join('a', { grpc, secret });
   const channel = a.driver.openPeerChannel(() => undefined);
   using client = new RawClient(user.port);
 
   // The second driver takes the place of the first, as when a node is restarted in a running service.
   for (let life = 0; life < 2; life++) {
-    const b = { driver: new GrpcRpcDriver({ peers: cluster.peers, listen: 'mounted' }), node: recorder({ id: 'b' }) };
+    const b = {
+      driver: new GrpcRpcDriver({ peers: cluster.peers, secret, listen: 'mounted' }),
+      node: recorder({ id: 'b' }),
+    };
     const lengths: number[] = [];
     b.driver.openPeerChannel((_, { length }) => lengths.push(length));
     b.driver.mount(user.server);
@@ -44,7 +49,7 @@ test("a mounted driver leaves the user's services alone, ignores the server's re
 
 test('mount says what is wrong with the driver or the server', async () => {
   const peers = { a: 'grpc://127.0.0.1:1' };
-  const mounted = () => new GrpcRpcDriver({ peers, listen: 'mounted' });
+  const mounted = () => new GrpcRpcDriver({ peers, secret, listen: 'mounted' });
   const server = new grpc.Server();
   expect(() => new GrpcRpcDriver({ peers }).mount(server)).toThrow("give it listen: 'mounted'");
   expect(() => mounted().mount(Object(grpc))).toThrow('give a Server of @grpc/grpc-js');

@@ -108,6 +108,7 @@ const ids = (addressOf: (id: string, index: number) => string) =>
 
 /** Mounts all nodes into one server, each below a path that is removed before the handler sees the request. */
 async function mountedNetwork(): Promise<SuiteNetwork> {
+  const secret = 'the-secret-of-the-cluster';
   const handlers = new Map<string, HttpHandler>();
   const server = createServer((request, response) => {
     const [, owner = '', rest = ''] = /^(\/[^/]+\/[^/]+)(.*)$/.exec(request.url ?? '') ?? [];
@@ -125,6 +126,7 @@ async function mountedNetwork(): Promise<SuiteNetwork> {
         const peers = ids((peer) => addressOf(cluster, peer));
         const driver = new HttpRpcDriver({
           peers,
+          secret,
           listen: 'mounted',
           requestTimeoutMs,
           undici: undiciTo((_, path) => handlers.has(path.split('/').slice(0, 3).join('/'))),
@@ -134,12 +136,13 @@ async function mountedNetwork(): Promise<SuiteNetwork> {
       }),
     createMember: (permissions) => {
       const path = `/members/${handlers.size}`;
-      const driver = new HttpRpcDriver({ address: origin + path, listen: 'mounted', ...permissions });
+      const driver = new HttpRpcDriver({ address: origin + path, secret, listen: 'mounted', ...permissions });
       handlers.set(path, driver.handler);
       return driver;
     },
-    createInquirer: (peers) => new HttpInquirer({ peers }),
-    injectGarbage: ({ cluster, to, bytes }) => post(origin, `/${cluster}/${to}`, bytes),
+    createInquirer: (peers) => new HttpInquirer({ peers, secret }),
+    injectGarbage: ({ cluster, to, bytes }) =>
+      post(origin, `/${cluster}/${to}`, bytes, { authorization: `Bearer ${secret}` }),
     close: async () => {
       server.close().closeAllConnections();
       await once(server, 'close');

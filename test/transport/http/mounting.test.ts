@@ -10,6 +10,9 @@ import { type HttpDriverOptions, type HttpHandler, HttpRpcDriver } from '../../.
 import { heartbeat, recorder } from '../nats/recorder.js';
 import { PATIENT } from './http-cluster.js';
 
+const secret = 'the-secret-of-the-cluster';
+const headers = { authorization: `Bearer ${secret}` };
+
 interface Mounted {
   readonly url: string;
   readonly close: () => Promise<void>;
@@ -96,7 +99,7 @@ describe.each(STYLES)('HttpRpcDriver mounted into $style', ({ mount, path = '' }
     const mounted = await mount((...args) => proxied.handler?.(...args));
     const peers = { a: `http://127.0.0.1:${await freePort()}`, b: `${mounted.url}${path}` };
     const [driver, speaker] = [peers, peers].map(
-      (peers) => new HttpRpcDriver({ peers, listen: 'mounted', body: body ?? 'protobuf', ...PATIENT }),
+      (peers) => new HttpRpcDriver({ peers, secret, listen: 'mounted', body: body ?? 'protobuf', ...PATIENT }),
     ) as [HttpRpcDriver, HttpRpcDriver];
     proxied.handler = driver.handler;
     try {
@@ -117,7 +120,7 @@ describe.each(STYLES)('HttpRpcDriver mounted into $style', ({ mount, path = '' }
       speaker.broadcast(heartbeat(1));
       await vi.waitUntil(() => listener.received.length === 1, 10_000);
       expect(listener.received).toEqual([heartbeat(1)]);
-      const response = await fetch(`${url}${path}/cluster/id?who`);
+      const response = await fetch(`${url}${path}/cluster/id?who`, { headers });
       expect(await response.json()).toEqual({ id: 'b', cluster: 'orders' });
     });
   });
@@ -130,18 +133,18 @@ describe.each(STYLES)('HttpRpcDriver mounted into $style', ({ mount, path = '' }
 });
 
 test('a handler on its own answers 404 outside its prefix', async () => {
-  const driver = new HttpRpcDriver({ peers: { a: 'http://127.0.0.1:9' }, listen: 'mounted' });
+  const driver = new HttpRpcDriver({ peers: { a: 'http://127.0.0.1:9' }, secret, listen: 'mounted' });
   const mounted = await listen(createServer((request, response) => driver.handler(request, response)));
   await driver.init(recorder());
-  expect((await fetch(`${mounted.url}/elsewhere`)).status).toBe(404);
-  expect((await fetch(`${mounted.url}/clusters/id`)).status).toBe(404);
+  expect((await fetch(`${mounted.url}/elsewhere`, { headers })).status).toBe(404);
+  expect((await fetch(`${mounted.url}/clusters/id`, { headers })).status).toBe(404);
   await driver.close();
   await mounted.close();
 });
 
 test('behind a body parser it reports the mistake, and does not wait for a body that was already read', async () => {
   const peers = { a: 'http://127.0.0.1:9', b: `http://127.0.0.1:${await freePort()}` };
-  const driver = new HttpRpcDriver({ peers, listen: 'mounted' });
+  const driver = new HttpRpcDriver({ peers, secret, listen: 'mounted' });
   const app = express();
   app.use(express.json());
   app.use(driver.handler);
@@ -149,7 +152,7 @@ test('behind a body parser it reports the mistake, and does not wait for a body 
   await driver.init(recorder());
   const response = await fetch(`${mounted.url}/cluster/appendentries`, {
     method: 'POST',
-    headers: { 'content-type': 'application/json' },
+    headers: { ...headers, 'content-type': 'application/json' },
     body: JSON.stringify({ term: 7, leader_id: 'b' }),
   });
   expect(response.status).toBe(500);
@@ -159,4 +162,9 @@ test('behind a body parser it reports the mistake, and does not wait for a body 
   });
   await driver.close();
   await mounted.close();
+});
+
+test('a driver with its own server and no credentials does not hand out its handler', () => {
+  const driver = new HttpRpcDriver({ peers: { a: 'http://127.0.0.1:9' } });
+  expect(() => driver.handler).toThrow('a mounted driver needs secret, secretFile or tls');
 });

@@ -93,8 +93,15 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
     expect(() => new transport.Driver(options)).toThrow(message);
   });
 
+  test('a mounted driver needs credentials, even at a loopback address', () => {
+    expect(() => new transport.Driver({ address: `${scheme}://127.0.0.1:1`, listen: 'mounted' })).toThrow(
+      expect.objectContaining({ code: 'INVALID_OPTION', message: expect.stringContaining('a mounted driver needs') }),
+    );
+  });
+
   test('a node that is not a replica needs peers', async () => {
-    const driver = new transport.Driver({ address: `${scheme}://127.0.0.1:1`, listen: 'mounted' });
+    const secret = 'the-secret-of-the-cluster';
+    const driver = new transport.Driver({ address: `${scheme}://127.0.0.1:1`, secret, listen: 'mounted' });
     await expect(driver.init(recorder())).rejects.toThrow(/^peers is missing/);
   });
 });

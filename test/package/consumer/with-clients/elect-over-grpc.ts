@@ -10,13 +10,14 @@ import { GrpcInquirer, GrpcRpcDriver } from 'graft-election/grpc';
 const [folder = '', ...ports] = process.argv.slice(2);
 const voters = ['a', 'b', 'c'];
 const peers = Object.fromEntries(voters.map((id, index) => [id, `grpc://127.0.0.1:${ports[index]}`]));
+const secret = 'the-secret-of-the-cluster';
 
 const server = new grpc.Server();
 await promisify(server.bindAsync).call(server, `127.0.0.1:${ports[0]}`, grpc.ServerCredentials.createInsecure());
 // One is mounted into the user's server, one brings the module, and one finds the installed package.
-const mounted = new GrpcRpcDriver({ peers, listen: 'mounted' });
+const mounted = new GrpcRpcDriver({ peers, secret, listen: 'mounted' });
 mounted.mount(server);
-const drivers = { a: mounted, b: new GrpcRpcDriver({ peers, grpc }), c: new GrpcRpcDriver({ peers }) };
+const drivers = { a: mounted, b: new GrpcRpcDriver({ peers, secret, grpc }), c: new GrpcRpcDriver({ peers, secret }) };
 
 const nodes = await Promise.all(
   Object.entries(drivers).map(([id, rpc]) =>
@@ -24,7 +25,7 @@ const nodes = await Promise.all(
   ),
 );
 await Promise.all(nodes.map((node) => node.untilLeader()));
-const client = new ClusterClient({ cluster: 'consumer', inquirer: new GrpcInquirer({ peers }) });
+const client = new ClusterClient({ cluster: 'consumer', inquirer: new GrpcInquirer({ peers, secret }) });
 const status = await client.status({ limitMs: 30_000 });
 await Promise.all([client, ...nodes].map((each) => each.close()));
 await promisify(server.tryShutdown).call(server);
