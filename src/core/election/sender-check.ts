@@ -1,6 +1,7 @@
 import type { Instant } from '../../base/instants.js';
 import type {
   Heartbeat,
+  HeartbeatResponse,
   Incarnation,
   Presence,
   PreVoteRequest,
@@ -48,12 +49,25 @@ export class SenderCheck {
    * Whether a heartbeat comes from another voter that numbers its rounds. Plain graft does not, and expects no
    * response.
    */
-  acceptsHeartbeat({ leader, round, incarnation, format }: Heartbeat, at: Instant): boolean {
+  acceptsHeartbeat({ term, leader, round, incarnation, format }: Heartbeat, at: Instant): boolean {
+    if (this.#isUnlisted(leader)) this.#state.unlistedLeaderTerm = Math.max(this.#state.unlistedLeaderTerm, term);
     const mayBeUnlisted = format === 2 || this.#state.seats?.formerVoters?.some(({ voter }) => voter === leader);
     if (mayBeUnlisted && round !== 0 && this.mayHaveJoined(leader)) return true;
     if (round !== 0 || this.#state.settings.interop) return this.accepts(leader, incarnation, at);
     this.#reportPlainGraft(leader);
     return false;
+  }
+
+  /**
+   * Whether a response comes from another voter, or shows that this leader is stale (rule 11). An unlisted node responds
+   * only if its own list has this one, so the lists differ, and both could keep a leader for good. Its term counts only
+   * if an unlisted leader has reached it: a removed voter without pre-vote raises its term whenever it follows nobody,
+   * and would depose one leader after another.
+   */
+  acceptsHeartbeatResponse({ term, voter, incarnation }: HeartbeatResponse, at: Instant): boolean {
+    if (this.accepts(voter, incarnation, at)) return true;
+    const { voterState, unlistedLeaderTerm } = this.#state;
+    return term > voterState.term && term <= unlistedLeaderTerm;
   }
 
   /** @param grantVote among replicas, whether the candidate lists this one as a voter and has all of its log. */
@@ -89,6 +103,12 @@ export class SenderCheck {
     const untilMs = isSeatTaken(seats, settings.id) ? Number.POSITIVE_INFINITY : voterState.waitEndsAtMs;
     // Until it disappeared, the duplicate process may have granted a lease under this id.
     if (duplicateId.announce(voterState.term, untilMs, at)) voterState.awaitDuplicateGrants(at.nowMs);
+  }
+
+  /** Never true among replicas, whose log decides who the members are (rule 39, removal). */
+  #isUnlisted(sender: NodeId): boolean {
+    const { seats, electorate } = this.#state;
+    return seats === undefined && !electorate.includes(sender);
   }
 
   #onOwnId({ incarnation, heard, host, pid }: OwnIdMessage, at: Instant): void {

@@ -11,6 +11,8 @@ import { Transcript } from './transcript.js';
 import { Disk, type Stored } from './world/disk.js';
 
 export interface NodeOptions extends Partial<Omit<ElectionOptions, 'cluster'>> {
+  /** Its own list of voters. Default: that of the cluster. */
+  readonly voters?: readonly string[];
   /** The content of its log. Default: term 1 and no vote. */
   readonly term?: Term;
   readonly votedFor?: string;
@@ -87,10 +89,11 @@ export class Cluster {
     member.options = { ...member.options, ...changes };
     if (changes.isNew) member.stored = { term: 0, votedFor: undefined, isNew: true };
     const { make = (start: ElectorOptions) => new Elector(start), draw = 0, writeMs = 0, ...options } = member.options;
+    const cluster = options.voters === undefined ? this.#cluster : { name: this.#cluster.name, voters: options.voters };
     member.starts += 1;
     this.transcript.tell(`${id} starts`);
     member.elector = make({
-      settings: settle(parseNodeId(id), { ...options, cluster: this.#cluster }),
+      settings: settle(parseNodeId(id), { ...options, cluster }),
       rng: drawing(draw),
       incarnation: incarnationOf(id) + 100 * member.starts,
       recovered: member.stored,

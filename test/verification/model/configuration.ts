@@ -7,6 +7,8 @@ export interface Configuration {
   /** What this one is for, in one line. */
   readonly purpose: string;
   readonly voters: number;
+  /** For each voter, the voters that it lists. Needs `symmetric: false`. Default: all list all. */
+  readonly voterLists?: readonly (readonly string[])[];
   /** The timings of all voters, or the longest of `processTimings`. */
   readonly timings: Timings;
   /** For each voter, the timings of its processes in order. The last entry repeats. Needs `symmetric: false`. */

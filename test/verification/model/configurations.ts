@@ -404,6 +404,19 @@ export const CI_CONFIGURATIONS: readonly Configuration[] = [
     bounds: { ...LEAST, terms: 2, restarts: 2, steps: 9 },
   },
   {
+    ...WITNESS,
+    name: 'differing-lists',
+    purpose: 'c has been added, and a, which leads by the grant of b, does not list it yet',
+    voterLists: [
+      ['a', 'b'],
+      ['a', 'b', 'c'],
+      ['a', 'b', 'c'],
+    ],
+    symmetric: false,
+    prelude: B_STANDS_BY_A,
+    bounds: { ...LEAST, terms: 3, steps: 14 },
+  },
+  {
     ...PLAIN,
     name: 'four-voters',
     purpose: 'four voters, one term, timers on time',

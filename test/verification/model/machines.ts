@@ -202,7 +202,8 @@ export class Machines {
     let violation: string | undefined;
     const handled: Effect[] = [];
     const note = (effects: readonly Effect[], termBefore: number) => {
-      violation ??= brokenBy({ machine, name: this.ids[machine.voter] ?? '', heard, termBefore, effects });
+      const listsDiffer = this.#configuration.voterLists !== undefined;
+      violation ??= brokenBy({ machine, name: this.ids[machine.voter] ?? '', heard, termBefore, effects, listsDiffer });
       handled.push(...effects);
       return effects.find((effect) => effect.kind === 'persist');
     };

@@ -78,7 +78,7 @@ describe('what the model takes for one state is one: random runs go the same way
   const CONFIGURATIONS = [
     ...['votes', 'pre-votes', 'names-and-hints', 'leases', 'restarts', 'promises', 'transfers', 'after-transfer'],
     ...['delays', 'terms-ahead', 'drift', 'four-voters', 'failed-writes', 'returns', 'late-heir'],
-    ...['shorter-voters', 'shorter-restarts', 'longer-restarts', 'repeated-rounds'],
+    ...['shorter-voters', 'shorter-restarts', 'longer-restarts', 'repeated-rounds', 'differing-lists'],
   ];
   test.each(CONFIGURATIONS)(`%s: ${RUNS} runs of 60 steps`, (name) => {
     const configuration = configurationNamed(name);

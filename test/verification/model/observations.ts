@@ -15,14 +15,19 @@ export interface Observed {
   readonly heard: Message | undefined;
   readonly termBefore: Term;
   readonly effects: readonly Effect[];
+  /** Whether the voters have different lists, which they report. */
+  readonly listsDiffer: boolean;
   readonly at?: { readonly nowMs: number; readonly wallMs: number };
 }
 
 /** What the step breaks of that which must hold of every single step; in words. */
-export function brokenBy({ machine, name, heard, termBefore, effects, at = NOW }: Observed): string | undefined {
+export function brokenBy(observed: Observed): string | undefined {
+  const { machine, name, heard, termBefore, effects, listsDiffer, at = NOW } = observed;
   const { elector, disk } = machine;
   for (const effect of effects) {
-    if (effect.kind === 'report') return `nothing impossible is met: ${name} reports ${effect.code}: ${effect.text}`;
+    if (effect.kind === 'report' && !(listsDiffer && effect.code === 'UNLISTED_VOTER')) {
+      return `nothing impossible is met: ${name} reports ${effect.code}: ${effect.text}`;
+    }
     if (effect.kind === 'persist' && effect.term < disk.term) {
       return `terms never go back (rule 1): ${name} had term ${disk.term} on disk and writes ${effect.term}`;
     }

@@ -210,7 +210,8 @@ class Replay {
     const seen: Effect[] = [];
     const note = (effects: readonly Effect[], termBefore: Term) => {
       const { name } = voter;
-      broken ??= brokenBy({ machine: voter, name, heard, termBefore, effects, at: this.#instant(voter) });
+      const listsDiffer = this.#configuration.voterLists !== undefined;
+      broken ??= brokenBy({ machine: voter, name, heard, termBefore, effects, listsDiffer, at: this.#instant(voter) });
       this.#noteRound(voter, effects);
       seen.push(...effects);
       return effects.find((effect) => effect.kind === 'persist');

@@ -6,11 +6,11 @@ import type { Configuration } from './configuration.js';
 
 /** The settings of every voter, called a, b, c and so on, in its process number `incarnation`. */
 export function settingsOf(configuration: Configuration, incarnation = 1): readonly Settings[] {
-  const { voters, timings, processTimings, preVote, priorities, firstTerms } = configuration;
+  const { voters, voterLists, timings, processTimings, preVote, priorities, firstTerms } = configuration;
   const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g'].slice(0, voters);
   return names.map((name, voter) =>
     settle(parseNodeId(name), {
-      cluster: { name: 'model', voters: names },
+      cluster: { name: 'model', voters: voterLists?.[voter] ?? names },
       timings: processTimings?.[voter]?.slice(0, incarnation).at(-1) ?? timings,
       preVote: preVote ?? true,
       priority: priorities?.[voter] ?? 1,

@@ -36,6 +36,20 @@ describe('rule 11: a stale leader learns', () => {
     ]);
   });
 
+  test('an unlisted node stops it too, but only with a term that an unlisted leader has reached', () => {
+    const chief = leader();
+    const hears = (message) => chief.hears(message).filter(({ kind }) => kind !== 'report');
+    const response = (term: number) => heartbeatResponse({ term, voter: 'y', round: 0 });
+    expect(hears(response(9))).toEqual([]);
+    expect(hears(heartbeat({ term: 9, leader: 'x', round: 1 }))).toEqual([]);
+    expect(hears(response(10))).toEqual([]);
+    expect(hears(response(9))).toEqual([
+      change('LEADER', 'FOLLOWER', 5, 'newerTerm'),
+      persist(9),
+      leaderKnown(undefined, 9),
+    ]);
+  });
+
   test('the news is no answer: a leader that leads again gets no lease by it, for rounds count anew in each term', () => {
     const chief = leader();
     chief.wakesUntil(900);
