@@ -237,9 +237,9 @@ interface RoundResult {
 }
 
 /**
- * Finds nodes that respond to the client but get no heartbeats, or whose log has stopped. One round cannot show that:
- * every leadership transfer briefly leaves nodes without a leader, and under load every replica is a few entries
- * behind. So this compares rounds.
+ * Finds a second leader, and nodes that respond to the client but get no heartbeats, or whose log has stopped. One round
+ * cannot show that: during a leadership transfer it can find two leaders or nodes without one, and under load every
+ * replica is a few entries behind. So this compares rounds.
  */
 export class StallWatch {
   /** The time at which each lag was first seen. */
@@ -270,9 +270,12 @@ export function mayBeStalled(before: RoundResult, now: RoundResult): boolean {
 function lagsIn({ nodes, leader }: RoundResult): ReadonlyMap<string, Finding> {
   const leading = nodes.find(({ id, isLeader }) => isLeader && id === leader);
   if (leading === undefined) return new Map();
+  const rivals = new Set(nodes.filter(({ id, isLeader }) => isLeader && id !== leader).map(({ id }) => id));
   return new Map([
     ...possibleHandovers(withoutHeld(nodes)),
     ...withoutHeld(nodes).flatMap((node) => {
+      // Nothing is wrong with the connection of a node that follows a second leader.
+      if (!node.isLeader && node.leader !== undefined && rivals.has(node.leader)) return [];
       const lag = lagOf(node, leading);
       return lag === undefined
         ? []
@@ -284,6 +287,10 @@ function lagsIn({ nodes, leader }: RoundResult): ReadonlyMap<string, Finding> {
 function lagOf(node: NodeReport, leading: NodeReport): Record<'position' | 'text', string> | undefined {
   const { id, leader, replica } = node;
   if (replica?.role === 'removed') return undefined;
+  if (id !== leading.id && node.isLeader) {
+    const advice = "check for differing voters, or for another service with the cluster's name";
+    return { position: `leads term ${node.term}`, text: `${id} and ${leading.id} both lead: ${advice}` };
+  }
   if (id !== leading.id && leader !== leading.id) {
     const text = `${id} gets no heartbeats from the leader ${leading.id}: check the connection between them`;
     return { position: `term ${leading.term}`, text };

@@ -62,3 +62,20 @@ test('a node that misses one leader after another for a moment is no trouble; on
   expect([troubles(1, 0), troubles(2, STALL_MS)]).toEqual([[], []]);
   expect(troubles(2, 2 * STALL_MS)).toEqual([expect.stringMatching(/^b gets no heartbeats from the leader a/)]);
 });
+
+describe('two nodes that lead different terms', () => {
+  const round = statusOf(0, leading('a', 1), leading('b', 2), following('c', 'a', 1));
+
+  test('are no trouble in one round, which may have caught a transfer halfway', () => {
+    expect(new StallWatch().take(round, 0).troubles).toEqual([]);
+    expect(mayBeStalled(round, round)).toBe(true);
+  });
+
+  test('are both named after 2 s, and no connection is blamed', () => {
+    const watch = new StallWatch();
+    watch.take(round, 0);
+    expect(watch.take(round, STALL_MS).troubles).toEqual([
+      "a and b both lead: check for differing voters, or for another service with the cluster's name",
+    ]);
+  });
+});
