@@ -1,7 +1,7 @@
 // Vote files of earlier releases open in this one (rule 1: term and vote survive a restart).
 import { describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { Node } from '../../src/index.js';
+import { FileLog, Node } from '../../src/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import {
   EVENTUALLY,
@@ -78,6 +78,14 @@ describe.concurrent.each([
     const token = await nextToken(sample, files);
     expect(() => expectToContinue(token, storedToken(sample))).toThrow('the next fencing token');
   });
+});
+
+test('A vote file with a FileId keeps its term, vote and grant, and counts as new because it was unpacked', async () => {
+  await using files = await UnpackedSample.of({ file: 'stored-file-ids/a.tar.gz' });
+  const log = new FileLog(files.path('a.vote'));
+  const state = await log.open();
+  await log.close();
+  expect(state).toEqual({ term: 2, votedFor: 'a', nodeId: 'a', grantMs: 500, isNew: true });
 });
 
 /**

@@ -10,7 +10,8 @@ export interface Replacement {
   readonly temporaryFile: string;
   /** The directory of both files. The caller keeps it open, which saves an open and a close per write. */
   readonly directory: BasicFileHandle;
-  readonly bytes: Uint8Array;
+  /** The content, or a function that derives it from the new, empty file. */
+  readonly bytes: Uint8Array | ((created: BasicFileHandle) => Promise<Uint8Array>);
 }
 
 /**
@@ -23,7 +24,7 @@ export async function replaceFile(fs: LogFileSystem, replacement: Replacement): 
   let handle: BasicFileHandle | undefined;
   try {
     handle = await createFile(fs, temporaryFile);
-    await handle.writeFile(bytes);
+    await handle.writeFile(typeof bytes === 'function' ? await bytes(handle) : bytes);
     await publishFile(fs, handle, replacement);
     return handle;
   } catch (error) {

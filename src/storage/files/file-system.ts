@@ -60,6 +60,8 @@ export interface FileIdentity {
   readonly dev: bigint;
   readonly ino: bigint;
   readonly size: bigint;
+  /** When the file was created. Without it, a copy of a vote file is taken for the original. */
+  readonly birthtimeNs?: bigint;
 }
 
 /** Reads a whole file; undefined if it does not exist. Rejects with any other system error. */

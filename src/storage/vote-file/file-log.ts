@@ -136,6 +136,16 @@ async function isLink(path: string): Promise<boolean> {
   }
 }
 
+/**
+ * Tells a file from its copies. Inode numbers are reused, so the birth time is needed too. The device is left out,
+ * because its number can change with each mount. Without `statx`, Node.js reports the time of the last change as the
+ * birth time, so every start takes the file for a copy, which is safe.
+ */
+async function fileIdOf(handle: BasicFileHandle): Promise<string | undefined> {
+  const { ino, birthtimeNs } = await handle.stat({ bigint: true });
+  return birthtimeNs === undefined ? undefined : `${ino}-${birthtimeNs}`;
+}
+
 /** A file that the next save can overwrite in place. */
 interface Place {
   readonly file: OverwrittenFile;
@@ -163,6 +173,8 @@ export class TermFile {
   readonly #file: string;
   readonly #directory: BasicFileHandle;
   #place: Place | undefined;
+  /** The identity of the file that was last read or created. */
+  #fileId: string | undefined;
 
   private constructor(fs: LogFileSystem, file: string, directory: BasicFileHandle) {
     this.#fs = fs;
@@ -201,7 +213,7 @@ export class TermFile {
 
   /** Overwrites the file as save number `place.save`, or writes a new file if that is not possible. */
   async #write(state: DurableState, place: Place | undefined, inParts: InParts): Promise<void> {
-    const overwrite = place && encodeOverwrite(state, place.save);
+    const overwrite = place && encodeOverwrite(state, place.save, this.#fileId);
     // Forget the place until the write succeeds. After a failure the file's content is unknown, and the next save must
     // not overwrite the only intact copy.
     this.#place = undefined;
@@ -238,8 +250,12 @@ export class TermFile {
     try {
       await handle.sync();
       const image = decodeImage(await handle.readFile(), this.#file);
+      this.#fileId = await fileIdOf(handle);
       if (isWritable && image.save !== undefined) await this.#keep(handle, image.save);
-      return image;
+      // The original may have gone on to later terms, so a copy is as unreliable as a lost file (rule 7). It keeps its
+      // term, vote and grant, which makes it harmless to mistake a moved file for a copy.
+      const isCopy = image.fileId !== undefined && image.fileId !== this.#fileId;
+      return isCopy ? { ...image, state: { ...image.state, isNew: true } } : image;
     } finally {
       if (this.#place === undefined) await handle.close();
     }
@@ -264,12 +280,17 @@ export class TermFile {
   }
 
   async #replace(state: DurableState): Promise<void> {
-    const { bytes, save } = encodeImage(state);
+    let save: number | undefined;
     const handle = await replaceFile(this.#fs, {
       file: this.#file,
       temporaryFile: this.#temporaryFile,
       directory: this.#directory,
-      bytes,
+      bytes: async (created) => {
+        this.#fileId = await fileIdOf(created);
+        const image = encodeImage(state, this.#fileId);
+        save = image.save;
+        return image.bytes;
+      },
     });
     try {
       if (save !== undefined) await this.#keep(handle, save);

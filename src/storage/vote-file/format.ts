@@ -34,6 +34,8 @@ export interface LogImage {
   readonly save: number | undefined;
   /** True for a file in the three-block format, even if it is partly corrupt. */
   readonly isOurs: boolean;
+  /** See {@link Enveloped.fileId}. */
+  readonly fileId?: string | undefined;
 }
 
 /** The content of an absent or empty file. */
@@ -44,8 +46,11 @@ export const NO_IMAGE: LogImage = { state: NEW_STATE, save: undefined, isOurs: f
  * graft, is written as a bare envelope. Such a file cannot be overwritten in place.
  * @throws GraftError `INTERNAL` unless the term is a non-negative safe integer.
  */
-export function encodeImage(state: DurableState): { readonly bytes: Uint8Array; readonly save: number | undefined } {
-  const envelope = encodeEnvelope({ state, save: 1 });
+export function encodeImage(
+  state: DurableState,
+  fileId?: string,
+): { readonly bytes: Uint8Array; readonly save: number | undefined } {
+  const envelope = encodeEnvelope({ state, save: 1, fileId });
   if (!fits(envelope)) return { bytes: Buffer.from(encodeEnvelope({ state, save: undefined })), save: undefined };
   return { bytes: inBlocks([COPY_A, NO_COPY], [MIDDLE, fieldsOf(envelope)], [COPY_B, envelope]), save: 1 };
 }
@@ -59,8 +64,8 @@ export function encodeLog(state: DurableState): Uint8Array {
  * Encodes save number `save`, to overwrite a file that holds this save or the previous one. Undefined if `state` is too
  * long for a block.
  */
-export function encodeOverwrite(state: DurableState, save: number): Overwrite | undefined {
-  const envelope = encodeEnvelope({ state, save });
+export function encodeOverwrite(state: DurableState, save: number, fileId?: string): Overwrite | undefined {
+  const envelope = encodeEnvelope({ state, save, fileId });
   if (!fits(envelope)) return undefined;
   const fields = fieldsOf(envelope);
   return isInB(save)
@@ -94,10 +99,10 @@ export function decodeImage(bytes: Uint8Array, file: string): LogImage {
   const newest = [a, middle, b].reduce((best, each) => (numberOf(each) > numberOf(best) ? each : best));
   // Not our format, or no envelope is intact. Any error describes it as a file of Go graft.
   if (newest?.save === undefined) return fromPlainGraft(bytes, file);
-  const { state, save } = newest;
+  const { state, save, fileId } = newest;
   // If only the middle held the newest state, the next save would overwrite the only intact envelope.
   const isWhole = middle?.save === save && (isInB(save) ? b : a)?.save === save;
-  return { state, save: isWhole ? save : undefined, isOurs: true };
+  return { state, save: isWhole ? save : undefined, isOurs: true, fileId };
 }
 
 function fromPlainGraft(bytes: Uint8Array, file: string): LogImage {
@@ -163,6 +168,8 @@ export interface Enveloped {
   readonly state: DurableState;
   /** The number of the save that wrote it; undefined if Go graft did. */
   readonly save: number | undefined;
+  /** Identifies the file that it was written to, so that a copy can be recognized. A stored file may lack it. */
+  readonly fileId?: string | undefined;
 }
 
 /**
@@ -170,7 +177,7 @@ export interface Enveloped {
  * is byte-identical to Go graft's. Go graft can read it with them too, because it skips unknown fields.
  * @throws GraftError `INTERNAL` unless the term is a non-negative safe integer.
  */
-export function encodeEnvelope({ state, save }: Enveloped): string {
+export function encodeEnvelope({ state, save, fileId }: Enveloped): string {
   if (!Number.isSafeInteger(state.term) || state.term < 0) {
     throw new GraftError('INTERNAL', `term ${state.term} is to be saved: a term is a safe integer from 0`);
   }
@@ -181,6 +188,7 @@ export function encodeEnvelope({ state, save }: Enveloped): string {
     New: state.isNew || undefined,
     GrantMs: state.grantMs,
     Save: save,
+    FileId: fileId,
   });
   return `{"SHA":"${sha1Base64(data)}","Data":"${Buffer.from(data).toString('base64')}"}`;
 }
@@ -206,7 +214,8 @@ export function decodeEnvelope(bytes: Uint8Array, file: string): Enveloped {
     isNew: parseNew(fields['New'], file),
     ...(grantMs !== undefined && { grantMs }),
   };
-  return { state, save: parsePositive(fields['Save'], file, 'Save') };
+  const fileId = typeof fields['FileId'] === 'string' ? fields['FileId'] : undefined;
+  return { state, save: parsePositive(fields['Save'], file, 'Save'), fileId };
 }
 
 /** Escapes five characters that Go escapes and JSON.stringify does not. A vote written by Go graft can contain them. */

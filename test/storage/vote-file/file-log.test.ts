@@ -89,7 +89,7 @@ describe('a log file', () => {
       const data = Buffer.from(Data, 'base64');
       expect(createHash('sha1').update(data).digest('base64')).toBe(SHA);
       const goData = JSON.parse(Buffer.from(JSON.parse(String(await goLog('fresh-vote'))).Data, 'base64').toString());
-      expect(JSON.parse(data.toString())).toEqual({ ...goData, Save: save });
+      expect(JSON.parse(data.toString())).toEqual({ ...goData, Save: save, FileId: expect.any(String) });
     }
   });
 
