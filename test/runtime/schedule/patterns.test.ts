@@ -13,6 +13,33 @@ function runsOf({ next }: Timetable, from: string, count: number): readonly stri
   });
 }
 
+describe('daylight saving time in Nuuk, which skips from 23:00 to midnight', () => {
+  test.each([
+    ['a skipped 23:30 runs at midnight', '30 23 * * *', '2024-03-30T01:30Z', ['03-31T01:00', '04-01T00:30']],
+    ['so does 23:00', '0 23 * * *', '2024-03-31T00:59:59.999Z', ['03-31T01:00', '04-01T00:00']],
+    ['so does a weekly run', '30 23 * * SAT', '2024-03-25T00:00Z', ['03-31T01:00', '04-07T00:30']],
+    ['so does a yearly run', '30 23 30 3 *', '2023-07-01T00:00Z', ['03-31T01:00', '03-31T00:30']],
+    ['22:59 keeps its time', '59 22 * * *', '2024-03-30T12:00Z', ['03-31T00:59', '03-31T23:59']],
+    ['a step follows the clock', '*/30 23 * * *', '2024-03-30T12:00Z', ['04-01T00:00', '04-01T00:30']],
+  ])('%s', (_what, pattern, from, runs) => {
+    for (const cron of [parseCron(pattern, 'America/Nuuk'), new Cron(pattern, { timezone: 'America/Nuuk' })]) {
+      expect(runsOf(timetableOf(cron), from, 2)).toEqual(runs);
+    }
+  });
+
+  test.each([
+    ['Europe/Berlin', '2024-03-28'],
+    ['America/Santiago', '2024-09-05'],
+    ['America/Santiago', '2024-04-04'],
+    ['Australia/Lord_Howe', '2024-10-03'],
+    ['America/Nuuk', '2024-10-24'],
+  ])("23:30 keeps croner's times in %s after %s", (timezone, from) => {
+    const cron = new Cron('30 23 * * *', { timezone });
+    const expected = cron.nextRuns(6, new Date(from)).map((run) => run.toISOString().slice(5, 16));
+    expect(runsOf(timetableOf(cron), from, 6)).toEqual(expected);
+  });
+});
+
 describe('daylight saving time in Berlin', () => {
   test.each([
     ['a skipped 02:30 runs at 03:00', '30 2 * * *', '2026-03-28T02:00Z', ['03-29T01:00', '03-30T00:30']],
