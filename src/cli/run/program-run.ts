@@ -1,4 +1,4 @@
-import type { ScheduledJob } from '../../runtime/schedule/options.js';
+import { FINISH_MS, type ScheduledJob } from '../../runtime/schedule/options.js';
 import type { CommandCall } from '../command.js';
 import { EXIT, endAtOnce, failureText } from '../exit.js';
 import type { ProgramCall } from './find-program.js';
@@ -44,12 +44,12 @@ export class ProgramRun {
    * @throws UsageError.
    */
   constructor(call: CommandCall, program: ProgramCall, log: RunLog, schedule?: ProgramSchedule) {
-    this.#schedule = schedule;
     this.#call = call;
     this.#program = program;
     this.#log = log;
     this.#onExit = readOnExitFlag(call.flags);
     this.#graceMs = readGraceFlag(call.flags);
+    this.#schedule = schedule && { ...schedule, options: { ...schedule.options, [FINISH_MS]: this.#graceMs } };
   }
 
   /** Joins the cluster or pool with `join`, runs the program whenever it leads, and returns the exit code. */

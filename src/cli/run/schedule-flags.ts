@@ -6,9 +6,9 @@ import {
   DEFAULT_CATCH_UP_MS,
   DEFAULT_MAX_ATTEMPTS,
   DEFAULT_RETRY_DELAY_MS,
+  type InternalScheduleOptions,
   parseScheduleCall,
   SCHEDULE_STORE,
-  type ScheduleOptions,
   type ScheduleStore,
 } from '../../runtime/schedule/options.js';
 import { UsageError } from '../exit.js';
@@ -37,14 +37,15 @@ export const SCHEDULE_FLAGS = {
 
 export const SCHEDULE_DETAILS = [
   'With --schedule, the leader runs PROGRAM once for each scheduled time, which is in GRAFT_SCHEDULED_AT. Exit code 0',
-  'means that the run has finished. A new leader makes up missed runs, and repeats an interrupted one with a higher',
+  'means that the run has finished, unless PROGRAM got SIGTERM. So a planned handover waits for --grace before SIGTERM,',
+  'and half as long before SIGKILL. A new leader makes up missed runs, and repeats an interrupted one with a higher',
   'GRAFT_ATTEMPT. The time is in ISO 8601. --schedule excludes --on-exit and --shards. See docs/guide/schedules.md.',
 ] as const;
 
 /** The schedule on which `graft run` runs its program. */
 export interface ProgramSchedule {
   readonly cron: CronLike;
-  readonly options: ScheduleOptions;
+  readonly options: InternalScheduleOptions;
 }
 
 /**

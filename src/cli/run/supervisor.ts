@@ -3,7 +3,7 @@ import { BackOff, type BackOffOptions } from '../../base/backoff.js';
 import { GraftError } from '../../base/errors.js';
 import type { Leadership, LeadOptions, RetryOptions } from '../../pool/index.js';
 import { machineClocks, SteplessWallTime } from '../../runtime/machine-clocks.js';
-import { RunInterrupted, type ScheduledJob, type ScheduledRun } from '../../runtime/schedule/options.js';
+import { RunInterrupted, type ScheduledJob, type ScheduledRun, timeToStopMs } from '../../runtime/schedule/options.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { ProgramCall } from './find-program.js';
 import type { ProgramEnd } from './guard/guard-messages.js';
@@ -175,30 +175,30 @@ export class Supervisor {
 
   /**
    * Runs the program once, for one scheduled time.
-   * @throws unless it exits with 0 within its timeout. {@link RunInterrupted} if the program was stopped.
+   * @throws unless it exits with 0 by itself. {@link RunInterrupted} if the program was stopped.
    */
   async job(run: ScheduledRun): Promise<void> {
-    const { log } = this.#options;
+    const { log, graceMs } = this.#options;
     const { signal, attempt } = run;
+    // A handover has left the program `--grace` to finish before it aborts the signal.
+    const hasTimedOut = (): boolean => signal.reason instanceof GraftError && signal.reason.code === 'WORK_FAILED';
+    const stopWithinMs = (): number => (hasTimedOut() ? graceMs : timeToStopMs(graceMs));
     const scheduledAt = run.scheduledAt.toISOString();
     const env = { GRAFT_SCHEDULED_AT: scheduledAt, GRAFT_ATTEMPT: String(attempt) };
     log.note({ what: 'due', scheduledAt, attempt });
     while (!signal.aborted && run.isLeader()) {
       const begunMs = performance.now();
       // The schedule itself reports failing runs.
-      const { ending, wasStopped, wasLeaseEnding } = await this.#runOnce({ ...run, setFailing: () => undefined }, env);
+      const { ending, wasStopped } = await this.#runOnce({ ...run, setFailing: () => undefined }, env, stopWithinMs);
       if (ending.how === 'late') {
         await pause(LATE_MS, signal);
         continue;
       }
       log.note({ what: 'ended', how: endingText(ending), ranMs: performance.now() - begunMs });
-      // Many programs exit with 0 on SIGTERM, which must not turn a hung or interrupted run into a success. Only
-      // a planned handover gives a program the time to finish.
-      const hasTimedOut = signal.reason instanceof GraftError && signal.reason.code === 'WORK_FAILED';
-      if (wasStopped && hasTimedOut) throw signal.reason;
-      if (!isFailure(ending) && !wasLeaseEnding) return;
-      if (!wasStopped) throw new Error(`the program has ended with ${endingText(ending)}`);
-      break;
+      // Many programs exit with 0 on SIGTERM, which must not turn a hung or interrupted run into a success.
+      if (wasStopped) break;
+      if (isFailure(ending)) throw new Error(`the program has ended with ${endingText(ending)}`);
+      return;
     }
     throw new RunInterrupted('the program was stopped');
   }
@@ -220,17 +220,16 @@ export class Supervisor {
   async #runOnce(
     { term, signal, isLeader, setFailing }: Leadership,
     runEnv: Readonly<Record<string, string>> = {},
-  ): Promise<{ ending: ProgramEnd; wasStopped: boolean; wasLeaseEnding: boolean }> {
+    stopWithinMs = (): number => this.#options.graceMs,
+  ): Promise<{ ending: ProgramEnd; wasStopped: boolean }> {
     const { guard, election, command, args, graceMs, log } = this.#options;
     const leaseEnd = () => leaseEndFrom(this.#wallTime, election.leaseLeftMs);
     let wasStopped = false;
-    let wasLeaseEnding = false;
     const env = { ...election.env, ...runEnv, GRAFT_TERM: String(term) };
     const order = { command, args, env, margins: election.margins(), graceMs, leaseEnd: leaseEnd() };
     const program = new GuardedProgram(guard, order, {
       started: (pid) => log.note({ what: 'started', term, pid }),
-      terminated: ({ wasRequested }) => {
-        wasLeaseEnding = !wasRequested;
+      terminated: () => {
         wasStopped = true;
         log.note({ what: 'terminated' });
       },
@@ -258,12 +257,12 @@ export class Supervisor {
     const onAbort = (): void => {
       // During a handover this node still leads, so the program gets its grace period. After losing leadership it gets
       // none.
-      if (isLeader()) program.terminate();
+      if (isLeader()) program.terminate(stopWithinMs());
       else program.kill();
     };
     signal.addEventListener('abort', onAbort, { once: true });
     try {
-      return { ending: await program.ended, wasStopped, wasLeaseEnding };
+      return { ending: await program.ended, wasStopped };
     } finally {
       feed.stop();
       signal.removeEventListener('abort', onAbort);

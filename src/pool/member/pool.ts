@@ -412,8 +412,8 @@ export class Pool implements AsyncDisposable {
 
   /**
    * Leaves the pool: drains all work, hands over every election that this member leads, and disconnects. Never rejects;
-   * idempotent. Usually takes a few milliseconds; at most `drainTimeoutMs` for work, plus `promiseMs` if the voters are
-   * silent. To wait for work that takes longer, call {@link Pool.drain} first.
+   * idempotent. Usually takes a few milliseconds; at most `drainTimeoutMs` for work, or 1.5 times that for a scheduled
+   * run, plus `promiseMs` if the voters are silent. To wait for work that takes longer, call {@link Pool.drain} first.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close(undefined);

@@ -2,9 +2,9 @@ import { GraftError } from '../../base/errors.js';
 import type { RunStatus } from '../../base/schedule.js';
 import { bindContext } from '../async-context.js';
 import type { Timer, Timers } from '../clock.js';
-import { ChildSignal } from '../timeouts.js';
+import { ChildSignal, onAbort } from '../timeouts.js';
 import type { Leadership } from '../work/leader-task.js';
-import { RunInterrupted, type ScheduledJob } from './options.js';
+import { RunInterrupted, type ScheduledJob, type ScheduledRun } from './options.js';
 
 export interface JobAttemptOptions {
   readonly job: ScheduledJob;
@@ -12,6 +12,8 @@ export interface JobAttemptOptions {
   readonly timeoutMs: number | undefined;
   /** How long a job that has timed out may take to return. */
   readonly drainTimeoutMs: number;
+  /** How long a planned handover leaves the job alone. */
+  readonly finishMs: number;
 }
 
 export interface AttemptEnd {
@@ -19,47 +21,110 @@ export interface AttemptEnd {
   readonly cause?: unknown;
   /** The job has ignored its timeout, and may still be running. */
   readonly isHung?: boolean;
-  /** The job has returned, but only after its timeout. */
-  readonly isLate?: boolean;
 }
 
-/** Calls the job once, and resolves when it has returned or is given up. Never rejects. */
+/**
+ * Calls the job once, and resolves when it has returned or is given up. Never rejects.
+ *
+ * A job that returns after it was asked to stop may have done only half of its work, so it has not finished. A planned
+ * handover therefore asks late, to let short runs finish.
+ */
 export async function attemptJob(
-  { atMs, attempt }: RunStatus,
+  status: RunStatus,
   leadership: Required<Leadership>,
-  { job, clock, timeoutMs, drainTimeoutMs }: JobAttemptOptions,
+  { job, clock, timeoutMs, drainTimeoutMs, finishMs }: JobAttemptOptions,
 ): Promise<AttemptEnd> {
-  // Each run has its own signals, so that listeners which a job leaves behind do not pile up.
-  const [signal, lost] = [new ChildSignal(leadership.signal), new ChildSignal(leadership.lost)];
-  let timer: Timer | undefined;
+  const controls = new RunControls(leadership);
+  const { stop, lost } = controls;
+  const timers: Timer[] = [];
   let timeout: GraftError | undefined;
-  let isHung = false;
-  const isLeader = (): boolean => !isHung && leadership.isLeader();
-  const run = { scheduledAt: new Date(atMs), attempt, term: leadership.term, isLeader };
+  const askToStop = bindContext(() => stop.abort(leadership.signal.reason));
+  const stopListening = onAbort(leadership.signal, () => {
+    if (leadership.isLeader()) timers.push(clock.setTimer(finishMs, askToStop));
+    else askToStop();
+  });
   try {
     await new Promise((resolve, reject) => {
       const expire = (): void => {
         const reason = new GraftError('WORK_FAILED', `it has timed out after ${timeoutMs} ms`);
         // A job that was already told to stop is interrupted, which costs it no retry.
-        if (!signal.signal.aborted && isLeader()) timeout = reason;
-        timer = clock.setTimer(drainTimeoutMs, () => {
-          isHung = true;
+        if (!stop.signal.aborted && leadership.isLeader()) timeout = reason;
+        const giveUp = (): void => {
+          controls.isHung = true;
           reject(reason);
-        });
-        signal.abort(reason);
+        };
+        timers.push(clock.setTimer(drainTimeoutMs, giveUp));
+        stop.abort(reason);
         lost.abort(reason);
       };
-      if (timeoutMs !== undefined) timer = clock.setTimer(timeoutMs, bindContext(expire));
-      Promise.resolve(job({ ...run, signal: signal.signal, lost: lost.signal })).then(resolve, reject);
+      if (timeoutMs !== undefined) timers.push(clock.setTimer(timeoutMs, bindContext(expire)));
+      Promise.resolve(job(controls.runFor(status))).then(resolve, reject);
     });
-    return { state: 'finished', isLate: timeout !== undefined };
+    if (timeout !== undefined) throw timeout;
+    if (controls.wasAskedToStop) throw new RunInterrupted('the job returned after it was asked to stop');
+    return { state: 'finished' };
   } catch (cause) {
+    const { isHung } = controls;
     if (timeout !== undefined) return { state: 'failed', cause: timeout, isHung };
-    const wasStopped = signal.signal.aborted || !isLeader() || cause instanceof RunInterrupted;
-    return { state: wasStopped ? 'interrupted' : 'failed', cause, isHung };
+    // This includes a job that is still left alone: a service that shuts down may close what the job uses.
+    const isEnding = leadership.signal.aborted || !leadership.isLeader();
+    return { state: isEnding || cause instanceof RunInterrupted ? 'interrupted' : 'failed', cause, isHung };
   } finally {
-    timer?.cancel();
-    signal.detach();
+    stopListening();
+    for (const timer of timers) timer.cancel();
+    stop.detach();
     lost.detach();
+  }
+}
+
+/**
+ * The ways in which a job learns that it must stop. Each run has its own signals, so that listeners which a job leaves
+ * behind do not pile up.
+ */
+class RunControls {
+  readonly stop: ChildSignal;
+  readonly lost: ChildSignal;
+  isHung = false;
+  readonly #leadership: Leadership;
+  #hasTakenSignal = false;
+  #wasDenied = false;
+
+  constructor(leadership: Required<Leadership>) {
+    this.#leadership = leadership;
+    this.stop = new ChildSignal(leadership.lost);
+    this.lost = new ChildSignal(leadership.lost);
+  }
+
+  /**
+   * No request reaches a job that has never taken a signal, nor seen `isLeader()` return false. Its success must count:
+   * one that blocks the event loop loses the lease in every attempt, and would do all its work `maxAttempts` times.
+   */
+  get wasAskedToStop(): boolean {
+    return this.#wasDenied || (this.#hasTakenSignal && this.stop.signal.aborted);
+  }
+
+  runFor({ atMs, attempt }: RunStatus): ScheduledRun {
+    const take = ({ signal }: ChildSignal): AbortSignal => {
+      this.#hasTakenSignal = true;
+      return signal;
+    };
+    const isLeader = (): boolean => {
+      const isValid = !this.isHung && this.#leadership.isLeader();
+      this.#wasDenied ||= !isValid;
+      return isValid;
+    };
+    const { stop, lost } = this;
+    return {
+      scheduledAt: new Date(atMs),
+      attempt,
+      term: this.#leadership.term,
+      isLeader,
+      get signal(): AbortSignal {
+        return take(stop);
+      },
+      get lost(): AbortSignal {
+        return take(lost);
+      },
+    };
   }
 }

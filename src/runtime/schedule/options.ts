@@ -21,6 +21,11 @@ import type { CronLike } from './cron.js';
 
 /** One run, as a scheduled job receives it. */
 export interface ScheduledRun extends Required<Omit<Leadership, 'setFailing'>> {
+  /**
+   * Aborts when the job must stop: at its timeout, when leadership is lost, or `drainTimeoutMs` after a planned handover has
+   * begun. The run then does not count as finished.
+   */
+  readonly signal: AbortSignal;
   /** The time for which the run was scheduled. It is the same in every attempt, so it can be an idempotency key. */
   readonly scheduledAt: Date;
   /** 1, or more if the run has failed or was interrupted before. */
@@ -28,8 +33,8 @@ export interface ScheduledRun extends Required<Omit<Leadership, 'setFailing'>> {
 }
 
 /**
- * A job that returns has finished, even if `signal` has aborted. One that stops early must throw, as
- * `signal.throwIfAborted()` does: its run then counts as interrupted.
+ * A job that returns has finished, unless its `signal` has aborted by then. A planned handover first leaves the job
+ * `drainTimeoutMs` to finish. It then aborts `signal`, and waits half as long again.
  */
 export type ScheduledJob = (run: ScheduledRun) => unknown;
 
@@ -83,10 +88,25 @@ export interface ScheduleOptions extends Waiting {
   /** The backoff before the first retry. It doubles with each further one, up to an hour. Default 10000. */
   readonly retryDelayMs?: number | undefined;
   /**
-   * After this long, the `signal` and `lost` of an attempt abort, and it has failed if it then throws. A job that is still
+   * After this long, the `signal` and `lost` of an attempt abort, and it has failed, however it ends. A job that is still
    * running `drainTimeoutMs` later is given up, and its leader steps down. Default: no timeout.
    */
   readonly timeoutMs?: number | undefined;
+}
+
+/**
+ * The key of an internal option: how long a handover leaves a run to finish. The default is `drainTimeoutMs`, which
+ * under `graft run` also includes the time to kill the program.
+ */
+export const FINISH_MS: unique symbol = Symbol('finishMs');
+
+export interface InternalScheduleOptions extends ScheduleOptions {
+  readonly [FINISH_MS]?: number;
+}
+
+/** How long a run that has not finished in a handover gets to stop. By default, both fit in Docker's ten seconds. */
+export function timeToStopMs(finishMs: number): number {
+  return Math.ceil(finishMs / 2);
 }
 
 /** The arguments of `schedule()`. */
@@ -94,7 +114,7 @@ export interface ScheduleCall {
   readonly name: string;
   readonly pattern: string | CronLike;
   readonly job: ScheduledJob;
-  readonly options: ScheduleOptions;
+  readonly options: InternalScheduleOptions;
 }
 
 export const DEFAULT_CATCH_UP_MS: number = 7 * 86_400_000;

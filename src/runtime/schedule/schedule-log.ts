@@ -53,13 +53,10 @@ export class ScheduleLog {
   }
 
   /** @param record shows the outcome. */
-  ended(run: RunStatus, { state, cause, isLate }: AttemptEnd, { token, retryAtMs, failures }: ScheduleRecord): void {
+  ended(run: RunStatus, { state, cause }: AttemptEnd, { token, retryAtMs, failures }: ScheduleRecord): void {
     const { reporter, policy } = this.#options;
     const [subject, fields] = [this.#subject(run), this.#fields(run, token)];
-    if (isLate) {
-      const text = `${subject} returned after its timeout, and counts as finished: a job that stops early must throw`;
-      reporter.warn(text, fields);
-    } else if (state === 'finished') reporter.log('debug', `${subject} has finished`, fields);
+    if (state === 'finished') reporter.log('debug', `${subject} has finished`, fields);
     else if (state === 'interrupted')
       reporter.log('warn', `${subject} was interrupted: ${fullCauseText(cause)}`, fields);
     else {

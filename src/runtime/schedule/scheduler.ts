@@ -57,6 +57,7 @@ export interface RegisteredSchedule extends ScheduleLogOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly drainTimeoutMs: number;
+  readonly finishMs: number;
   readonly handover: FailureHandover | undefined;
   /** Outlives a leadership: if this instance is elected again first, it still knows how the run has ended. */
   open?: OpenRun | undefined;

@@ -29,6 +29,7 @@ export interface LeaderTasksDeps extends Omit<LeaderTaskDeps, 'changed'> {
 /** All work of a node under `lead()`. Starts and stops it together. */
 export class LeaderTasks {
   readonly #tasks = new Set<LeaderTask>();
+  readonly #extraDrainMs = new WeakMap<LeaderTask, number>();
   readonly #deps: LeaderTasksDeps;
   #draining: Promise<void> | undefined;
   /** The calls of `lead()` that have ended with failed work since the latest call. */
@@ -77,12 +78,13 @@ export class LeaderTasks {
    * @param term the term that this node currently leads, if any. The work then starts at once, unless a transfer is in
    *   progress.
    */
-  async run(work: Work, term: Term | undefined, { signal, backoff }: LeadSettings): Promise<void> {
+  async run(work: Work, term: Term | undefined, { signal, backoff, extraDrainMs }: LeadSettings): Promise<void> {
     const task = new LeaderTask(work, { ...this.#deps, changed: () => this.#publish() }, backoff);
     this.#tasks.add(task);
     this.#endedFailures = 0;
     void this.#publish();
     if (term !== undefined && this.#draining === undefined) task.begin(term);
+    if (extraDrainMs !== undefined) this.#extraDrainMs.set(task, extraDrainMs);
     const stopListening = onAbort(signal, () => void task.stop(new GraftError('NOT_LEADER', 'lead() was aborted')));
     try {
       await task.ended;
@@ -119,7 +121,7 @@ export class LeaderTasks {
 
   /**
    * Aborts all work while the lease is still valid, so that it returns before another node can start it (rule 9,
-   * leadership transfer). Resolves after at most `drainTimeoutMs`.
+   * leadership transfer). Resolves after at most `drainTimeoutMs`, plus the `extraDrainMs` of work that is still running.
    */
   drain(): Promise<void> {
     const reason = new GraftError('NOT_LEADER', 'leadership is being transferred');
@@ -151,6 +153,9 @@ export class LeaderTasks {
   async #awaitEnd(ends: readonly Promise<void>[]): Promise<void> {
     const { timers, drainTimeoutMs, report } = this.#deps;
     if (await within(timers, drainTimeoutMs, Promise.all(ends))) return;
+    const stopping = [...this.#tasks].filter((task) => task.state === 'stopping');
+    const extraMs = stopping.reduce((maxMs, task) => Math.max(maxMs, this.#extraDrainMs.get(task) ?? 0), 0);
+    if (extraMs > 0 && (await within(timers, extraMs, Promise.all(ends)))) return;
     const overdue = new GraftError('NOT_LEADER', `drainTimeoutMs (${drainTimeoutMs}) has passed`);
     // Other work may run in a newer leadership by now.
     for (const task of this.#tasks) if (task.state === 'stopping') task.signalLost(overdue);

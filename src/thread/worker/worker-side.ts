@@ -8,6 +8,7 @@ import { NodeApi } from '../../node/election-node.js';
 import { ElectorShell } from '../../node/elector-shell.js';
 import type { Handler } from '../../node/handler.js';
 import { steplessClock } from '../../runtime/clock.js';
+import { timeToStopMs } from '../../runtime/schedule/options.js';
 import type { Leadership } from '../../runtime/work/leader-task.js';
 import type { RpcDriver } from '../../transport/rpc-driver.js';
 import type { NodeCall, Position, ToWorker, WorkerStart } from '../between/messages.js';
@@ -147,8 +148,9 @@ export class WorkerSide {
         rpc: hooks.grantVote ? grantVoteDriver : driver,
         handler,
         clock,
-        // The main thread enforces drainTimeoutMs itself, but may be blocked for up to mainThreadTimeoutMs meanwhile.
-        drainTimeoutMs: Math.min(drainTimeoutMs + mainThreadTimeoutMs, MAX_TIMER_MS),
+        // The main thread enforces drainTimeoutMs itself, and the time that a scheduled job then gets to stop. It may be
+        // blocked for up to mainThreadTimeoutMs meanwhile.
+        drainTimeoutMs: Math.min(drainTimeoutMs + timeToStopMs(drainTimeoutMs) + mainThreadTimeoutMs, MAX_TIMER_MS),
         signal: this.#startAborted.signal,
       },
       {

@@ -2,7 +2,7 @@
 const BY_ORIGIN = {
   JavaScript: 'await false import null true using yield',
   'Node.js': `AbortError AsyncLocalStorage ERR_MODULE_NOT_FOUND ExperimentalWarning UV_THREADPOOL_SIZE execFileSync fetch process.env
-    process.on() process.once() requestCert signal.throwIfAborted()`,
+    process.on() process.once() requestCert`,
   'npm, TypeScript and bundlers': `--allow-git --external --format -g EALLOWGIT ERR_PNPM_GIT_DEP_PREPARE_NOT_ALLOWED allowScripts
     commonjs esnext node16 nodenext onlyBuiltDependencies prepare`,
   'operating systems and supervisors': `--init -i CAP_DAC_OVERRIDE CAP_FOWNER ENOTEMPTY F_FULLFSYNC ReadWritePaths TMPDIR maxslewrate mv

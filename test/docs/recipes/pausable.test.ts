@@ -129,7 +129,7 @@ describe('a run that a deploy interrupts during the pause', () => {
     const stage = await start(options, job);
     stage.readFlag = paused;
     await stage.sim.run(stage.leader().pool.close());
-    await stage.until(30);
+    await stage.until(32);
     return stage;
   }
 
@@ -142,18 +142,18 @@ describe('a run that a deploy interrupts during the pause', () => {
   test('is completed if the pause ends before its last retry', async () => {
     const stage = await interrupt({ retries: 1 });
     stage.readFlag = resumed;
-    await stage.until(39);
-    expect([stage.ran, await stage.raised()]).toEqual([[20, 20], []]);
+    await stage.until(45);
+    expect([stage.ran, await stage.raised()]).toEqual([[20, 20, 40], []]);
   });
 });
 
-test('a handover that begins while the flag is read leaves the run to the next leader', async () => {
+test('a handover that asks the job to stop while the flag is read leaves the run to the next leader', async () => {
   const starts = [];
   const stage = await start({}, ({ attempt, signal }) => starts.push({ attempt, aborted: signal.aborted }));
-  stage.readFlag = () => timePassed(stage.sim.clock, 1_000).then(resumed);
+  stage.readFlag = () => timePassed(stage.sim.clock, 6_000).then(resumed);
   await stage.until(40.5);
   await stage.sim.run(stage.leader().pool.close());
-  await stage.until(50);
+  await stage.until(55);
   expect(starts.slice(1)).toEqual([{ attempt: 2, aborted: false }]);
 });
 

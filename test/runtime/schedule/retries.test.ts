@@ -97,14 +97,16 @@ describe('the timeout', () => {
     expect([one.status.last, one.codes]).toMatchObject([{ attempt: 2, state: 'finished' }, ['WORK_FAILED']]);
   });
 
-  test('does not repeat a job that returns a little late', async () => {
+  test('fails a job that returns late, since it may have stopped early', async () => {
     const stage = new Stage();
     const one = stage
       .start({ pattern: every(100), timeoutMs: 2_000, retries: 1, job: (_run, it) => it.work(3_000) })
       .elect();
     await stage.until(150);
-    expect([stage.started, one.codes]).toEqual([[100], []]);
-    expect(one.warnings).toEqual([expect.stringMatching(/returned after its timeout/)]);
+    expect([stage.started, one.codes]).toEqual([
+      [100, 100],
+      ['WORK_FAILED', 'WORK_FAILED'],
+    ]);
   });
 
   test('gives up a job that ignores it, records that, and ends the leadership', async () => {

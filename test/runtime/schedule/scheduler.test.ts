@@ -91,7 +91,7 @@ describe('interrupted runs', () => {
   });
 
   test.each([
-    ['throws at its signal is repeated', slow, [10, 10]],
+    ['throws at its signal is repeated', { ...slow, job: ({ signal }, it) => it.workUnless(signal, 9_000) }, [10, 10]],
     ['finishes during the drain is not repeated', { ...slow, job: (_run, it) => it.work(2_000) }, [10]],
   ] satisfies [string, InstanceOptions, number[]][])('in a handover, a job that %s', async (_what, options, runs) => {
     const stage = new Stage();
@@ -118,7 +118,7 @@ describe('interrupted runs', () => {
     expect(stage.started).toEqual([10]);
   });
 
-  test('a job that returns after the lease is lost is recorded, unless a successor has taken over', async () => {
+  test('a job that takes no signal and returns after the lease is lost is recorded, unless a successor has taken over', async () => {
     for (const [successorAt, runs] of [
       [13, [10]],
       [11.5, [10, 10]],

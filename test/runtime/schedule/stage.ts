@@ -37,6 +37,10 @@ export class MemoryStore implements ScheduleStore {
     return this.text === undefined ? undefined : JSON.parse(this.text);
   }
 
+  watch(): () => void {
+    return () => undefined;
+  }
+
   async read(): Promise<string | undefined> {
     return this.text;
   }
@@ -155,7 +159,7 @@ export class Instance {
     void this.tasks.drain().then(() => {
       isDrained = true;
     });
-    await this.#stage.clock.advanceUntil(() => isDrained, 6_000);
+    await this.#stage.clock.advanceUntil(() => isDrained, 8_000);
     this.loseLease();
   }
 

@@ -41,7 +41,7 @@ export type RunEvent =
    * The program got SIGTERM, at the supervisor's request or because the lease was not renewed. The supervisor could no
    * longer find all of `sessions` by itself, since their parents may exit now.
    */
-  | { readonly kind: 'terminated'; readonly wasRequested: boolean; readonly sessions: readonly ProcessSession[] }
+  | { readonly kind: 'terminated'; readonly sessions: readonly ProcessSession[] }
   /** The program was killed, because it took too long to end or because the lease was about to end. */
   | { readonly kind: 'killed' }
   /** Some processes are still there after SIGKILL, and the run ends without them. */

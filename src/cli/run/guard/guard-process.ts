@@ -116,7 +116,7 @@ const SILENCE_MS = 5_000;
 interface ProgramEvents {
   readonly started: (pid: number) => void;
   /** The program was asked to end: at the supervisor's request, or else because the lease was running out. */
-  readonly terminated: (event: { readonly wasRequested: boolean }) => void;
+  readonly terminated: () => void;
   /** The program was killed, by the guard or by the supervisor. */
   readonly killed: () => void;
   readonly survived: (pids: readonly number[]) => void;
@@ -131,7 +131,6 @@ export class GuardedProgram {
   readonly ended: Promise<ProgramEnd>;
   readonly #guard: GuardProcess;
   readonly #watchdog: Watchdog;
-  readonly #graceMs: number;
   readonly #events: ProgramEvents;
   readonly #run: RunNumber;
   readonly #begunMs = performance.now();
@@ -143,7 +142,6 @@ export class GuardedProgram {
   constructor(guard: GuardProcess, spec: RunSpec, events: ProgramEvents) {
     this.#guard = guard;
     this.#events = events;
-    this.#graceMs = spec.graceMs;
     this.#watchdog = new Watchdog({
       margins: { ...spec.margins, warnMs: 0 },
       graceMs: spec.graceMs,
@@ -168,10 +166,10 @@ export class GuardedProgram {
     this.#guard.renew({ run: this.#run, leaseEnd, margins });
   }
 
-  /** Asks the program to end within its grace period. */
-  terminate(): void {
-    this.#watchdog.terminate();
-    this.#guard.terminate(this.#run, this.#graceMs);
+  /** Asks the program to end within `graceMs`. */
+  terminate(graceMs: number): void {
+    this.#watchdog.terminate(graceMs);
+    this.#guard.terminate(this.#run, graceMs);
   }
 
   /** Kills the program. When this returns, it will not execute another instruction. */
@@ -193,7 +191,7 @@ export class GuardedProgram {
     }
     if (event.kind === 'terminated') {
       this.#tree = new ProcessTree(this.#guard.table, event.sessions);
-      this.#events.terminated(event);
+      this.#events.terminated();
     }
     if (event.kind === 'survived') this.#events.survived(event.pids);
     if (event.kind === 'killed') this.#noteKilled();

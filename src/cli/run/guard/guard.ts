@@ -21,7 +21,6 @@ class GuardedRun {
   /** The exit of the process that the guard started, which may be only a wrapper. */
   #exit: { readonly ending: ProgramEnd; readonly atMs: number } | undefined;
   #killedMs: number | undefined;
-  #wasRequested = false;
   #isPolling = false;
 
   constructor(
@@ -66,7 +65,6 @@ class GuardedRun {
   }
 
   terminate(graceMs: number): void {
-    this.#wasRequested = true;
     this.#watchdog.terminate(graceMs);
   }
 
@@ -83,7 +81,7 @@ class GuardedRun {
     if (this.#tree !== undefined) await this.#table.refresh();
     if (this.#tree === undefined || this.#killedMs !== undefined) return;
     this.#tree.terminate();
-    this.#send({ kind: 'terminated', wasRequested: this.#wasRequested, sessions: this.#tree.sessions });
+    this.#send({ kind: 'terminated', sessions: this.#tree.sessions });
     void this.#poll();
   }
 
