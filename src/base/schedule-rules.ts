@@ -178,6 +178,19 @@ function withCursor(
   };
 }
 
+// ---------------------------------------------------------------- lost writes
+
+/**
+ * Whether `stored` is an earlier state of `newest`, so that the store has lost the writes in between.
+ *
+ * A record that follows an operator's deletion also has a lower version, but it begins at the date of its creation. That
+ * is after the `afterMs` of the deleted one, unless that one was ahead of the clock.
+ */
+export function isRolledBack(stored: ScheduleRecord, newest: ScheduleRecord, wallMs: number): boolean {
+  const isEarlier = stored.version < newest.version && stored.token <= newest.token && stored.afterMs <= newest.afterMs;
+  return isEarlier && newest.afterMs <= wallMs + MAX_SKEW_MS;
+}
+
 // ---------------------------------------------------------------- requests
 
 /**

@@ -95,12 +95,16 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
             return;
           }
           this.#requestedMs = undefined;
+          if (this.#isSilenceReported) this.scheduleStore.refreshAll();
           this.#isSilenceReported = false;
-          owner.post({ kind: 'answer', number, answer: this.#decode(reply) });
+          const answer = this.#decode(reply);
+          if (answer.kind === 'value' && answer.bucket !== undefined) this.scheduleStore.noteBucketId(answer.bucket.id);
+          owner.post({ kind: 'answer', number, answer });
           const problem = this.#fitness.check(this.#settings.runtime.clock.nowMs());
           if (problem !== undefined) listener.report(new GraftError('BUCKET_SILENT', problem));
         },
         heard: (key, value) => {
+          this.scheduleStore.refresh(key);
           const write = decodeObservedWrite(key.slice(pool.length + 1), value);
           if (write === undefined) return;
           this.#leaders?.observe(write);
@@ -116,6 +120,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
           else listener.stepDownRequested(notice.election);
         },
         missed: () => {
+          this.scheduleStore.refreshAll();
           this.#leaders?.invalidate();
           postIfOpen({ kind: 'missed' });
         },
@@ -201,6 +206,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   }
 
   async close(): Promise<void> {
+    this.scheduleStore.close();
     await this.#bucket?.close();
   }
 

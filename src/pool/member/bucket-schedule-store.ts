@@ -1,32 +1,48 @@
-import type { Timers } from '../../runtime/clock.js';
-import type { ScheduleStore } from '../../runtime/schedule/options.js';
-import type { Waiting } from '../../runtime/timeouts.js';
-import type { BucketReply, OpenBucket } from '../../transport/bucket-driver.js';
-import { scheduleKey } from '../../wire/pool/bucket-json.js';
+import { parseScheduleRecord } from '../../base/schedule.js';
+import { isRolledBack } from '../../base/schedule-rules.js';
+import { type Clock, calendarMs } from '../../runtime/clock.js';
+import type { WatchedScheduleStore } from '../../runtime/schedule/options.js';
+import { onAbort, sleepUnlessAborted, type Waiting } from '../../runtime/timeouts.js';
+import type { BucketEntry, BucketReply, OpenBucket } from '../../transport/bucket-driver.js';
+import { decodeIdentity, IDENTITY_KEY, scheduleKey } from '../../wire/pool/bucket-json.js';
 
 /** A request is lost if the connection or the stream's leader changes. A conditional write is safe to send twice. */
 const RESEND_MS = 1_000;
+/** Lets the bucket store a write that was only observed, and limits the reads for a busy schedule. */
+const REFRESH_DELAY_MS = 200;
 
 interface KnownValue {
   readonly revision: number;
   readonly text: string | undefined;
+  /** The id that the bucket was last known to have. */
+  readonly bucketId: number | undefined;
 }
 
 /**
  * Keeps the records of a pool's schedules in its bucket. It shares the open bucket with the elections.
+ *
+ * A bucket can lose acknowledged writes, or be recreated. So every member that has a schedule remembers its newest
+ * record, and any read that shows such a loss writes that record back.
  */
-export class BucketScheduleStore implements ScheduleStore {
+export class BucketScheduleStore implements WatchedScheduleStore {
   readonly #pool: string;
-  readonly #timers: Timers;
+  readonly #clock: Clock;
   readonly #nextRequest: () => number;
   readonly #pending = new Map<number, (reply: BucketReply) => void>();
-  /** The latest value of each key, whose revision a write has to name. */
+  /** The latest value of each schedule, whose revision a write has to name. */
   readonly #known = new Map<string, KnownValue>();
+  /** The names of this member's schedules, by key. */
+  readonly #watched = new Map<string, string>();
+  /** The schedules whose record is to be read again. */
+  readonly #outdated = new Set<string>();
+  readonly #closed = new AbortController();
+  #isRefreshing = false;
   #bucket: OpenBucket | undefined;
+  #bucketId: number | undefined;
 
-  constructor(pool: string, timers: Timers, nextRequest: () => number) {
+  constructor(pool: string, clock: Clock, nextRequest: () => number) {
     this.#pool = pool;
-    this.#timers = timers;
+    this.#clock = clock;
     this.#nextRequest = nextRequest;
   }
 
@@ -34,25 +50,98 @@ export class BucketScheduleStore implements ScheduleStore {
     this.#bucket = bucket;
   }
 
+  close(): void {
+    this.#closed.abort();
+  }
+
   receive(request: number, reply: BucketReply): void {
     this.#pending.get(request)?.(reply);
   }
 
+  watch(name: string): () => void {
+    const key = this.#keyOf(name);
+    this.#watched.set(key, name);
+    this.refresh(key);
+    return () => this.#watched.delete(key);
+  }
+
+  /** Reads a key soon, if it is that of a watched record. An observed value would not do: the bucket may reject it. */
+  refresh(key: string): void {
+    const name = this.#watched.get(key);
+    if (name === undefined) return;
+    this.#outdated.add(name);
+    if (!this.#isRefreshing) void this.#readOutdated();
+  }
+
+  /** Call this when writes may have been missed or lost. */
+  refreshAll(): void {
+    for (const key of this.#watched.keys()) this.refresh(key);
+  }
+
+  noteBucketId(id: number): void {
+    if (id !== this.#bucketId) this.refreshAll();
+    this.#bucketId = id;
+  }
+
   async read(name: string, waiting: Waiting): Promise<string | undefined> {
-    const reply = await this.#request((request) => this.#bucket?.read(request, this.#keyOf(name)), waiting);
-    if (reply.kind !== 'entry') throw new Error(`the bucket has answered a read with "${reply.kind}"`);
-    const text = reply.value && new TextDecoder().decode(reply.value);
-    this.#known.set(name, { revision: reply.revision, text });
-    return text;
+    const { revision, value } = await this.#readKey(this.#keyOf(name), waiting);
+    const stored = { revision, text: value && new TextDecoder().decode(value), bucketId: this.#bucketId };
+    const newest = this.#known.get(name);
+    if (newest?.text !== undefined) {
+      const isLost = revision === 0 ? await this.#isRecreated(newest, waiting) : this.#isRolledBack(stored, newest);
+      if (isLost) {
+        // This is rejected if the read was stale, or another member was quicker. The leader's next write finds out.
+        await this.#write(name, revision, newest.text, waiting);
+        return newest.text;
+      }
+    }
+    this.#known.set(name, stored);
+    return stored.text;
   }
 
   async replace(name: string, expected: string | undefined, record: string, waiting: Waiting): Promise<boolean> {
     const known = this.#known.get(name);
     if (known === undefined || known.text !== expected) return false;
-    const write = { key: this.#keyOf(name), expected: known.revision, value: new TextEncoder().encode(record) };
+    return await this.#write(name, known.revision, record, waiting);
+  }
+
+  /** Has one request in flight, however many schedules there are. */
+  async #readOutdated(): Promise<void> {
+    const { signal } = this.#closed;
+    this.#isRefreshing = true;
+    while (this.#outdated.size > 0 && !signal.aborted) {
+      await sleepUnlessAborted(this.#clock, REFRESH_DELAY_MS, signal);
+      for (const name of [...this.#outdated]) {
+        this.#outdated.delete(name);
+        // A request is repeated until it is answered, or the pool closes.
+        await this.read(name, { signal }).catch(() => undefined);
+      }
+    }
+    this.#isRefreshing = false;
+  }
+
+  /** A key that is missing from the same bucket was deleted. The id is read now, since the rules notice a new one later. */
+  async #isRecreated({ bucketId }: KnownValue, waiting: Waiting): Promise<boolean> {
+    const { value } = await this.#readKey(`${this.#pool}.${IDENTITY_KEY}`, waiting);
+    return decodeIdentity(value, '')?.id !== bucketId;
+  }
+
+  #isRolledBack(stored: KnownValue, newest: KnownValue): boolean {
+    const [earlier, later] = [stored, newest].map(({ text }) => parseScheduleRecord(text ?? ''));
+    return earlier !== undefined && later !== undefined && isRolledBack(earlier, later, calendarMs(this.#clock));
+  }
+
+  async #readKey(key: string, waiting: Waiting): Promise<BucketEntry> {
+    const reply = await this.#request((request) => this.#bucket?.read(request, key), waiting);
+    if (reply.kind !== 'entry') throw new Error(`the bucket has answered a read with "${reply.kind}"`);
+    return reply;
+  }
+
+  async #write(name: string, expected: number, text: string, waiting: Waiting): Promise<boolean> {
+    const write = { key: this.#keyOf(name), expected, value: new TextEncoder().encode(text) };
     const reply = await this.#request((request) => this.#bucket?.write(request, write), waiting);
     if (reply.kind !== 'written') return false;
-    this.#known.set(name, { revision: reply.revision, text: record });
+    this.#known.set(name, { revision: reply.revision, text, bucketId: this.#bucketId });
     return true;
   }
 
@@ -61,24 +150,26 @@ export class BucketScheduleStore implements ScheduleStore {
   }
 
   #request(send: (request: number) => void, { signal }: Waiting): Promise<BucketReply> {
+    signal?.throwIfAborted();
     const request = this.#nextRequest();
     return new Promise((resolve, reject) => {
       const resend = (): void => {
-        timer = this.#timers.setTimer(RESEND_MS, resend);
+        timer = this.#clock.setTimer(RESEND_MS, resend);
         send(request);
       };
-      let timer = this.#timers.setTimer(RESEND_MS, resend);
+      let timer = this.#clock.setTimer(RESEND_MS, resend);
       const end = (): void => {
         timer.cancel();
+        stopListening();
         this.#pending.delete(request);
       };
       this.#pending.set(request, (reply) => {
         end();
         resolve(reply);
       });
-      signal?.addEventListener('abort', () => {
+      const stopListening = onAbort(signal, () => {
         end();
-        reject(signal.reason);
+        reject(signal?.reason);
       });
       send(request);
     });

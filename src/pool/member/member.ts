@@ -20,7 +20,7 @@ import type { MemberStatus } from '../../core/pool/status.js';
 import type { Timers } from '../../runtime/clock.js';
 import { toCalendarMs } from '../../runtime/clock.js';
 import { deferred } from '../../runtime/deferred.js';
-import type { ScheduleStore } from '../../runtime/schedule/options.js';
+import type { WatchedScheduleStore } from '../../runtime/schedule/options.js';
 import { type Deadline, StepLoop } from '../../runtime/step-loop.js';
 import { within } from '../../runtime/timeouts.js';
 import type { PoolTrigger, PoolTriggerResponse } from '../../wire/pool/codec.js';
@@ -78,7 +78,7 @@ export interface PoolBackend<Event, Message> extends TriggerLink {
   /** How long a vacant election may wait for its only candidate, if all members take turns at it. */
   readonly allTurnsMs?: number;
   /** Where schedules are recorded, if the backend has a place for that. */
-  readonly scheduleStore?: ScheduleStore;
+  readonly scheduleStore?: WatchedScheduleStore;
   /** Resolves once messages can be exchanged. {@link close} is called if it rejects. */
   open(owner: BackendOwner<Event>): Promise<void>;
   /** Sees each change of the shard groups first. Throws `INVALID_OPTION` for more shards than it supports. */
@@ -147,7 +147,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
     return this.#backend.allTurnsMs ?? 0;
   }
 
-  get scheduleStore(): ScheduleStore | undefined {
+  get scheduleStore(): WatchedScheduleStore | undefined {
     return this.#backend.scheduleStore;
   }
 

@@ -58,6 +58,12 @@ export interface ScheduleStore {
   replace(name: string, expected: string | undefined, record: string, options: Waiting): Promise<boolean>;
 }
 
+/** A pool's own store, which follows the records of its schedules also while others lead them. */
+export interface WatchedScheduleStore extends ScheduleStore {
+  /** @returns a function that stops watching. */
+  watch(name: string): () => void;
+}
+
 /** Options of `schedule()`. */
 export interface ScheduleOptions extends Waiting {
   /** Keeps the record of runs. Required, except in a pool on JetStream, where the default is the pool's bucket. */

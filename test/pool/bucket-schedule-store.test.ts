@@ -1,0 +1,161 @@
+// A bucket that loses writes or is recreated, and members that remember the record of a schedule.
+import { describe, expect, test } from 'vitest';
+import { BucketScheduleStore } from '../../src/pool/member/bucket-schedule-store.js';
+import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
+import { IDENTITY_KEY } from '../../src/wire/pool/bucket-json.js';
+import { EPOCH_MS } from '../runtime/schedule/stage.js';
+
+const KEY = 'orders.schedules.report';
+const MISSING = { revision: 0, value: undefined };
+
+function record(version: number, afterSecond: number, token = 7): string {
+  return JSON.stringify({
+    version,
+    token,
+    pattern: '@daily',
+    timezone: 'UTC',
+    afterMs: EPOCH_MS + afterSecond * 1_000,
+  });
+}
+
+class Bucket {
+  readonly clock = new SimulatedClock();
+  entry = MISSING;
+  id = 1;
+  /** What reads return instead of the entry. */
+  stale;
+  #revision = 0;
+
+  get text(): string | undefined {
+    return this.entry.value && Buffer.from(this.entry.value).toString();
+  }
+
+  put(text: string | undefined): void {
+    this.entry = { revision: ++this.#revision, value: text && Buffer.from(text) };
+  }
+
+  recreate(): void {
+    [this.entry, this.#revision, this.id] = [MISSING, 0, this.id + 1];
+  }
+
+  /** A member that has the schedule, and has read its record. */
+  async join(): Promise<BucketScheduleStore> {
+    let requests = 0;
+    const store = new BucketScheduleStore('orders', this.clock, () => --requests);
+    const identity = () => ({ revision: 1, value: Buffer.from(JSON.stringify({ id: this.id, createdMs: 0 })) });
+    store.use({
+      read: (request, key) => {
+        const entry = key === `orders.${IDENTITY_KEY}` ? identity() : (this.stale ?? this.entry);
+        store.receive(request, { kind: 'entry', ...entry });
+      },
+      write: (request, { expected, value }) => {
+        if (expected !== this.entry.revision) return store.receive(request, { kind: 'refused' });
+        this.put(Buffer.from(value).toString());
+        store.receive(request, { kind: 'written', revision: this.entry.revision });
+      },
+    });
+    store.noteBucketId(this.id);
+    store.watch('report');
+    await this.clock.advance(1_000);
+    return store;
+  }
+
+  async refresh(store: BucketScheduleStore): Promise<void> {
+    store.refresh(KEY);
+    await this.clock.advance(1_000);
+  }
+}
+
+async function remembering(text = record(9, -10)) {
+  const bucket = new Bucket();
+  bucket.put(record(5, -30));
+  const synced = bucket.entry;
+  bucket.put(text);
+  return { bucket, synced, member: await bucket.join() };
+}
+
+describe('a member that has never led', () => {
+  test('writes the newest record back after a rollback', async () => {
+    const { bucket, synced, member } = await remembering();
+    bucket.entry = synced;
+    await bucket.refresh(member);
+    expect(bucket.text).toBe(record(9, -10));
+  });
+
+  test('mutant: one that has not seen that record leaves the older one', async () => {
+    const { bucket, synced } = await remembering();
+    bucket.entry = synced;
+    await bucket.join();
+    expect(bucket.text).toBe(record(5, -30));
+  });
+
+  test('writes it into a new bucket when it learns of that', async () => {
+    const { bucket, member } = await remembering();
+    bucket.recreate();
+    member.noteBucketId(bucket.id);
+    await bucket.clock.advance(1_000);
+    expect(bucket.text).toBe(record(9, -10));
+  });
+
+  test.each([
+    ['what a member that knew less has written back', record(8, -20), record(9, -10)],
+    ['not the progress since, whatever its revision', record(10, -10), record(10, -10)],
+    ["not a later leader's record", record(6, -30, 8), record(6, -30, 8)],
+  ])('replaces %s', async (_what, stored, expected) => {
+    const { bucket, member } = await remembering();
+    bucket.recreate();
+    bucket.put(stored);
+    await bucket.refresh(member);
+    expect(bucket.text).toBe(expected);
+  });
+
+  test('overwrites nothing after a stale read', async () => {
+    const { bucket, synced, member } = await remembering();
+    bucket.put(record(10, -5));
+    bucket.stale = synced;
+    await bucket.refresh(member);
+    expect(bucket.text).toBe(record(10, -5));
+  });
+});
+
+test('a leader continues its record in a new bucket whose id it has not noticed yet', async () => {
+  const { bucket, member } = await remembering();
+  bucket.recreate();
+  expect(await member.read('report', {})).toBe(record(9, -10));
+  expect(await member.replace('report', record(9, -10), record(10, 0), {})).toBe(true);
+});
+
+describe('a record that an operator deletes', () => {
+  test.each([
+    ['leaves a marker', (bucket: Bucket) => bucket.put(undefined)],
+    ['removes the key', (bucket: Bucket) => Object.assign(bucket, { entry: MISSING })],
+  ])('stays deleted if that %s, also in the next bucket', async (_what, remove) => {
+    const { bucket, member } = await remembering();
+    remove(bucket);
+    await bucket.refresh(member);
+    expect(bucket.text).toBeUndefined();
+    bucket.recreate();
+    expect(await member.read('report', {})).toBeUndefined();
+  });
+
+  test.each([
+    ['an ordinary one', record(9, -10)],
+    ['one with too high a token', record(9, -10, 99)],
+    ['one that is ahead of the clock', record(9, 86_400)],
+  ])('stays deleted if a member sees only its replacement: %s', async (_what, deleted) => {
+    const { bucket, member } = await remembering(deleted);
+    bucket.put(record(1, 0));
+    await bucket.refresh(member);
+    expect(bucket.text).toBe(record(1, 0));
+  });
+});
+
+test('a store that is closed during a read leaves no timer behind', async () => {
+  const { bucket, member } = await remembering();
+  let reads = 0;
+  member.use({ read: () => reads++ });
+  await bucket.refresh(member);
+  member.close();
+  await bucket.clock.advance(60_000);
+  expect(reads).toBe(1);
+});
