@@ -15,11 +15,11 @@ import { type HostTask, RANK, type Rank } from '../capacity/rationed-queue.js';
 import type { Catalogue } from '../catalogue/catalogue.js';
 import type { Reconciler } from '../catalogue/reconciler.js';
 import type { GroupOptions } from '../options.js';
-import { DATABASES_GUIDE, type DatabaseCopy, type GroupDatabases } from './group-databases.js';
+import type { DatabaseCopy, GroupDatabases } from './group-databases.js';
 import { ALL_HOSTS } from './group-driver.js';
 import { GroupRun, type RunContext, type RunListener } from './group-run.js';
 import { MachineProbe } from './machine-probe.js';
-import { explainStartFailure, StartCheck, type StartContext, wrongStart } from './start-check.js';
+import { DATABASES_GUIDE, explainStartFailure, StartCheck, type StartContext, wrongStart } from './start-check.js';
 
 /** What all copies of a host share. */
 export interface CopyContext<Group> extends RunContext, StartContext {

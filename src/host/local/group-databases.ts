@@ -23,7 +23,7 @@ import type { SharedLog } from '../../storage/shared/host-storage.js';
 import { decodeBookmark, logIdOf } from '../../wire/replica/persistent-formats.js';
 import type { Catalogue } from '../catalogue/catalogue.js';
 import type { Reconciler } from '../catalogue/reconciler.js';
-import type { StartCheck } from './start-check.js';
+import { DATABASES_GUIDE, type StartCheck } from './start-check.js';
 
 export interface GroupDatabaseDeps {
   readonly log: SharedLog;
@@ -41,8 +41,6 @@ export interface DatabaseCopy {
   readonly lastMachine: StartCheck['accepted'];
   findMachine(): Promise<PersistentStateMachine<unknown, unknown> | undefined>;
 }
-
-export const DATABASES_GUIDE = 'docs/guide/group-databases.md';
 
 /** Tells the application to delete the databases of persistent machines (docs/internals/replication.md, rule 52). */
 export class GroupDatabases {

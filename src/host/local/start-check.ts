@@ -5,7 +5,6 @@ import {
   type PersistentStateMachine,
 } from '../../replica/machine/persistent/persistent-state-machine.js';
 import type { GroupOptions, HostOptions } from '../options.js';
-import { DATABASES_GUIDE } from './group-databases.js';
 
 /**
  * The options on which the host's rules rely. With longer timings than the host's, for example, a group's lease would
@@ -14,6 +13,7 @@ import { DATABASES_GUIDE } from './group-databases.js';
 const FIXED = ['id', 'cluster', 'storage', 'timings', 'clock', 'join', 'role', 'rejoin'] as const;
 /** How a replica rejects options that did not come from a host. Their usual advice would mislead here. */
 const WITHOUT_OPTIONS: ReadonlySet<GraftErrorCode> = new Set(['INVALID_CLUSTER', 'INVALID_ID', 'MISSING_DRIVER']);
+export const DATABASES_GUIDE = 'docs/guide/group-databases.md';
 const ADVICE = 'write (options) => Replica.start({ ...options, machine: new Machine() })';
 
 export interface StartContext extends Pick<HostOptions, 'deleteDatabase'> {

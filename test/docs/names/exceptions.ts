@@ -1,7 +1,7 @@
 // The names in the pages that no vocabulary has. An entry that no page needs fails the test.
 const BY_ORIGIN = {
   JavaScript: 'await false import null true using yield',
-  'Node.js': `AbortError AsyncLocalStorage ERR_MODULE_NOT_FOUND ExperimentalWarning UV_THREADPOOL_SIZE execFileSync fetch process.env
+  'Node.js': `AbortError AsyncLocalStorage Buffer ERR_MODULE_NOT_FOUND ExperimentalWarning UV_THREADPOOL_SIZE execFileSync fetch process.env
     process.on() process.once() requestCert`,
   'npm, TypeScript and bundlers': `--allow-git --external --format -g EALLOWGIT ERR_PNPM_GIT_DEP_PREPARE_NOT_ALLOWED allowScripts
     commonjs esnext node16 nodenext onlyBuiltDependencies prepare`,
@@ -17,7 +17,7 @@ const BY_ORIGIN = {
   Jest: 'jest.useFakeTimers()',
   Kubernetes: 'LeaseDuration emptyDir failureThreshold',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace rule_files static_configs',
-  'croner and SQL': 'BIGINT Cron Cron() maxRuns stopAt',
+  'croner and SQL': 'BIGINT Cron Cron() VARCHAR() maxRuns stopAt',
   'time zones': 'BST EST PST',
   'Go graft': `AsyncError Close ClusterInfo CurrentState CurrentTerm() ErrClusterName ErrClusterSize ErrHandlerReq ErrLogCorrupt
     ErrLogNoExist ErrLogNoState ErrLogReq ErrRpcDriverReq GrantVote HeartBeat Init Leader() New() NewChanHandler() NewMockRpc()
