@@ -295,6 +295,20 @@ export const RULES: readonly Rule[] = [
     innocent: { path: 'src/pool/a.ts', text: 'const done = new ChildSignal(signal);' },
   },
   {
+    claim: 'no built-in is called only for its exception or another side effect, since bundlers drop such calls',
+    binds: inSource,
+    breaches: ({ tokens }) => unusedResults(tokens),
+    mutants: [
+      { path: 'src/node/a.ts', text: 'try { decodeURIComponent(text); return true; } catch { return false; }' },
+      { path: 'src/node/a.ts', text: 'check(); if (isGiven) void JSON.parse(text);' },
+      { path: 'src/node/a.ts', text: "try { new Intl.DateTimeFormat('en', { timeZone }); } catch { fail(); }" },
+    ],
+    innocent: {
+      path: 'src/node/a.ts',
+      text: '{ const url = new URL(text); Array.from(all).forEach(close); return decodeURIComponent(url.hash); }',
+    },
+  },
+  {
     claim: `timers are started in ${TIMER_OWNERS.join(' and ')} only`,
     // The driver suite waits for drivers in real time, as whoever runs it does.
     binds: (path) => isLibrary(path) && !TIMER_OWNERS.includes(path),
@@ -312,6 +326,26 @@ export const RULES: readonly Rule[] = [
     innocent: { path: 'src/node/node.ts', text: 'clock.setTimer(100, () => clearTimeout(timer));' },
   },
 ];
+
+const PURE_BUILT_IN =
+  /^(?:new [\w.]+|(?:de|en)codeURI\w*|String|Number|BigInt|RegExp|atob|btoa|structuredClone|(?:JSON|Array|Intl)\.\w+)$/;
+
+/** Finds statements that consist of one call of a built-in, or of one `new`. */
+function unusedResults(tokens: readonly Token[]): readonly string[] {
+  return tokens.flatMap(({ kind, text }, index) => {
+    if (kind === 'string' || ![';', '{', '}', ')', 'else', 'void'].includes(text)) return [];
+    const head = tokens.slice(index + 1, index + 6).map((token) => (token.text === 'new' ? 'new ' : token.text));
+    const opening = head.indexOf('(');
+    const callee = head.slice(0, opening).join('');
+    if (opening < 0 || !PURE_BUILT_IN.test(callee)) return [];
+    return tokens[closingOf(tokens, index + 1 + opening) + 1]?.text === ';' ? [`discards the result of ${callee}`] : [];
+  });
+}
+
+function closingOf(tokens: readonly Token[], opening: number): number {
+  const depth = tokens[opening]?.depth;
+  return tokens.findIndex((token, at) => at > opening && token.depth === depth);
+}
 
 function moduleVariables(tokens: readonly Token[]): readonly string[] {
   return tokens
@@ -340,8 +374,7 @@ function mutableConstants(tokens: readonly Token[]): readonly string[] {
 }
 
 function isAsConst(tokens: readonly Token[], opening: number): boolean {
-  const depth = tokens[opening]?.depth;
-  const closing = tokens.findIndex((token, at) => at > opening && token.depth === depth);
+  const closing = closingOf(tokens, opening);
   return tokens[closing + 1]?.text === 'as' && tokens[closing + 2]?.text === 'const';
 }
 

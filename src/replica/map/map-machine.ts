@@ -205,7 +205,7 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
   restore(chunks: Iterable<Uint8Array>): void {
     const loader = new SnapshotLoader(this.#state);
     for (const chunk of chunks) loader.add(chunk);
-    Array.from(loader.compare(loader.version));
+    for (const _step of loader.compare(loader.version));
     this.#replace(loader, { index: loader.version, timeMs: 0 });
   }
 

@@ -43,7 +43,7 @@ export class ProcessTable {
    * @param reuse the maximum age of a cached listing, as a multiple of the time that it took to read.
    */
   list(reuse = 1): ProcessListing {
-    if (!this.#isFresh(reuse)) Array.from(this.#read());
+    if (!this.#isFresh(reuse)) for (const _ of this.#read());
     return this.#listing;
   }
 
