@@ -1,4 +1,5 @@
 /** Work under lead() runs only while this node leads, and ends before leadership goes (rule 9, leadership transfer). */
+import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import type { Leadership, Work } from '../../src/runtime/work/leader-task.js';
 import { recordWarnings } from '../support/warnings.js';
@@ -270,6 +271,12 @@ describe('work that throws', () => {
   const aborts: readonly [string, (signal: AbortSignal) => unknown][] = [
     ['the reason of its signal', (signal) => signal.reason],
     ['an AbortError', () => new DOMException('aborted', 'AbortError')],
+    ["axios's error", () => Object.assign(new Error('canceled'), { name: 'CanceledError', code: 'ERR_CANCELED' })],
+    ['an error that the abort has caused', (signal) => new Error('command canceled', { cause: signal.reason })],
+    [
+      'an AbortError that is wrapped twice',
+      () => new Error('sync', { cause: new Error('query', { cause: new DOMException('aborted', 'AbortError') }) }),
+    ],
   ];
   test.each(aborts)('%s after its signal aborted: that is an ordinary end', async (_what, thrown) => {
     const sim = new Sim(['a']);
@@ -283,6 +290,21 @@ describe('work that throws', () => {
     expect(leader.told.errors).toEqual([]);
     await sim.run(leader.node.close());
     await leading;
+  });
+
+  const cyclic = new Error('flush failed');
+  cyclic.cause = cyclic;
+  const unreadable = Object.defineProperty(new Error('flush failed'), 'cause', { get: () => expect.unreachable() });
+  test.each([
+    ['itself', cyclic],
+    ['a getter that throws', unreadable],
+  ])('an error whose cause is %s, after its signal aborted: reported', async (_what, error) => {
+    const sim = new Sim(['a']);
+    const { leader } = await sim.elect();
+    void leader.node.lead(({ signal }) => once(signal, 'abort').then(() => Promise.reject(error)));
+    await sim.clock.advance(0);
+    await sim.run(leader.node.stepDown());
+    expect(leader.told.errors).toMatchObject([{ code: 'WORK_FAILED' }]);
   });
 
   test('something else after its signal aborted: reported, and the shift goes on', async () => {

@@ -1,5 +1,5 @@
 import type { BackOff } from '../../base/backoff.js';
-import { causeText, fullCauseText, GraftError, isError } from '../../base/errors.js';
+import { causeText, fullCauseText, GraftError, MAX_CAUSES } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { WorkState } from '../../base/states.js';
 import { AsyncContext } from '../async-context.js';
@@ -216,8 +216,7 @@ export class LeaderTask {
       return undefined;
     } catch (cause) {
       // Work that stops because its `signal` has aborted usually throws the abort, which is no failure.
-      const isAbort = cause === signal.reason || (lost.aborted && cause === lost.reason);
-      if (signal.aborted && (isAbort || (isError(cause) && cause.name === 'AbortError'))) return undefined;
+      if (signal.aborted && isCausedByAbort(cause, [signal, lost])) return undefined;
       const text = `work under lead() threw in term ${term}: ${causeText(cause)}`;
       const failure = new GraftError('WORK_FAILED', text, { cause });
       if (!signal.aborted) return failure;
@@ -225,4 +224,20 @@ export class LeaderTask {
       return undefined;
     }
   }
+}
+
+/** Libraries often wrap an abort in an error of their own, as execa does. That of axios has only its code. */
+function isCausedByAbort(thrown: unknown, signals: readonly AbortSignal[]): boolean {
+  let error = thrown;
+  try {
+    for (let depth = 0; depth < MAX_CAUSES; depth++) {
+      if (signals.some(({ aborted, reason }) => aborted && reason === error)) return true;
+      const { name, code, cause } = Object(error);
+      if (name === 'AbortError' || code === 'ERR_CANCELED') return true;
+      error = cause;
+    }
+  } catch {
+    // Anything can be thrown, even a value whose getters throw.
+  }
+  return false;
 }
