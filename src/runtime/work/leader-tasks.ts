@@ -26,9 +26,20 @@ export interface LeaderTasksDeps extends Omit<LeaderTaskDeps, 'changed'> {
   readonly drainTimeoutMs: number;
 }
 
+/** What a task contributes to the {@link WorkStatus}. */
+type Condition = WorkState | 'backingOff' | 'leadFailing';
+
+function conditionsOf({ state, isBackingOff, isLeadFailing }: LeaderTask): readonly Condition[] {
+  if (isBackingOff) return [state, 'backingOff'];
+  return isLeadFailing ? [state, 'leadFailing'] : [state];
+}
+
 /** All work of a node under `lead()`. Starts and stops it together. */
 export class LeaderTasks {
-  readonly #tasks = new Set<LeaderTask>();
+  /** Each task, with its conditions as of its latest change. */
+  readonly #tasks = new Map<LeaderTask, readonly Condition[]>();
+  /** The number of tasks in each condition. With thousands of tasks, a scan at each change would take seconds. */
+  readonly #counts: Partial<Record<Condition, number>> = {};
   readonly #extraDrainMs = new WeakMap<LeaderTask, number>();
   readonly #deps: LeaderTasksDeps;
   #draining: Promise<void> | undefined;
@@ -49,23 +60,37 @@ export class LeaderTasks {
   }
 
   get state(): WorkState {
-    const states = new Set([...this.#tasks].map((task) => task.state));
-    if (this.#endedFailures > 0) states.add('failed');
-    return WORK_STATES.find((state) => states.has(state)) ?? 'none';
+    if (this.#endedFailures > 0) return 'failed';
+    return WORK_STATES.find((state) => this.#count(state) > 0) ?? 'none';
   }
 
-  /** Whether any work has been aborted and has not returned. */
+  /** Whether any work has been aborted and has not returned. Unlike the counts, it is current in a listener of the abort. */
   get isStopping(): boolean {
-    return [...this.#tasks].some((task) => task.state === 'stopping');
+    for (const task of this.#tasks.keys()) if (task.state === 'stopping') return true;
+    return false;
+  }
+
+  #count(condition: Condition): number {
+    return this.#counts[condition] ?? 0;
+  }
+
+  #record(task: LeaderTask, conditions: readonly Condition[]): void {
+    for (const former of this.#tasks.get(task) ?? []) this.#counts[former] = this.#count(former) - 1;
+    for (const condition of conditions) this.#counts[condition] = this.#count(condition) + 1;
+    this.#tasks.set(task, conditions);
+  }
+
+  #onChange(task: LeaderTask): Promise<void> {
+    if (this.#tasks.has(task)) this.#record(task, conditionsOf(task));
+    return this.#publish();
   }
 
   async #publish(): Promise<void> {
     const { state } = this;
-    const failed = [...this.#tasks].filter((task) => task.state === 'failed');
-    const failures = this.#endedFailures + failed.length;
-    const isBackingOff = failed.some((task) => task.isBackingOff);
+    const failures = this.#endedFailures + this.#count('failed');
+    const isBackingOff = this.#count('backingOff') > 0;
+    const isLeadFailing = this.#count('leadFailing') > 0;
     const published = this.#published;
-    const isLeadFailing = [...this.#tasks].some((task) => task.isLeadFailing);
     const isSame =
       state === published.state && failures === published.failures && isBackingOff === published.isBackingOff;
     if (isSame && isLeadFailing === (published.isLeadFailing === true)) return;
@@ -79,8 +104,8 @@ export class LeaderTasks {
    *   progress.
    */
   async run(work: Work, term: Term | undefined, { signal, backoff, extraDrainMs }: LeadSettings): Promise<void> {
-    const task = new LeaderTask(work, { ...this.#deps, changed: () => this.#publish() }, backoff);
-    this.#tasks.add(task);
+    const task: LeaderTask = new LeaderTask(work, { ...this.#deps, changed: () => this.#onChange(task) }, backoff);
+    this.#record(task, conditionsOf(task));
     this.#endedFailures = 0;
     void this.#publish();
     if (term !== undefined && this.#draining === undefined) task.begin(term);
@@ -92,6 +117,7 @@ export class LeaderTasks {
     } finally {
       stopListening();
       if (task.state === 'failed') this.#endedFailures += 1;
+      this.#record(task, []);
       this.#tasks.delete(task);
       void this.#publish();
     }
@@ -108,14 +134,14 @@ export class LeaderTasks {
   /** Starts all work, unless a listener has already begun to transfer this new leadership. */
   begin(term: Term): void {
     if (this.#draining !== undefined) return;
-    for (const task of this.#tasks) task.begin(term);
+    for (const task of this.#tasks.keys()) task.begin(term);
   }
 
   /** Aborts all work, since leadership is lost. Does not wait, but reports work that takes too long to return. */
   abort(why: string): void {
     const reason = new GraftError('NOT_LEADER', why);
     this.#signalLost(reason);
-    const ends = [...this.#tasks].map((task) => task.halt(reason));
+    const ends = [...this.#tasks.keys()].map((task) => task.halt(reason));
     if (this.#draining === undefined && this.state === 'stopping') void this.#awaitEnd(ends);
   }
 
@@ -125,7 +151,7 @@ export class LeaderTasks {
    */
   drain(): Promise<void> {
     const reason = new GraftError('NOT_LEADER', 'leadership is being transferred');
-    this.#draining ??= this.#awaitEnd([...this.#tasks].map((task) => task.halt(reason)));
+    this.#draining ??= this.#awaitEnd([...this.#tasks.keys()].map((task) => task.halt(reason)));
     return this.#draining;
   }
 
@@ -141,24 +167,24 @@ export class LeaderTasks {
   stop(why: string, failure?: GraftError): Promise<void> {
     const reason = new GraftError('NOT_LEADER', why);
     if (failure !== undefined) this.#signalLost(reason);
-    const ends = [...this.#tasks].map((task) => task.stop(reason, failure));
+    const ends = [...this.#tasks.keys()].map((task) => task.stop(reason, failure));
     this.#draining ??= this.#awaitEnd(ends);
     return this.#draining;
   }
 
   #signalLost(reason: GraftError): void {
-    for (const task of this.#tasks) task.signalLost(reason);
+    for (const task of this.#tasks.keys()) task.signalLost(reason);
   }
 
   async #awaitEnd(ends: readonly Promise<void>[]): Promise<void> {
     const { timers, drainTimeoutMs, report } = this.#deps;
     if (await within(timers, drainTimeoutMs, Promise.all(ends))) return;
-    const stopping = [...this.#tasks].filter((task) => task.state === 'stopping');
+    const stopping = [...this.#tasks.keys()].filter((task) => task.state === 'stopping');
     const extraMs = stopping.reduce((maxMs, task) => Math.max(maxMs, this.#extraDrainMs.get(task) ?? 0), 0);
     if (extraMs > 0 && (await within(timers, extraMs, Promise.all(ends)))) return;
     const overdue = new GraftError('NOT_LEADER', `drainTimeoutMs (${drainTimeoutMs}) has passed`);
     // Other work may run in a newer leadership by now.
-    for (const task of this.#tasks) if (task.state === 'stopping') task.signalLost(overdue);
+    for (const task of this.#tasks.keys()) if (task.state === 'stopping') task.signalLost(overdue);
     report(
       new GraftError(
         'WORK_FAILED',
