@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { fstatSync, mkdirSync } from 'node:fs';
+import { mkdirSync, statSync } from 'node:fs';
 import { access, constants, type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { GraftError } from '../base/errors.js';
@@ -40,6 +40,9 @@ interface Connections {
   readonly writer: SqliteWriter;
   readonly readers: SqliteReaders;
   readonly wal: FileHandle;
+  /** Those of the open files. A link count would not show their deletion: on FUSE it can stay at 1 until they are closed. */
+  readonly inode: bigint;
+  readonly walInode: bigint;
   /** Its column `log` is the number of pages in the WAL. */
   readonly walStatus: NativeStatement;
 }
@@ -109,9 +112,9 @@ export class DatabaseFolder {
 
   /** Checkpoints a long WAL after a commit. SQLite would do that itself, but it ignores a failed sync. */
   checkpoint(): void {
-    const { writer, wal, walStatus } = this.connections;
+    const { writer, walStatus } = this.connections;
     if (this.#syncFailure !== undefined) throw this.#syncFailure;
-    this.#assertNotDeleted(wal);
+    this.#assertWalNotDeleted();
     if (this.#runningCopies > 0 || (walStatus.get() as { log: number }).log < CHECKPOINT_PAGES) return;
     try {
       writer.db.pragma('wal_checkpoint(PASSIVE)');
@@ -124,8 +127,11 @@ export class DatabaseFolder {
   async sync(): Promise<void> {
     await this.connections.wal.datasync();
     // Writes to a deleted file succeed, and the log would then drop the entries from which it can be rebuilt.
-    await access(this.#file);
-    this.#assertNotDeleted(this.connections.wal);
+    const { inode } = this.connections;
+    if (inodeAt(this.#file) !== inode) {
+      throw new GraftError('STATE_MACHINE_FAILED', `${this.#file} was deleted or replaced while in use`);
+    }
+    this.#assertWalNotDeleted();
   }
 
   /** Streams a temporary copy, because the WAL would grow for as long as a slow peer kept the read transaction open. */
@@ -210,7 +216,11 @@ export class DatabaseFolder {
       wal = await open(`${this.#file}-wal`, 'r+');
       rewriteWal(db, wal.fd);
       const walStatus = db.prepare('PRAGMA main.wal_checkpoint(NOOP)');
-      this.#connections = { writer, wal, walStatus, readers: new SqliteReaders(() => this.#openReader()) };
+      const inodes = {
+        inode: (await stat(this.#file, { bigint: true })).ino,
+        walInode: (await stat(`${this.#file}-wal`, { bigint: true })).ino,
+      };
+      this.#connections = { writer, wal, ...inodes, walStatus, readers: new SqliteReaders(() => this.#openReader()) };
       this.#releaseLater(this.#connections);
       return bookmark === null ? undefined : String(bookmark);
     } catch (error) {
@@ -235,8 +245,9 @@ export class DatabaseFolder {
   }
 
   /** Once this process has lost its POSIX locks, another program takes itself for the last user, and deletes the WAL. */
-  #assertNotDeleted(wal: FileHandle): void {
-    if (fstatSync(wal.fd).nlink > 0) return;
+  #assertWalNotDeleted(): void {
+    const { walInode } = this.connections;
+    if (inodeAt(`${this.#file}-wal`) === walInode) return;
     const advice = `a service must not open or copy its own ${FILE_NAME}, since closing that file drops SQLite's locks`;
     throw new GraftError('STATE_MACHINE_FAILED', `${this.#file}-wal was deleted while in use: ${advice}`);
   }
@@ -323,4 +334,8 @@ async function syncFolder(path: string): Promise<void> {
   if (process.platform === 'win32') return;
   const folder = await open(path);
   await folder.sync().finally(() => folder.close());
+}
+
+function inodeAt(path: string): bigint | undefined {
+  return statSync(path, { bigint: true, throwIfNoEntry: false })?.ino;
 }

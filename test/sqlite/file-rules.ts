@@ -1,5 +1,5 @@
 // What SqliteStateMachine promises about batches and files. Each rule lists edits of the built code that must break it.
-import fs, { closeSync, mkdirSync, openSync, rmSync, statSync, writeFileSync, writeSync } from 'node:fs';
+import fs, { closeSync, mkdirSync, openSync, renameSync, rmSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -160,16 +160,16 @@ export const FILE_RULES: readonly Rule[] = [
   },
   {
     title: 'a deleted database cannot be synced, so its log is not compacted',
-    mutants: [['await access(this.#file);', '']],
+    mutants: [['inodeAt(this.#file) !== inode', 'false']],
     async check({ filled, folder }) {
       const machine = await filled('a', 1);
       rmSync(join(folder, 'a/state.db'));
-      expect(await machine.sync().then(() => 'synced', String)).toContain('ENOENT');
+      expect(await machine.sync().then(() => 'synced', String)).toContain('state.db was deleted or replaced');
     },
   },
   {
     title: 'a deleted WAL cannot be synced either',
-    mutants: [['.nlink > 0', '.nlink >= 0']],
+    mutants: [['=== walInode', '!== null']],
     async check({ filled, folder }) {
       const machine = await filled('a', 1);
       rmSync(join(folder, 'a/state.db-wal'));
@@ -177,8 +177,28 @@ export const FILE_RULES: readonly Rule[] = [
     },
   },
   {
+    title: 'nor can a WAL that was replaced and keeps its link count, as a deleted one does on FUSE',
+    mutants: [['=== walInode', '!== null']],
+    async check({ filled, folder }) {
+      const machine = await filled('a', 1);
+      renameSync(join(folder, 'a/state.db-wal'), join(folder, 'a/hidden'));
+      writeFileSync(join(folder, 'a/state.db-wal'), '');
+      expect(await machine.sync().then(() => 'synced', String)).toContain('state.db-wal was deleted');
+    },
+  },
+  {
+    title: 'nor can a database that another file has replaced',
+    mutants: [['inodeAt(this.#file) !== inode', 'false']],
+    async check({ filled, folder }) {
+      const machine = await filled('a', 1);
+      rmSync(join(folder, 'a/state.db'));
+      writeFileSync(join(folder, 'a/state.db'), '');
+      expect(await machine.sync().then(() => 'synced', String)).toContain('state.db was deleted or replaced');
+    },
+  },
+  {
     title: 'a replica whose WAL was deleted closes at its next commit, and has all rows after a restart',
-    mutants: [['.nlink > 0', '.nlink >= 0']],
+    mutants: [['=== walInode', '!== null']],
     async check({ create, start, folder, reports }) {
       const replica = await start('a', create('a'), { voters: ['a'] });
       await replica.propose([insert(1)]);
