@@ -49,6 +49,9 @@ import {
   type ServeOptions,
 } from './options.js';
 
+/** Hosts that all close have nobody to pass their groups on to, and Docker kills them after 10 s. */
+const MAX_PASS_ON_MS = 2_000;
+
 export type StartGroup<Group> = (options: GroupOptions, name: string) => Promise<Group>;
 
 /** What the catalogue or the shared log reports for the whole host, or what is no fault in a host (rule G12, bounds). */
@@ -439,7 +442,8 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       const { drainTimeoutMs, timeoutMs } = settings.catalogue;
       await within(clock, drainTimeoutMs + timeoutMs, groups.handOver());
       await groups.finishProposals();
-      await within(clock, settlingMs(settings), groups.passOn(settings.catalogue.settings.timings.heartbeatIntervalMs));
+      const passedOn = groups.passOn(settings.catalogue.settings.timings.heartbeatIntervalMs);
+      await within(clock, Math.min(settlingMs(settings), MAX_PASS_ON_MS), passedOn);
     }
     // The other hosts lose one epoch, instead of getting a notice for each group.
     const closingLinks = this.#links.close();

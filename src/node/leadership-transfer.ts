@@ -71,10 +71,12 @@ export class LeadershipTransfer {
     await this.#leaderTasks.drain();
     if (this.#leads(term)) {
       const hasSuccessor = this.#elector.mayHandOver();
+      const sinceMs = this.#clock.nowMs();
       onDrained?.();
       this.#loop.post({ kind: 'stepDown' });
       if (this.#leads(term)) await this.#whileHeld();
-      if (hasSuccessor) void this.#awaitSuccessor(term);
+      // A closing replica whose peers have closed too would otherwise wait in vain twice.
+      if (hasSuccessor) void this.#awaitSuccessor(term, this.#clock.nowMs() - sinceMs);
     }
     await this.settled();
   }
@@ -103,13 +105,13 @@ export class LeadershipTransfer {
     return this.#elector.term === term && this.#elector.isLeader(instantOf(this.#clock));
   }
 
-  #awaitSuccessor(term: Term): Promise<NodeId> {
+  #awaitSuccessor(term: Term, waitedMs = 0): Promise<NodeId> {
     const { settings, leader } = this.#elector;
     const isSuccessor = (id: NodeId | undefined): id is NodeId => id !== undefined && id !== settings.id;
     if (this.#elector.term > term && isSuccessor(leader)) return Promise.resolve(leader);
     const timeoutMs = settings.timings.electionTimeoutMaxMs;
     const successor = new Promise<NodeId>((resolve, reject) => {
-      const timer = this.#loop.timer.setTimer(timeoutMs, () => {
+      const timer = this.#loop.timer.setTimer(Math.max(0, timeoutMs - waitedMs), () => {
         this.#events.off('leaderChange', onLeader);
         reject(new GraftError('NO_SUCCESSOR', `no new leader appeared after term ${term} within ${timeoutMs} ms`));
       });

@@ -242,6 +242,26 @@ test('hosts that all close together still have leaders for their last writes', a
   expect((await outcomes).filter(({ status }) => status === 'rejected')).toEqual([]);
 });
 
+test.each([3, 5])("%d idle hosts with relaxed timings close together within Docker's 10 s", async (count) => {
+  const hosts = await Hosts.start({ timings: 'relaxed' }, ['a', 'b', 'c', 'd', 'e'].slice(0, count));
+  await hosts.create(12);
+  await hosts.clock.advance(20_000);
+  const startMs = hosts.clock.nowMs();
+  await hosts.settle(Promise.all(hosts.ids.map((id) => hosts.host(id).close())));
+  expect(hosts.clock.nowMs() - startMs).toBeLessThan(10_000);
+});
+
+test('a leader whose followers have just closed steps down within one election timeout in all', async () => {
+  const { world, replica: leader } = await startCluster('leader');
+  await world.settled(Promise.all(world.replicas.map(({ replica }) => replica !== leader && replica.close())));
+  // The transfer waits for a successor that has this entry.
+  leader.propose('order').catch(() => undefined);
+  await world.run(1);
+  const startMs = world.clock.nowMs();
+  await world.settled(leader.election.stepDown());
+  expect(world.clock.nowMs() - startMs).toBeLessThanOrEqual(ELECTION_TIMEOUT_MAX_MS + 1);
+});
+
 test('an idle follower closes without waiting for any event', async () => {
   const { world, replica } = await startCluster('follower');
   const startMs = world.clock.nowMs();
