@@ -35,6 +35,8 @@ import type { OwnProfile } from './own-profile.js';
 const KEEP_SESSION_SECONDS = 7 * 86_400;
 /** A bucket that is silent for this long is reported. */
 const SILENCE_MS = 5_000;
+/** A server stores one write at a time, so renewals wait behind the claims of a takeover (rule J10, limits). */
+const DISK_ADVICE = 'If other members report this too, check the disks of the NATS servers';
 
 /** Connects {@link BucketMemberRules} to a JetStream bucket, and to the other members. */
 export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
@@ -67,7 +69,10 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     this.#settings = settings;
     this.#bucketSettings = bucketSettings;
     this.#profile = profile;
-    this.#fitness = new FitnessReport(this.rules, profile, `bucket ${bucketSettings.bucket}`);
+    this.#fitness = new FitnessReport(this.rules, profile, {
+      name: `bucket ${bucketSettings.bucket}`,
+      advice: DISK_ADVICE,
+    });
   }
 
   /** Resolves once the bucket responds. */
@@ -247,7 +252,8 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     this.#isSilenceReported = true;
     const text =
       `bucket ${this.#bucketSettings.bucket} has not answered for ${Math.round(silentMs / 1_000)} s, so no lease is ` +
-      "granted or renewed: check that a majority of its stream's servers is running, and this member's connection";
+      "granted or renewed: check that a majority of its stream's servers is running, and this member's connection. " +
+      DISK_ADVICE;
     this.#listener?.report(new GraftError('BUCKET_SILENT', text));
   }
 }

@@ -9,16 +9,22 @@ interface ReportedRules {
   readonly isLeading: boolean;
 }
 
+interface ResponseSource {
+  readonly name: string;
+  /** What else to check there if its responses are late. */
+  readonly advice?: string;
+}
+
 /** Explains why a member takes no shards although it gets responses. The backends report silence themselves. */
 export class FitnessReport {
   readonly #rules: ReportedRules;
   readonly #profile: OwnProfile;
-  readonly #source: string;
+  readonly #source: ResponseSource;
   readonly #reported = new Set<FitnessState>();
   #state: FitnessState = 'fit';
   #sinceMs = 0;
 
-  constructor(rules: ReportedRules, profile: OwnProfile, source: string) {
+  constructor(rules: ReportedRules, profile: OwnProfile, source: ResponseSource) {
     this.#profile = profile;
     this.#source = source;
     this.#rules = rules;
@@ -43,6 +49,8 @@ export class FitnessReport {
         ? 'arrive too late to keep a lease, so this member takes no elections or shards'
         : 'have repeatedly been too late to keep a lease, so this member leaves shards to others until they have ' +
           `been in time for ${Math.round(fitness.backoffMs)} ms`;
-    return `responses of ${this.#source} ${problem}: check its connection to NATS and its event loop, or raise promiseMs`;
+    const { name, advice } = this.#source;
+    const text = `responses of ${name} ${problem}: check its connection to NATS and its event loop, or raise promiseMs`;
+    return advice === undefined ? text : `${text}. ${advice}`;
   }
 }

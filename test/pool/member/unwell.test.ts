@@ -29,6 +29,17 @@ test('voters wait for a slow member that was outrun; mutant: otherwise, the othe
   expect((await joinSlowly('voters', 300)).starts).toBeGreaterThan(10);
 });
 
+test.each([1_500, CUT])("members name the servers' disks if JetStream takes %d ms to respond", async (inMs) => {
+  const options = { backend: 'jetstream', shards: 12, drainMs: 0, badShards: 0, mayReport: ['BUCKET_SILENT'] };
+  const service = new Service({ seed: 1, ...options });
+  await service.startBackend();
+  for (let count = 0; count < 2; count++) await service.start();
+  await service.untilBalanced();
+  for (const instance of service.instances) service.setDelay(instance, { inMs });
+  await service.clock.advance(10_000);
+  for (const { errors } of service.instances) expect(errors[0].message).toContain('disks');
+});
+
 describe.each([
   { backend: 'voters', code: 'VOTERS_SILENT', lateMs: 400 },
   { backend: 'jetstream', code: 'BUCKET_SILENT', lateMs: 1_500 },
