@@ -114,10 +114,21 @@ export class ServerPool {
     const announced = options.ignoreClusterUpdates === true ? [] : this.#announced;
     const others = announced.filter(({ hostPort }) => !known.has(hostPort));
     const arrange = options.noRandomize === true ? (list: readonly ServerAddress[]) => list : shuffled;
-    const all = [...arrange(addresses), ...arrange(others)];
-    // It goes last because it may accept connections and stay silent, which costs a whole dial timeout.
-    const isLostLast = ({ hostPort }: ServerAddress): boolean => hostPort === this.#lostLast;
-    return { addresses: [...all.filter((each) => !isLostLast(each)), ...all.filter(isLostLast)], needsTls };
+    const given = this.#withLostLast(arrange(addresses));
+    if (others.length === 0) return { addresses: given, needsTls };
+    // Behind a load balancer, every announced address may cost a dial timeout. So the given ones take turns between them,
+    // beginning with the one that was lost.
+    const alternating = this.#withLostLast(arrange(others)).flatMap((other, turn) => [
+      other,
+      given.at(-1 - (turn % given.length)) ?? other,
+    ]);
+    return { addresses: [...given.filter(({ hostPort }) => hostPort !== this.#lostLast), ...alternating], needsTls };
+  }
+
+  /** The server that was lost may accept connections and stay silent, which costs a whole dial timeout. */
+  #withLostLast(list: readonly ServerAddress[]): readonly ServerAddress[] {
+    const isLost = ({ hostPort }: ServerAddress): boolean => hostPort === this.#lostLast;
+    return [...list.filter((each) => !isLost(each)), ...list.filter(isLost)];
   }
 
   /** Moves `address` behind the other servers. */
