@@ -35,6 +35,7 @@ interface ConnectionListener {
  */
 export class ConnectionMonitor {
   readonly #connection: NatsConnectionLike;
+  readonly #closed: Promise<unknown>;
   #reconnect = deferred();
   /** Listeners must be removable: the connection may long outlive them, and must not keep them in memory. */
   readonly #listeners = new Set<ConnectionListener>();
@@ -45,10 +46,12 @@ export class ConnectionMonitor {
   /**
    * The monitor that all users of a lent connection share, stored in a hidden property of it. Neither client package can
    * remove a listener, so one monitor for each user would stay in memory until the connection closes.
+   *
+   * The object may forward to a connection that its owner replaces. `closed()` then returns another promise.
    */
   static of(connection: NatsConnectionLike): ConnectionMonitor {
     const stored: unknown = Reflect.getOwnPropertyDescriptor(connection, MONITOR)?.value;
-    if (stored instanceof ConnectionMonitor) return stored;
+    if (stored instanceof ConnectionMonitor && stored.#closed === connection.closed()) return stored;
     const monitor = new ConnectionMonitor(connection);
     Reflect.defineProperty(connection, MONITOR, { value: monitor, configurable: true });
     return monitor;
@@ -56,7 +59,8 @@ export class ConnectionMonitor {
 
   constructor(connection: NatsConnectionLike) {
     this.#connection = connection;
-    void connection.closed().then(async (reason) => {
+    this.#closed = connection.closed();
+    void this.#closed.then(async (reason) => {
       // The events that led to the close may still be queued in the status iterator.
       await new Promise((resolve) => setImmediate(resolve));
       const end = { reason: isError(reason) ? reason : undefined, wasLost: !this.#isUp };
@@ -200,6 +204,7 @@ const UNREACHABLE =
   /connection refused|connection closed|time-?out|disconnect|ECONN|EPIPE|ETIMEDOUT|EHOST|ENET|ENOTFOUND|EAI_|socket hang up/i;
 const LOGIN = /authorization violation|authentication (?:expired|revoked|timeout)|bad.(?:creds|authentication)/i;
 
+export const NO_ANSWER = 'no answer in time';
 const UNEXPLAINED = 'the server ended it; its log says why';
 
 /** With `nats` 2.x, only a connection that stays open tells this server error from the others. */
@@ -208,7 +213,7 @@ export function mayBeSubscriptionLimit(text: string): boolean {
 }
 
 const CLEARER_MESSAGES: ReadonlyMap<string, string> = new Map([
-  ['timeout', 'no answer in time'],
+  ['timeout', NO_ANSWER],
   // Seen when a gateway accepts connections for a server that is down.
   ['error connecting - node provided an undefined error', 'connection closed'],
   // nats 2.x drops the server's own message here.

@@ -60,6 +60,29 @@ describe.each(CLIENTS)('a link over a connection of $name', ({ connect }) => {
     await Promise.all(nodes.map(({ driver }) => driver.close()));
   });
 
+  test.each([
+    ['directly', (forwarder) => forwarder],
+    ['through a link', (forwarder) => new NatsLink(forwarder)],
+  ])('an object that forwards to a replaced connection serves new nodes %s', async (_how, sourceOf) => {
+    let current = await connect({ servers: server.url });
+    onTestFinished(() => current.close());
+    const methods = ['publish', 'subscribe', 'flush', 'status', 'closed', 'isClosed', 'getServer', 'close'];
+    const source = sourceOf(Object.fromEntries(methods.map((name) => [name, (...args) => current[name](...args)])));
+    const [former, node] = [recorder({ cluster: 'former' }), recorder()];
+    const [formerDriver, driver] = [new NatsRpcDriver(source), new NatsRpcDriver(source)];
+    await formerDriver.init(former);
+
+    const replaced = current;
+    current = await connect({ servers: server.url });
+    await driver.init(node);
+    await replaced.close();
+    await vi.waitUntil(() => former.errors.length > 0, LIMIT);
+    expect(node.errors).toEqual([]);
+    await current.close();
+    await vi.waitFor(() => expect(node.errors).toMatchObject([{ code: 'DRIVER_CLOSED' }]), LIMIT);
+    await Promise.all([formerDriver.close(), driver.close()]);
+  });
+
   test('control: on a connection that is handed over, each node has six subscriptions', async () => {
     const { nodes, calls } = await groups((connection) => connection);
     expect(calls).toEqual({ subscriptions: 6 * GROUPS, followers: 1 });

@@ -92,7 +92,7 @@ describe.each(CLIENTS)('an open connection of $name', ({ connect }) => {
 
   test('gets no further listeners from further nodes, and looks unchanged', async () => {
     const connection = await lend();
-    const spies = [vi.spyOn(connection, 'status'), vi.spyOn(connection, 'closed')];
+    const spies = [vi.spyOn(connection, 'status'), vi.spyOn(connection.closed(), 'then')];
     const keys = Reflect.ownKeys({ ...connection });
     for (let job = 0; job < 3; job++) await USERS.node(connection);
     expect(spies.map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
