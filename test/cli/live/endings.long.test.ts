@@ -60,7 +60,7 @@ describe('with a server that accepts connections and sends nothing', () => {
       ...['--server', `127.0.0.1:${silentPort()}`],
       ...program,
     ]);
-    await process.says(/no connection to NATS at \S+: no answer in time; it is tried again/);
+    await process.says(/no connection to NATS at \S+: no answer in time.*; it is tried again/);
     process.signal('SIGTERM');
     await vi.waitUntil(() => process.hasEnded, LIMIT);
     expect(await process.end()).toBe(0);

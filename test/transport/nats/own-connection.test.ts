@@ -201,9 +201,22 @@ describe.each(CLIENT_PACKAGES)('With a server that accepts connections and says 
       await expect(openWith(client, source, { signal, failed })).rejects.toThrow('too late');
       expect(silent.dials).toBeGreaterThan(1);
       await vi.waitUntil(() => silent.clients === 0, 10_000);
-      expect(new Set(reasons)).toEqual(new Set([`no connection to NATS at ${silent.address}: no answer in time`]));
+      const start = `no connection to NATS at ${silent.address}: no answer in time`;
+      expect(reasons).not.toHaveLength(0);
+      expect(reasons.filter((reason) => !reason.startsWith(start))).toEqual([]);
     },
   );
+
+  it.each([
+    ['nats', undefined, true],
+    ['tls', undefined, true],
+    ['tls', { handshakeFirst: true }, false],
+  ])('names the option for handshake_first, unless it is set: %s://, %o', async (scheme, tls, isNamed) => {
+    await using silent = await SilentServer.start();
+    const error = await openWith(client, { servers: `${scheme}://${silent.address}`, tls, timeout: 200 }).catch(String);
+    expect(error).toContain('no answer in time');
+    expect(error.includes('tls.handshakeFirst, or --tlsfirst')).toBe(isNamed);
+  });
 });
 
 it.each(CLIENT_PACKAGES)(
@@ -233,6 +246,12 @@ it.each(CLIENT_PACKAGES)(
   },
 );
 
+it.each(CLIENT_PACKAGES)('%s names handshakeFirst if the server greets in plain text', async (client) => {
+  await using server = await NatsServer.start();
+  const opening = openWith(client, { servers: server.url, tls: { handshakeFirst: true } });
+  await expect(opening).rejects.toThrow('remove tls.handshakeFirst, or --tlsfirst');
+});
+
 describe('OwnConnection.open', () => {
   let attempt: Attempt;
   beforeEach(() => {
@@ -257,6 +276,13 @@ describe('OwnConnection.open', () => {
       { ...RECOMMENDED_CONNECT_OPTIONS, ...options, ...own, servers: ['one:4222'] },
       { ...RECOMMENDED_CONNECT_OPTIONS, ...options, ...own, servers: ['two:4222'] },
     ]);
+  });
+
+  it('does not suggest handshake_first for an address that has accepted no connection', async () => {
+    const connect = () => Promise.reject(new Error('timeout'));
+    await expect(open({ servers: 'tls://127.0.0.1' }, async () => ({ connect }))).rejects.toMatchObject({
+      message: 'no connection to NATS at 127.0.0.1:4222: no answer in time',
+    });
   });
 
   it('says what to install if there is no client', async () => {

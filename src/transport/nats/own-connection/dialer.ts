@@ -1,6 +1,4 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
-import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { isIP, Socket } from 'node:net';
+import { isIP } from 'node:net';
 import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
 import { Attempt, type AttemptOptions, pause } from '../../../runtime/timeouts.js';
@@ -21,9 +19,10 @@ import {
   type NatsStatusLike,
   RECOMMENDED_CONNECT_OPTIONS,
 } from '../connection-like.js';
-import { isDisconnect, readClientFailure } from '../connection-monitor.js';
+import { isDisconnect, NO_ANSWER, readClientFailure } from '../connection-monitor.js';
 import { checkConnectOptions } from '../options.js';
 import type { NatsClient } from './import-client.js';
+import { OpenedSockets } from './opened-sockets.js';
 import { atIpAddress, type ServerAddress, ServerPool } from './server-address.js';
 
 /** The timeout for one address, whatever DNS does and however many IP addresses the name has. */
@@ -194,12 +193,27 @@ export class Dialer {
       sockets.destroyAllButLast();
       return { connection, address, sockets };
     } catch (error) {
+      const explained = explainHandshake(error, tls, sockets);
       sockets.destroy();
       // A client's dial cannot be cancelled. If it still succeeds, the connection has no owner.
       opening.then((connection) => connection.close()).catch(() => undefined);
-      throw error;
+      throw explained ?? error;
     }
   }
+}
+
+/** Returns a clearer error if client and server may disagree on whether the TLS handshake precedes the server's greeting. */
+function explainHandshake(cause: unknown, tls: unknown, sockets: OpenedSockets): Error | undefined {
+  const { text } = readClientFailure(cause);
+  const option = 'tls.handshakeFirst, or --tlsfirst';
+  if (Object(tls).handshakeFirst === true) {
+    if (!text.includes('wrong version number')) return undefined;
+    return new Error(`the server does not begin with TLS: remove ${option}`, { cause });
+  }
+  if (text !== NO_ANSWER || !sockets.isUngreeted) return undefined;
+  // It may just as well be frozen, so the code keeps it among the unreachable servers.
+  const error = new Error(`${text} (a server with handshake_first needs ${option})`, { cause });
+  return Object.assign(error, { code: 'ETIMEDOUT' });
 }
 
 async function readOptions(source: NatsConnectSource): Promise<NatsConnectOptions> {
@@ -219,10 +233,10 @@ interface DialFailure {
 /** For example: `no connection to NATS at n1:4222, n2:4222: connection refused; n3:4222: no answer in time`. */
 function summarize(failures: readonly DialFailure[]): FailedRound {
   const read = failures.map(({ server, cause }) => ({ server, ...readClientFailure(cause) }));
-  const servers = new Map<string, string[]>();
-  for (const { server, text } of read) servers.set(text, [...(servers.get(text) ?? []), server]);
+  const servers = new Map<string, Set<string>>();
+  for (const { server, text } of read) servers.set(text, (servers.get(text) ?? new Set<string>()).add(server));
   // Servers are dialed in random order. Sorting gives the same failure the same message, so it is reported once.
-  const parts = [...servers].map(([text, names]) => `${names.sort().join(', ')}: ${text}`).sort();
+  const parts = [...servers].map(([text, names]) => `${[...names].sort().join(', ')}: ${text}`).sort();
   const cause = failures.at(-1)?.cause;
   return {
     error: new GraftError('DRIVER_FAILED', `no connection to NATS at ${parts.join('; ')}`, { cause }),
@@ -333,49 +347,4 @@ function findCreds(text: string): string {
 /** A seed file may have more lines: the header and footer that nsc writes, or a comment, perhaps with a retired seed. */
 function findSeed(text: string): string {
   return /\bS[A-Z2-7]{57}\b/.exec(text.replace(/^#.*/gm, ''))?.[0] ?? '';
-}
-
-/**
- * The sockets that a client opens while it dials. `nats` 2.x, and `@nats-io/transport-node` before 3.5, leak a socket
- * when a dial times out. A server that accepts connections and stays silent may be redialed for hours: these sockets
- * would use up the file descriptors, and a single one keeps the process from exiting.
- */
-class OpenedSockets {
-  readonly #owner = new AsyncLocalStorage<OpenedSockets>();
-  readonly #sockets: Socket[] = [];
-  readonly #destroyed = new AbortController();
-
-  /** For sockets that begin with a TLS handshake, which Node does not announce on the diagnostics channel. */
-  get signal(): AbortSignal {
-    return this.#destroyed.signal;
-  }
-
-  /** Runs `dial`, and records the sockets that it opens until it settles. */
-  async during<T>(dial: () => Promise<T>): Promise<T> {
-    const record = (message: unknown): void => {
-      const socket: unknown = Object(message).socket;
-      if (this.#owner.getStore() !== this || !(socket instanceof Socket)) return;
-      this.#sockets.push(socket);
-      // The dial was abandoned, but the client still tries the next IP address of the host name.
-      if (this.signal.aborted) setImmediate(() => socket.destroy());
-    };
-    subscribe('net.client.socket', record);
-    try {
-      return await this.#owner.run(this, dial);
-    } finally {
-      unsubscribe('net.client.socket', record);
-      // While an AsyncLocalStorage is enabled, every promise of the process costs more.
-      this.#owner.disable();
-    }
-  }
-
-  /** The client tries one address after another, so after a successful dial the last socket is the one in use. */
-  destroyAllButLast(): void {
-    for (const socket of this.#sockets.splice(0, this.#sockets.length - 1)) socket.destroy();
-  }
-
-  destroy(): void {
-    this.#destroyed.abort();
-    for (const socket of this.#sockets.splice(0)) socket.destroy();
-  }
 }
