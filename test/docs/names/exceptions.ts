@@ -10,8 +10,8 @@ const BY_ORIGIN = {
   HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT Via proxy_pass',
   TLS: 'CERT_HAS_EXPIRED clientAuth serverAuth socket.authorizationError tlsClientError',
   gRPC: 'ServerCredentials.createSsl() forceShutdown tryShutdown',
-  NATS: `allow_responses credsAuthenticator() domain max_subscriptions response_type sync_interval tls_first
-    urls`,
+  NATS: `allow_responses credsAuthenticator() domain handshake_first max_subscriptions response_type sync_interval tls_first
+    tls.handshakeFirst urls`,
   'Next.js': 'NEXT_MANUAL_SIG_HANDLE',
   NestJS: 'Logger',
   Jest: 'jest.useFakeTimers()',
