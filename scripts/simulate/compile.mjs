@@ -22,6 +22,7 @@ const PARTS = [
   'test/verification/simulation/hosts',
   'test/verification/simulation/pools',
   'test/verification/simulation/cores',
+  'test/verification/simulation/conditions',
   'test/verification/simulation/balance',
   'test/verification/simulation/unequal-timings',
   'test/verification/simulation/unwell',

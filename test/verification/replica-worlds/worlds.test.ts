@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { describeRun } from '../../../src/testing/engine/report.js';
 import { runScenario } from '../../../src/testing/engine/runner.js';
 import { variants } from '../../support/rounds.js';
-import { CoverageCounter } from '../simulation/coverage-counter.js';
+import { CoverageCounter } from '../simulation/conditions/coverage-counter.js';
 import { MAP_BUGS } from '../simulation/replica-bugs/map-bugs.js';
 import { REPLICA_BUGS } from '../simulation/replica-bugs/replica-bugs.js';
 import { COMMON_COVERAGE, MAP_SCENARIO } from '../simulation/replicas/scenario.js';

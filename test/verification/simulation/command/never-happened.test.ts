@@ -1,6 +1,6 @@
 /** A run that was idle where it matters fails: --ci for what is common, a long one for the rest too. */
 import { describe, expect, test } from 'vitest';
-import { NODE_COVERAGE } from '../node-coverage.js';
+import { NODE_COVERAGE } from '../conditions/node-coverage.js';
 import { EXIT } from './arguments.js';
 import { conclude } from './cli.js';
 import { ciSeeds } from './seeds.js';

@@ -7,7 +7,7 @@ import {
   type ScenarioOptions,
   type ScheduledPlan,
 } from '../../../../src/testing/engine/runner.js';
-import { CoverageCounter } from '../coverage-counter.js';
+import { CoverageCounter } from '../conditions/coverage-counter.js';
 
 type CommandPlan = ScheduledPlan & { readonly harm?: string };
 

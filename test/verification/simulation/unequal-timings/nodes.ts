@@ -5,7 +5,7 @@ import { timingsOn } from '../../../../src/testing/nodes/invariants/ground-rules
 import { describePlan, type Plan } from '../../../../src/testing/nodes/plan.js';
 import { nodeScenario } from '../../../../src/testing/nodes/scenario.js';
 import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
-import { NODE_COVERAGE } from '../node-coverage.js';
+import { NODE_COVERAGE } from '../conditions/node-coverage.js';
 import {
   describeProcessTimings,
   drawProcessTimings,

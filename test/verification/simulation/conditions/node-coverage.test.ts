@@ -8,8 +8,8 @@ import {
   timeoutNow,
   voteRefusal,
   voteRequest,
-} from '../../core/election/electors.js';
-import { HandMadeWorld, planOf } from '../../testing/nodes/invariants/hand-made-world.js';
+} from '../../../core/election/electors.js';
+import { HandMadeWorld, planOf } from '../../../testing/nodes/invariants/hand-made-world.js';
 import { CoverageCounter } from './coverage-counter.js';
 import { NODE_COVERAGE } from './node-coverage.js';
 
