@@ -296,7 +296,7 @@ describe.each([
     const { hosts, call } = await start({ voters: ['a'] });
     await hosts.handTo('c');
     hosts.cut('c', 'a');
-    await hosts.settle(hosts.host('e').remove('g'));
+    await hosts.settle(hosts.host('e').remove('g', { force: true }));
     mutate(CallServer, 'isMeant', true);
     expect(await call('e', null, { voters: ['a'] }).catch(codeOf)).toBe(isMutant ? 2 : 'NO_LEADER');
   });
