@@ -225,7 +225,6 @@ export function parseHostOptions(options: HostOptions & ServeOptions<never>, mac
   const catalogue = parseReplicaOptions({
     ...replication,
     forward: true,
-    compareChecksums: compareChecksums ?? true,
     storage: UNOPENED,
     machine,
   });

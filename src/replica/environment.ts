@@ -58,7 +58,6 @@ export abstract class EnvironmentDriver {
 
 const STANDALONE: ReplicaPolicy = Object.freeze({
   comparesLazily: false,
-  closesOnDivergence: false,
   refusesReplacedLog: true,
   joinsWithBackoff: false,
 });

@@ -184,7 +184,7 @@ export class ReplicaParts<Command, Result> {
     this.compactor = new Compactor({
       snapshotAfterBytes: options.snapshotAfterBytes,
       catchingUp: this.snapshotSender,
-      comparison: options.compareChecksums === false ? undefined : this.compared.comparison,
+      comparison: options.compareChecksums ? this.compared.comparison : undefined,
       ...deps,
     });
     const isSqlite = state instanceof PersistentState && state.managed !== undefined;

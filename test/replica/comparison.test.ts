@@ -219,24 +219,12 @@ describe('checksums', () => {
   test.each<[string, (id: string) => unknown]>([
     ['a local result', (id) => id === 'c'],
     ['a local listener that throws', (id) => (id === 'c' ? new Error('listener') : 0)],
-  ])('report a machine with %s once, and leave it open', async (_, resultOn) => {
+  ])('stop an outvoted machine with %s, although it declares no version', async (_, resultOn) => {
     const world = await start({}, (id) => returning(resultOn(id)));
-    for (const id of 'acacac') {
-      await outcomeOf(world, id, 'add');
-      await world.clock.advance(3_000);
-    }
-    expect(world.replicas.filter(isClosed)).toEqual([]);
-    expect(named(world, 'c').errors).toEqual(['REPLICAS_DIFFER']);
-    expect(world.replicas.filter(({ errors }) => errors.length > 1)).toEqual([]);
-    expect(world.replicas.filter((each) => 'divergedAtIndex' in statusOf(each)).map(({ id }) => id)).toEqual(['c']);
-    expect(named(world, 'c').messages[0]).toMatch(/compareChecksums: false.*compareChecksums: true/);
-  });
-
-  test.each([{ machineVersion: 1 }, { stateChecksum: () => 0 }])('stop a machine that declares %o', async (hook) => {
-    const world = await start({}, (id) => Object.assign(returning(id === 'c'), hook));
     await outcomeOf(world, 'a', 'add');
     await world.until(() => isClosed(named(world, 'c')));
     expect(named(world, 'c').messages).toEqual([expect.stringMatching(/so it closes.*compareChecksums: false/)]);
+    expect(world.replicas.filter(isClosed).map(({ id }) => id)).toEqual(['c']);
   });
 
   test('stop a leader that differs, and the others continue', async () => {

@@ -22,13 +22,11 @@ export interface MachineView {
   readonly codeVersion: number;
   readonly declaredVersion: number;
   readonly mapVersions?: MapVersions | undefined;
-  readonly declaresVersion: boolean;
   readonly defersVersion: boolean;
   readonly hasCommands: boolean;
   readonly commandIndex: number;
   readonly checksums: {
     readonly since: LogIndex;
-    readonly hasStateChecksum: boolean;
     atEach(indexes: readonly LogIndex[]): readonly Checksum[];
     samplesAfter(verified: LogIndex): readonly Checksum[];
   };
@@ -37,8 +35,6 @@ export interface MachineView {
 export interface ComparisonPolicy {
   /** Compare checksums and versions only when a response can decide something (rule G8, idle groups). */
   readonly comparesLazily: boolean;
-  /** Close when a majority has other checksums, even if the program has not asked for that. */
-  readonly closesOnDivergence: boolean;
 }
 
 /** What can be assumed about the code of members that do not respond (rule 46, machine versions). */
@@ -60,7 +56,7 @@ export interface ComparisonOptions {
   };
   readonly incarnation: Incarnation;
   /** The replica's option. With false, only machine versions are exchanged. */
-  readonly compareChecksums: boolean | undefined;
+  readonly compareChecksums: boolean;
   /** Returns the payload of the entry that puts a machine version into effect. */
   readonly encodeVersion: (version: number) => Uint8Array;
 }

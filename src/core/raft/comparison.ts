@@ -87,7 +87,7 @@ export class ReplicaComparison {
   /** What a start has to do about a stored verdict. After a replay up to its entry, {@link matches} decides. */
   review({ index, majority }: Quarantine): 'keep' | 'lift' | 'replay' {
     if (majority === undefined) return 'keep';
-    if (this.#options.compareChecksums === false) return 'lift';
+    if (!this.#options.compareChecksums) return 'lift';
     return index > (this.#state.replicator?.position.index ?? 0) ? 'keep' : 'replay';
   }
 

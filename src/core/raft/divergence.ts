@@ -23,7 +23,6 @@ export class DivergenceCheck {
   #commandIndex = 0;
   #verified: LogIndex = 0;
   #divergedAt: LogIndex | undefined;
-  #hasReported = false;
   #hasReportedEngine = false;
 
   constructor(state: RaftState, options: ComparisonOptions) {
@@ -46,7 +45,7 @@ export class DivergenceCheck {
 
   applied(index: LogIndex): void {
     const { compareChecksums, environment, machine } = this.#options;
-    if (compareChecksums === false) return;
+    if (!compareChecksums) return;
     // The first entry of each leader changes no checksum. A host would compare thousands of them after a failover.
     const isUnchanged = environment.policy.comparesLazily && machine.commandIndex === this.#commandIndex;
     if (isUnchanged && !this.hasUnverified) this.#verified = index;
@@ -62,7 +61,7 @@ export class DivergenceCheck {
       if (this.isMajority([own, ...others.filter((other) => this.relationOf(own, other) === 'equal')])) {
         this.#verified = own.index;
         this.#divergedAt = undefined;
-      } else if (this.closesOnDivergence) {
+      } else {
         const majority = this.agreeingMajority(this.#differingFrom(own, others));
         if (majority === undefined) continue;
         this.#quarantine(own, majority);
@@ -78,14 +77,9 @@ export class DivergenceCheck {
       const differing = this.#differingFrom(own, this.samplesAt(own.index, round));
       if (this.#divergedAt !== undefined || differing.length === 0) continue;
       this.#divergedAt = own.index;
-      // The one that differs stays, so the others meet it again in every round in which an agreeing member is behind.
-      if (this.#hasReported && !this.closesOnDivergence) continue;
-      this.#hasReported = true;
       const advice =
         'Check that apply() is deterministic and that all run the same code, and refill those that are wrong';
-      const verdict = this.closesOnDivergence
-        ? `No majority is known to agree, so it keeps serving. ${advice}. ${LOCAL_RESULTS_ADVICE}`
-        : `It keeps serving. ${advice}. ${LOCAL_RESULTS_ADVICE}; to close a replica that differs, compareChecksums: true`;
+      const verdict = `No majority is known to agree, so it keeps serving. ${advice}. ${LOCAL_RESULTS_ADVICE}`;
       this.#report(`${this.#explain(own, differing)}. ${verdict}`);
     }
   }
@@ -106,16 +100,6 @@ export class DivergenceCheck {
     const text = `replica ${this.#state.elector.settings.id} runs ${describe(own)}, and ${from} runs ${describe(engine)}`;
     const advice = 'It keeps serving. Give all the same version (docs/guide/sqlite.md#versions-of-sqlite)';
     this.#report(`${text}, so the values that they compute may differ. ${advice}`);
-  }
-
-  /**
-   * Whether differing from a majority closes this replica. A machine without a version or a state checksum may return local
-   * results, such as `owner === this.id`, so it only gets a report.
-   */
-  protected get closesOnDivergence(): boolean {
-    const { compareChecksums, environment, machine } = this.#options;
-    if (compareChecksums === true || environment.policy.closesOnDivergence) return true;
-    return machine.declaresVersion || machine.checksums.hasStateChecksum;
   }
 
   /** Empty while the log is closed, so nothing is decided then. */

@@ -20,7 +20,6 @@ import { type StartCheck, wrongStart } from './start-check.js';
 
 const POLICY: ReplicaPolicy = Object.freeze({
   comparesLazily: true,
-  closesOnDivergence: true,
   refusesReplacedLog: false,
   joinsWithBackoff: true,
 });

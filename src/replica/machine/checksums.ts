@@ -77,7 +77,6 @@ export class Checksums {
   #first: LogIndex = 0;
   #last: LogIndex = 0;
   #hasFailed = false;
-  #hasStateChecksum = false;
 
   constructor(machine: Pick<StateMachine<unknown, unknown>, 'stateChecksum'>, report: (error: GraftError) => void) {
     this.#machine = machine;
@@ -87,11 +86,6 @@ export class Checksums {
   /** The entry with which the checksum of outcomes began. Two checksums are comparable only if this is the same. */
   get since(): LogIndex {
     return this.#since;
-  }
-
-  /** Whether `stateChecksum()` has ever returned a number. */
-  get hasStateChecksum(): boolean {
-    return this.#hasStateChecksum;
   }
 
   /** The part that goes into a snapshot. */
@@ -162,7 +156,6 @@ export class Checksums {
     if (this.#machine.stateChecksum === undefined || this.#hasFailed) return 0;
     try {
       const checksum: unknown = this.#machine.stateChecksum();
-      this.#hasStateChecksum ||= typeof checksum === 'number';
       if (typeof checksum === 'number') return hashNumber(checksum) + 1;
       throw new TypeError(`it returned ${describeRefused(checksum)} instead of a number`);
     } catch (cause) {

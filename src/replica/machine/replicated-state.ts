@@ -60,7 +60,7 @@ export class ReplicatedState<Command, Result> {
   /** The highest version that this code can apply: the declared one, or the one that a map supports. */
   readonly codeVersion: number;
   readonly mapVersions: MapVersions | undefined;
-  readonly declaresVersion: boolean;
+  readonly #declaresVersion: boolean;
   /** The incarnation of the process that has proposed the commands that are being applied. */
   proposer = 0;
   #machineVersion = 1;
@@ -86,7 +86,7 @@ export class ReplicatedState<Command, Result> {
   ) {
     this.checksums = new Checksums(machine, report);
     const { machineVersion } = machine;
-    this.declaresVersion = machineVersion !== undefined;
+    this.#declaresVersion = machineVersion !== undefined;
     this.declaredVersion = machineVersion ?? 1;
     this.mapVersions = MAP_VERSIONS in machine ? machine[MAP_VERSIONS] : undefined;
     this.codeVersion = this.mapVersions?.supported ?? this.declaredVersion;
@@ -254,7 +254,7 @@ export class ReplicatedState<Command, Result> {
   protected context(): Entry {
     const index = this.#commandIndex;
     const timeMs = this.#timeMs;
-    return this.declaresVersion ? { index, timeMs, machineVersion: this.#machineVersion } : { index, timeMs };
+    return this.#declaresVersion ? { index, timeMs, machineVersion: this.#machineVersion } : { index, timeMs };
   }
 
   protected advanceCommandIndex(entry: LogIndex): void {

@@ -27,10 +27,10 @@ export class ComparedMachine implements VersionedGroup {
   readonly #recordsChecksums: boolean;
   #isStepQueued = false;
 
-  constructor(deps: ComparedMachineDeps, compareChecksums: boolean | undefined) {
+  constructor(deps: ComparedMachineDeps, compareChecksums: boolean) {
     const { environment, group, queue, state } = deps;
     this.#deps = deps;
-    this.#recordsChecksums = compareChecksums !== false;
+    this.#recordsChecksums = compareChecksums;
     this.comparison = group.attachMachine({
       machine: state,
       queue,

@@ -194,7 +194,7 @@ test('a comparison that is overdue gives no deadline in the past, and runs on th
   const group = new RaftGroup({ settings, rng: { next: () => 0 }, incarnation: 1, log: recoveredLogOf(A, ONE_ENTRY) });
   const comparison = group.attachMachine({
     machine: new ReplicatedState({ apply: () => 0 }, undefined, () => undefined),
-    environment: { policy: { comparesLazily: false, closesOnDivergence: false }, isReachable: () => true },
+    environment: { policy: { comparesLazily: false }, isReachable: () => true },
     ...{ queue: { applied: 1 }, database: undefined, incarnation: 1, compareChecksums: true, encodeVersion: undefined },
   });
   const step = (kind: 'start' | 'applied' | 'deadline', nowMs: number) => group.handle({ kind, nowMs, wallMs: nowMs });

@@ -80,15 +80,9 @@ class IgnoresIndex extends DivergenceCheck {
   }
 }
 
-class AlwaysCloses extends DivergenceCheck {
-  protected override get closesOnDivergence(): boolean {
-    return true;
-  }
-}
-
 class NeverCloses extends DivergenceCheck {
-  protected override get closesOnDivergence(): boolean {
-    return false;
+  protected override agreeingMajority(): Samples | undefined {
+    return undefined;
   }
 }
 
@@ -169,7 +163,6 @@ const ROWS = [
   ['quarantine-by-missing-state', 'divergence-healthy', 'outvoted', { Divergence: ComparesMissingState }],
   ['quarantine-by-stale-round', 'divergence-rounds', 'outvoted', { Rounds: AcceptsAnyRound }],
   ['quarantine-by-round-before-restart', 'divergence-rounds', 'outvoted', { Rounds: ReusesRounds }],
-  ['quarantine-without-opt-in', 'divergence-checksums', 'optedIn', { Divergence: AlwaysCloses }],
   ['quarantine-never', 'divergence-rounds', 'found', { Divergence: NeverCloses }],
   ['verified-alone', 'divergence-healthy', 'verified', { Divergence: VerifiesAlone }],
   ['verified-by-empty-checksums', 'divergence-checksums', 'verified', { Divergence: ComparesEmptyOutcomes }],

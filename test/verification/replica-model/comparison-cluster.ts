@@ -16,7 +16,6 @@ import {
 
 export const COMPARISON_INVARIANTS = {
   outvoted: 'only a replica that differs from an agreeing majority is quarantined',
-  optedIn: 'only a replica that has opted in is quarantined',
   reported: 'only a real difference is reported',
   verified: 'a majority agrees on a verified entry',
   supported: 'every member supports a raised version',
@@ -116,7 +115,10 @@ export class ComparisonCluster implements Explorable {
     this.#load(state);
     const facts = this.#facts;
     const own = facts.profiles['a'];
-    const mustClose = this.#isOptedIn && this.#comparison.status.verifiedIndex < LAST_INDEX && this.#isProvablyWrong();
+    const mustClose =
+      this.#bounds.compareChecksums !== false &&
+      this.#comparison.status.verifiedIndex < LAST_INDEX &&
+      this.#isProvablyWrong();
     const mustRaise = facts.version < own.code && this.#members.every((id) => facts.profiles[id].code >= own.code);
     if (facts.isQuarantined || !(mustClose || mustRaise)) return undefined;
     if (Number.isFinite(this.#comparison.nextDeadlineMs)) {
@@ -200,7 +202,7 @@ export class ComparisonCluster implements Explorable {
     return createComparison(this.#classes, {
       id,
       incarnation: 100 * (1 + this.#facts.restarts),
-      compareChecksums: this.#bounds.compareChecksums,
+      compareChecksums: this.#bounds.compareChecksums ?? true,
       hosted: this.#bounds.hosted,
       profiles: () => this.#facts.profiles,
       emit,
@@ -276,7 +278,6 @@ export class ComparisonCluster implements Explorable {
     } else if (effect.kind === 'quarantine') {
       this.#facts.isQuarantined = true;
       if (this.#differences(HEALTHY) > 0) this.#missing.delete('a quarantine');
-      this.#require('optedIn', this.#isOptedIn);
       this.#require('outvoted', effect.verdict.index === LAST_INDEX && this.#isOutvoted());
     }
   }
@@ -313,11 +314,6 @@ export class ComparisonCluster implements Explorable {
     const isCorrect = ({ applied, outcome, state }: Profile): boolean =>
       applied === LAST_INDEX && outcome + state === 0;
     return proofs.some((proves) => this.#isMajority((id) => isCorrect(profiles[id]) && proves(profiles[id])));
-  }
-
-  get #isOptedIn(): boolean {
-    const { code, hasStateChecksum } = this.#facts.profiles['a'];
-    return this.#bounds.compareChecksums ?? (code > 1 || hasStateChecksum || this.#bounds.hosted !== undefined);
   }
 
   get #members(): readonly string[] {

@@ -42,7 +42,7 @@ export type ComparisonClasses = typeof COMPARISON_CLASSES;
 export interface Surroundings {
   readonly id: string;
   readonly incarnation: number;
-  readonly compareChecksums: boolean | undefined;
+  readonly compareChecksums: boolean;
   /** Set in a group of a host, whose other groups have the newest version. */
   readonly hosted: 'new' | 'used' | undefined;
   profiles(): Readonly<Record<string, Profile>>;
@@ -79,7 +79,7 @@ export function createComparison(classes: ComparisonClasses, around: Surrounding
     queue: own,
     database: undefined,
     environment: {
-      policy: { comparesLazily: hosted !== undefined, closesOnDivergence: hosted !== undefined },
+      policy: { comparesLazily: hosted !== undefined },
       peerVersions: hosted && { mapVersion: 2, precedentFor: (version) => ({ version, isFinal: true }) },
       isReachable: () => true,
     },
@@ -107,13 +107,11 @@ function machineOf(profile: Profile, commandIndex: number): MachineView {
     machineVersion: 1,
     codeVersion: code,
     declaredVersion: code,
-    declaresVersion: code > 1,
     defersVersion: false,
     hasCommands: commandIndex > 0,
     commandIndex,
     checksums: {
       since,
-      hasStateChecksum,
       atEach: (indexes) => kept.filter(({ index }) => indexes.includes(index)),
       samplesAfter: (verified) => kept.filter(({ index }) => index > verified || index === applied),
     },
