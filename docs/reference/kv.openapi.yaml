@@ -390,7 +390,7 @@ components:
         |---|---|
         | 400 `BAD_REQUEST` | the id is malformed, or was used for a different write |
         | 410 `VERSION_TOO_OLD` | the writer has gone on to a higher serial, or the cluster no longer knows the writes since the fence |
-        | 501 `UPGRADE_NEEDED` | ids are off; see `graft kv --write-ids` |
+        | 501 `UPGRADE_NEEDED` | ids are off until all members have responded |
 
         **An error says nothing about earlier attempts.** If one of them got no response, it may have been applied. Keep the id after a 429 or 503
         too, since a gateway may have sent an attempt of its own.

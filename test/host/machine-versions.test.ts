@@ -68,6 +68,24 @@ describe('a new map', () => {
     await restart(hosts, ['a', 'b']);
     expect(versionOf(await lock(hosts))).toBe(2);
   });
+
+  test.each([[[]], [['c']]])('of version 2 is raised, and then rests, with %j down', async (down) => {
+    const asOldLeader = replace('mapVersion', 'get').mockReturnValue(2);
+    const hosts = await Hosts.start();
+    const map = await hosts.settle(hosts.host('a').open('new'));
+    await hosts.settle(map.set('key', 1));
+    await hosts.clock.advance(5_000);
+    expect(versionOf(map)).toBe(2);
+    asOldLeader.mockRestore();
+    for (const id of down) hosts.kill(id);
+    await restart(hosts, ['a', 'b']);
+    await hosts.clock.advance(15_000);
+    expect(versionOf(await hosts.settle(hosts.host('a').open('new')))).toBe(3);
+    const send = vi.spyOn(GroupDriver.prototype, 'send');
+    onTestFinished(() => send.mockRestore());
+    await hosts.clock.advance(5_000);
+    expect(send).not.toHaveBeenCalled();
+  });
 });
 
 describe("a user's machine", () => {

@@ -60,7 +60,7 @@ describe('a map that outgrows its disks', () => {
     ['one voter', [SMALL], {}],
     ['three voters', [SMALL, SMALL, SMALL], {}],
     ['two small disks of three', [SMALL, SMALL, LARGE], {}],
-    ['machine version 1', [SMALL, SMALL, SMALL], { isOld: true }],
+    ['format 1', [SMALL, SMALL, SMALL], { isOld: true }],
     ['two kept snapshots', [SMALL], { keepSnapshots: 2 }],
   ])('with %s warns, refuses growth, restarts, and resumes after deletes', async (_what, capacities, options) => {
     const { cluster, disks, members, warnings, write } = await onDisks(capacities, options);

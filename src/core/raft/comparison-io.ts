@@ -6,23 +6,12 @@ import type { Quarantine } from '../membership/seats.js';
 import type { LogIndex } from '../replication/log.js';
 import type { Checksum, Comparison } from '../replication/messages.js';
 
-/** The versions of the library's map above the one that it declares. Older code stops at each of them. */
-export interface MapVersions {
-  /** The highest that this code can apply. */
-  readonly supported: number;
-  /** The version of a new cluster. One that has commands already does not get it, and keeps its rollback. */
-  readonly founding: number;
-  /** The version that the operator wants for an existing cluster, at the price of that rollback. */
-  readonly requested: number | undefined;
-}
-
 /** A read-only view of the state machine. `ReplicatedState` and `Checksums` document the members. */
 export interface MachineView {
   readonly machineVersion: number;
   readonly codeVersion: number;
   readonly declaredVersion: number;
-  readonly mapVersions?: MapVersions | undefined;
-  readonly defersVersion: boolean;
+  readonly isMap: boolean;
   readonly hasCommands: boolean;
   readonly commandIndex: number;
   readonly checksums: {

@@ -140,10 +140,10 @@ export class DivergenceCheck {
    */
   protected relationOf(one: Checksums, other: Checksums): 'equal' | 'outcomesDiffer' | 'statesDiffer' | 'unknown' {
     const hasOutcomes = one.since === other.since && one.since <= one.index;
-    const { mapVersions, declaredVersion } = this.#options.machine;
+    const { isMap, declaredVersion } = this.#options.machine;
     const hasOneFormula =
       one.machineVersion === other.machineVersion ||
-      (mapVersions !== undefined && Math.min(one.machineVersion, other.machineVersion) > declaredVersion);
+      (isMap && Math.min(one.machineVersion, other.machineVersion) > declaredVersion);
     const hasStates = one.state !== 0 && other.state !== 0 && hasOneFormula;
     if (hasOutcomes && one.outcomes !== other.outcomes) return 'outcomesDiffer';
     if (hasStates && one.state !== other.state) return 'statesDiffer';

@@ -46,33 +46,30 @@ export class MachineVersions {
   get isDeciding(): boolean {
     const { environment, machine } = this.#options;
     if (environment.peerVersions === undefined || !this.couldRaise) return false;
-    return this.#decidedIn !== this.#state.elector.term && (this.#isMap || !machine.hasCommands);
+    return this.#decidedIn !== this.#state.elector.term && (machine.isMap || !machine.hasCommands);
   }
 
   /** Whether this replica leads, and its code is newer than the version in effect. */
   get couldRaise(): boolean {
-    const { mapVersions, machineVersion } = this.#options.machine;
-    const wantsMore = this.#wantsDeclared || (mapVersions?.requested ?? 1) > machineVersion;
-    return wantsMore && this.#state.elector.state === 'LEADER';
+    return this.#wantedVersion > this.#options.machine.machineVersion && this.#state.elector.state === 'LEADER';
   }
 
-  get #wantsDeclared(): boolean {
-    const { machine } = this.#options;
-    if (machine.declaredVersion <= machine.machineVersion) return false;
-    // Format 2 has already ended the option to roll back (rule 45, formats).
-    return !machine.defersVersion || this.#state.replicator?.configuration.hasRoles === true;
+  /** A host's group can be moved, so its map gets only what every host can apply. */
+  get #wantedVersion(): number {
+    const { environment, machine } = this.#options;
+    return (machine.isMap ? environment.peerVersions?.mapVersion : undefined) ?? machine.codeVersion;
   }
 
   /** @param responses those of one round. An older response may come from a process that has been rolled back since. */
   raiseIfCommon(responses: Responses, at: Instant): void {
-    const { environment } = this.#options;
+    const { environment, machine } = this.#options;
     if (!this.couldRaise) return;
     const silent = this.#state.replicator?.configuration.peers.filter((peer) => !responses.has(peer)) ?? [];
     for (const { machineVersion } of responses.values()) {
       this.#lowestReported = Math.min(this.#lowestReported, machineVersion);
     }
     if (silent.length === 0 || !this.isDeciding) this.#raiseTo(this.commonVersion(responses), at);
-    else if (this.#isMap || !silent.some((peer) => environment.isReachable(peer)))
+    else if (machine.isMap || !silent.some((peer) => environment.isReachable(peer)))
       this.#raiseWithoutSilent(responses, at);
   }
 
@@ -81,10 +78,6 @@ export class MachineVersions {
     if (!this.isDeciding) return;
     this.#endedRounds += 1;
     this.#raiseWithoutSilent(responses, at);
-  }
-
-  get #isMap(): boolean {
-    return this.#options.machine.mapVersions !== undefined;
   }
 
   #raiseWithoutSilent(responses: Responses, at: Instant): void {
@@ -99,7 +92,7 @@ export class MachineVersions {
     const { peerVersions } = environment;
     if (peerVersions === undefined) return undefined;
     // The rest of the log may have the version already.
-    if (this.#isMap) return this.#isBlank || !this.isReplaying ? peerVersions.mapVersion : undefined;
+    if (machine.isMap) return this.#isBlank || !this.isReplaying ? peerVersions.mapVersion : undefined;
     const { electorate, settings } = this.#state.elector;
     if (!this.#isBlank || !electorate.isQuorum([settings.id, ...responses.keys()])) return undefined;
     const { version, isFinal } = peerVersions.precedentFor(machine.declaredVersion);
@@ -111,22 +104,12 @@ export class MachineVersions {
     if (this.#leadership.isTransferring) return;
     const { term } = this.#state.elector;
     this.#decidedIn = term;
-    const version = this.targetVersion(common);
+    const version = Math.min(common, this.#wantedVersion);
     if (version <= Math.max(machine.machineVersion, this.#raised?.term === term ? this.#raised.version : 1)) return;
     const before = this.#state.replicator?.position.index ?? 0;
     // Appending in the step that decides leaves no room for a new member or term in between.
     this.#state.stepReplicator({ kind: 'propose', payloads: [encodeVersion(version)], nowMs: at.nowMs }, at);
     if ((this.#state.replicator?.position.index ?? 0) > before) this.#raised = { term, version };
-  }
-
-  /** A requested version is taken whole or not at all. One below it would cost a rollback, and bring nothing that was asked for. */
-  protected targetVersion(common: number): number {
-    const { environment, machine } = this.#options;
-    const { mapVersions, declaredVersion } = machine;
-    if (mapVersions?.requested !== undefined && mapVersions.requested <= common) return mapVersions.requested;
-    if (!this.#wantsDeclared) return machine.machineVersion;
-    if (mapVersions === undefined || !this.#isBlank) return Math.min(common, declaredVersion);
-    return Math.min(common, environment.peerVersions?.mapVersion ?? mapVersions.founding);
   }
 
   /** Whether the log is known to have no command. After a restart, the state has none until the log is applied. */

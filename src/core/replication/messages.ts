@@ -83,7 +83,7 @@ export interface CommandBatch extends RequestId {
   readonly commands: readonly Uint8Array[];
   /** Set by the leader: the checksum of outcomes begins again with this entry (rule 47, checksums). */
   readonly resetsChecksum?: boolean | undefined;
-  /** Set by the leader: how far its clock was set forward since its previous batch or its election (rule 49, expiry). */
+  /** Set by the leader: how far its clock was set forward, or is ahead of the former leader's (rule 49, expiry). */
   readonly clockStepMs?: number | undefined;
 }
 

@@ -2,8 +2,8 @@
 // cluster was re-created would resume at the same version of a different map, and an old `If-Match` would fit a new value.
 // So a new map begins at a random index (docs/internals/replication.md, rule 50, change history).
 
-/** The key under which a map names the `MapVersions` that it has beyond its declared version. */
-export const MAP_VERSIONS: unique symbol = Symbol('map versions');
+/** The key under which a map names the highest version that it can apply, which is beyond its declared one. */
+export const MAP_VERSION: unique symbol = Symbol('map version');
 
 /** The key of such a machine's method that is told when a version takes effect, which may be long before the next command. */
 export const ENTER_VERSION: unique symbol = Symbol('enter version');

@@ -2,7 +2,6 @@ import { causeText, GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { isRecoveryEntry } from '../../core/membership/roster.js';
 import type { SeatList } from '../../core/membership/seats.js';
-import type { MapVersions } from '../../core/raft/comparison-io.js';
 import { commandIndexAfter } from '../../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../../core/replication/log.js';
 import type { RequestId } from '../../core/replication/messages.js';
@@ -18,7 +17,7 @@ import { isCheckpointMarker } from '../../wire/replica/persistent-formats.js';
 import type { CommandCodec, Entry, StateMachine } from '../state-machine.js';
 import { describeRefused, isThenable } from '../state-machine.js';
 import { Checksums } from './checksums.js';
-import { ENTER_VERSION, MAP_VERSIONS, randomFirstIndex, SKIP_TIME } from './first-index.js';
+import { ENTER_VERSION, MAP_VERSION, randomFirstIndex, SKIP_TIME } from './first-index.js';
 import { type Capture, captureChunks, restoreChunks } from './machine-snapshots.js';
 
 export type CommandOutcome<Result> =
@@ -47,7 +46,7 @@ interface RunningEntry<Result> {
 
 /** What the library's map has beyond a user's machine. */
 interface MapMembers {
-  readonly [MAP_VERSIONS]?: MapVersions;
+  readonly [MAP_VERSION]?: number;
   [ENTER_VERSION]?(version: number): void;
   [SKIP_TIME]?(skippedMs: number): void;
 }
@@ -59,7 +58,7 @@ export class ReplicatedState<Command, Result> {
   readonly declaredVersion: number;
   /** The highest version that this code can apply: the declared one, or the one that a map supports. */
   readonly codeVersion: number;
-  readonly mapVersions: MapVersions | undefined;
+  readonly isMap: boolean;
   readonly #declaresVersion: boolean;
   /** The incarnation of the process that has proposed the commands that are being applied. */
   proposer = 0;
@@ -88,8 +87,8 @@ export class ReplicatedState<Command, Result> {
     const { machineVersion } = machine;
     this.#declaresVersion = machineVersion !== undefined;
     this.declaredVersion = machineVersion ?? 1;
-    this.mapVersions = MAP_VERSIONS in machine ? machine[MAP_VERSIONS] : undefined;
-    this.codeVersion = this.mapVersions?.supported ?? this.declaredVersion;
+    this.isMap = MAP_VERSION in machine;
+    this.codeVersion = (this.isMap ? machine[MAP_VERSION] : undefined) ?? this.declaredVersion;
     this.#onApplied = onApplied;
     this.#machine = machine;
     this.#codec = codec;
@@ -98,10 +97,6 @@ export class ReplicatedState<Command, Result> {
   /** The version in effect. It never exceeds {@link codeVersion}. */
   get machineVersion(): number {
     return this.#machineVersion;
-  }
-
-  get defersVersion(): boolean {
-    return this.#machine.defersVersion === true;
   }
 
   /** The time of the last command. */
@@ -221,7 +216,7 @@ export class ReplicatedState<Command, Result> {
       throw new GraftError('MACHINE_TOO_OLD', `${text}. Nothing is lost: start the newer code on the same directory`);
     }
     this.#machineVersion = Math.max(this.#machineVersion, version);
-    if (this.mapVersions !== undefined) this.#machine[ENTER_VERSION]?.(this.#machineVersion);
+    if (this.isMap) this.#machine[ENTER_VERSION]?.(this.#machineVersion);
   }
 
   /**

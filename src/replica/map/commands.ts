@@ -6,8 +6,7 @@ export { type KeyVersion, MAP_LIMITS, type MapWrite } from '../../runtime/map-ca
 
 /** The machine version from which transactions, expiry and `limit` are applied. */
 export const TRANSACTIONS_VERSION = 2;
-/** The machine version from which the first index is random, and wrong dates do not expire keys. It adds no command. */
-export const FOUNDING_VERSION = 3;
+// Version 3 adds no command. From it on, the first index is random, and wrong dates do not expire keys.
 /** The machine version from which a write may have an `id`. */
 export const WRITE_IDS_VERSION = 4;
 

@@ -3,12 +3,10 @@
 //   commands --> MapMachine --> MapState (two SortedTrees) --> MapView --> listings, snapshots
 //                    +--------> ChangeHistory --> ChangeCursor --> readers of changes
 //                    +--------> Receipts
-import type { MapVersions } from '../../core/raft/comparison-io.js';
-import { ENTER_VERSION, MAP_VERSIONS, SKIP_TIME } from '../machine/first-index.js';
+import { ENTER_VERSION, MAP_VERSION, SKIP_TIME } from '../machine/first-index.js';
 import type { Entry, StateMachine } from '../state-machine.js';
 import { ChangeHistory, removalOf } from './change-history.js';
 import {
-  FOUNDING_VERSION,
   type KeyCommand,
   type KeyVersion,
   type MapCommand,
@@ -39,13 +37,9 @@ export const DEFAULT_HISTORY_BYTES = 32 * 1_048_576;
 /** How many keys one command removes when they are due. Replicas must agree on it. */
 const MAX_EXPIRED_KEYS = 1_000;
 
-/** Which clusters this replica gives write ids while it leads. Every replica applies them once they are in effect. */
-export type WriteIdPolicy = 'newClusters' | 'allClusters';
-
 type WriteOutcome = MapResult | Extract<MapOutcome, { outcome: 'full' }>;
 
 interface MapMachineOptions {
-  readonly writeIds?: WriteIdPolicy | undefined;
   readonly historyBytes?: number | undefined;
   /** Gives the event loop a turn. */
   readonly pause?: (() => Promise<void>) | undefined;
@@ -60,7 +54,7 @@ interface Update<Value> {
 /** The state of a replicated map. */
 export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOutcome> {
   readonly machineVersion = TRANSACTIONS_VERSION;
-  readonly [MAP_VERSIONS]: MapVersions;
+  readonly [MAP_VERSION] = WRITE_IDS_VERSION;
   readonly snapshotIsRepeatable = true;
   readonly history: ChangeHistory<Value>;
   /** Called when {@link nextExpiryMs} may have become earlier. Must not throw. */
@@ -73,21 +67,10 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
   #receipts = new Receipts();
   #hasWriteIds = false;
   #hasTransactions = false;
-  #isUpgradeWanted = false;
 
-  constructor({ historyBytes = DEFAULT_HISTORY_BYTES, pause, writeIds }: MapMachineOptions = {}) {
-    this[MAP_VERSIONS] = {
-      supported: WRITE_IDS_VERSION,
-      founding: writeIds === undefined ? FOUNDING_VERSION : WRITE_IDS_VERSION,
-      requested: writeIds === 'allClusters' ? WRITE_IDS_VERSION : undefined,
-    };
+  constructor({ historyBytes = DEFAULT_HISTORY_BYTES, pause }: MapMachineOptions = {}) {
     this.history = new ChangeHistory(historyBytes);
     this.#pause = pause;
-  }
-
-  /** A map that is stored at version 1 keeps it until a program needs the next. */
-  get defersVersion(): boolean {
-    return !this.#isUpgradeWanted;
   }
 
   /** Whether the last command was applied at the version that has transactions and enforces `limit`. */
@@ -162,10 +145,7 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     this.#enter(entry);
     try {
       if ('key' in command) return this.#applyOnce(command, entry.index);
-      if (!this.hasTransactions) {
-        this.#isUpgradeWanted = true;
-        return { outcome: 'unsupported' };
-      }
+      if (!this.hasTransactions) return { outcome: 'unsupported' };
       if ('writes' in command) return this.#applyOnce(command, entry.index);
       if (command.stall !== undefined) this.#clock.tick(command.stall);
       this.#expire(command.expire, entry.index);

@@ -16,8 +16,9 @@ import {
   TRANSACTIONS_VERSION,
   type WriteCommand,
 } from './commands.js';
+import { DateProbe } from './date-probe.js';
 import { ExpiryTimer } from './expiry.js';
-import { MapMachine, type WriteIdPolicy } from './map-machine.js';
+import { MapMachine } from './map-machine.js';
 import { type MapOptions, parseMapOptions } from './map-options.js';
 import { DEADLINE_BYTES, defaultMaxBytes, type MapUsage, mapFull } from './map-size.js';
 import type { MapEntry, MapPage, MapView, PageRequest, RetentionMeter } from './map-state.js';
@@ -73,11 +74,11 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   #isSizeInDoubt = false;
 
   /** Rejects as `Replica.start` does. */
-  static async start<Value>(options: MapOptions, writeIds?: WriteIdPolicy): Promise<MapStore<Value>> {
+  static async start<Value>(options: MapOptions): Promise<MapStore<Value>> {
     const { replication, maxBytes, historyBytes } = parseMapOptions(options);
     // The replica checks `clock` and `rpc` before anything here uses them.
     const getClock = (): Clock => Runtime.of(replication.clock, replication.rpc.shared).clock;
-    const machine = new MapMachine<Value>({ historyBytes, writeIds, pause: () => nextTurn(getClock()) });
+    const machine = new MapMachine<Value>({ historyBytes, pause: () => nextTurn(getClock()) });
     const codec = jsonCodec<MapCommand<Value>>(stringifyData);
     const size = {
       get keys() {
@@ -123,12 +124,18 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     this.#baseBytes = maxBytes;
     this.#isDefaultLimit = isDefaultLimit;
     const timer = new ExpiryTimer({ clock, machine, replica });
-    machine.onDeadline = () => timer.update();
+    const probe = new DateProbe({ clock, machine, replica });
+    machine.onDeadline = () => {
+      timer.update();
+      probe.deadlineSet();
+    };
+    replica.election.on('leaderChange', () => probe.leaderChanged());
     replica.election.on('stateChange', ({ to }) => {
       timer.update();
       if (to === 'CLOSED') machine.history.close();
     });
     timer.update();
+    probe.leaderChanged();
   }
 
   /** Shared names take no heap, but snapshots repeat them, so the allowance for them is bounded too. */
@@ -364,7 +371,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     }
   }
 
-  /** The transaction that was not applied has asked the leader to raise the version. Returns whether it has. */
+  /** The leader may be about to raise the version for a transaction that was not applied. Returns whether it has. */
   async #awaitUpgrade(waiting: Waiting | undefined): Promise<boolean> {
     const { election } = this.replica;
     for (let waitedMs = 0; waitedMs < UPGRADE_TIMEOUT_MS; waitedMs += UPGRADE_POLL_MS) {
@@ -396,7 +403,7 @@ const REFUSALS = {
   ],
   idsOff: [
     'UPGRADE_NEEDED',
-    'write ids are off in this cluster. Nothing was changed: leave out the id, or run all nodes with --write-ids',
+    'write ids need all members, and one has not responded. Nothing was changed: leave out the id, or start or remove that member',
   ],
   idReused: [
     'INVALID_OPTION',

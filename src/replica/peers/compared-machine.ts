@@ -40,8 +40,7 @@ export class ComparedMachine implements VersionedGroup {
       compareChecksums,
       encodeVersion: encodeMachineVersion,
     });
-    const isUsersMachine = state.mapVersions === undefined;
-    if (isUsersMachine && state.declaredVersion > 1) environment.peerVersions?.groups.add(this);
+    if (!state.isMap && state.declaredVersion > 1) environment.peerVersions?.groups.add(this);
   }
 
   get state(): VersionedGroup['state'] {

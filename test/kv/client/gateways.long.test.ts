@@ -10,7 +10,7 @@ import { GraftProcess } from '../../cli/graft-process.js';
 import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { recordWarnings } from '../../support/warnings.js';
-import { currentProgram } from './cluster.js';
+import { currentProgram, releasedProgram } from './cluster.js';
 import { clientOf, failureOf, gateway, relay } from './gateway.js';
 import { loseNextResponse } from './lost-response.js';
 import { startNginx } from './nginx.js';
@@ -45,7 +45,8 @@ async function behindGateways(hasIds: boolean) {
   if (!hasIds) await foundWithoutIds(cwd, ['a']);
   const [peerPort, port, ...ports] = await freePorts(4);
   const line = `kv -c flags --voters a --id a --dir a --peers a=http://127.0.0.1:${peerPort} --serve ${port} --token-file tokens`;
-  const node = GraftProcess.startProgram(await currentProgram(), [...line.split(' '), ...PATIENT_FLAGS], { cwd });
+  const program = hasIds ? await currentProgram() : releasedProgram();
+  const node = GraftProcess.startProgram(program, [...line.split(' '), ...PATIENT_FLAGS], { cwd });
   onTestFinished(() => node.end('SIGKILL'));
   const link = await gateway(port, relay, /^(?!GET)/);
   const { host } = new URL(link.url);

@@ -218,11 +218,11 @@ test.each(['k', 'txn'])('an endpoint that ends in /kv keeps its meaning and warn
 });
 
 test('without a gateway, each write is one command, and leaves a map without transactions as it is', async () => {
-  const { server, state, machine } = await serve();
+  const { server, state } = await serve();
   state.machineVersion = 1;
   const kv = clientOf([server]);
   expect([await kv.set('k', 'v'), await kv.update('k', () => 'w'), await kv.delete('k')]).toEqual([1, 'w', true]);
-  expect([state.index, machine.defersVersion]).toEqual([3, true]);
+  expect(state.index).toBe(3);
 });
 
 test('without a gateway, a delete does not remove the write that follows its request', async () => {

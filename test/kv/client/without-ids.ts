@@ -1,9 +1,10 @@
 import { join } from 'node:path';
-import { ReplicatedMap } from '../../../src/host/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
+import { builtRelease } from '../../../scripts/build/built-release.mjs';
 
-/** Writes the directory of each member of the cluster `flags` into `folder`. A map that `graft kv` has not founded has no write ids. */
+/** Writes the directory of each member of the cluster `flags` into `folder`. It has no write ids for as long as release 1.2 runs it. */
 export async function foundWithoutIds(folder: string, voters: readonly string[]): Promise<void> {
+  const { ReplicatedMap } = await import(join(builtRelease(), 'dist/host/index.js'));
+  const { MemoryNetwork, MockRpcDriver } = await import(join(builtRelease(), 'dist/testing/index.js'));
   const network = new MemoryNetwork();
   const options = { cluster: { name: 'flags', voters }, timeoutMs: 60_000, handler: { asyncError: () => undefined } };
   const maps = await Promise.all(
@@ -12,7 +13,7 @@ export async function foundWithoutIds(folder: string, voters: readonly string[])
     ),
   );
   try {
-    // A transaction waits for the map's founding version, and no log with a command gets write ids unasked.
+    // A transaction waits for the map's founding version.
     await maps[0].transaction({ writes: [{ key: 'founded', delete: true }] });
     await Promise.all(maps.map((map) => map.get('founded')));
   } finally {

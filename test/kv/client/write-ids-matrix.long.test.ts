@@ -1,7 +1,16 @@
 // Write ids through every failure of a minority, and while they are turned on. write-ids.long.test.ts has a sample.
 import { expect, test, vi } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { currentProgram, type KvNode, leaderOf, startCluster, untilServing, untilWriteIds, WAIT } from './cluster.js';
+import {
+  currentProgram,
+  type KvNode,
+  leaderOf,
+  releasedProgram,
+  startCluster,
+  untilServing,
+  untilWriteIds,
+  WAIT,
+} from './cluster.js';
 import { type Deployment, expectExactlyOnce, type Failure } from './faulty-cluster.js';
 import { gateway, rejects, relay } from './gateway.js';
 import { startHaproxy } from './haproxy.js';
@@ -53,9 +62,9 @@ async function untilCompared(nodes: readonly KvNode[]): Promise<void> {
   await vi.waitUntil(isCompared, { ...WAIT, interval: 250 });
 }
 
-test('a cluster without write ids gets them once its leader has --write-ids and all members are up', async () => {
+test('a cluster without write ids gets them once its leader is upgraded and all members are up', async () => {
   const current = await currentProgram();
-  const nodes = await startCluster(current, ['a', 'b', 'c'], { hasIds: false });
+  const nodes = await startCluster(releasedProgram(), ['a', 'b', 'c'], { hasIds: false });
   const [a, b, c] = nodes;
   const { copies } = recordWrites();
   const { progress, check } = await startWorkload(nodes, { timeoutMs: WAIT.timeout });
@@ -63,23 +72,23 @@ test('a cluster without write ids gets them once its leader has --write-ids and 
   await untilCompared(nodes);
   await expectIdsOff(nodes);
 
-  // The flag changes nothing while c is down.
+  // The upgrade changes nothing while c is down.
   await c.process.end('SIGTERM');
-  for (const node of [a, b]) await restart(node, current, '--write-ids');
+  for (const node of [a, b]) await restart(node, current);
   await untilCompared(nodes);
   await progress();
   await expectIdsOff([a, b]);
   expect(copies.size).toBe(0);
 
   // Its return turns ids on, also for clients that are already running.
-  c.process = c.start(current, '--write-ids');
+  c.process = c.start(releasedProgram());
   await untilServing(c);
   await untilWriteIds(nodes);
   await vi.waitUntil(() => copies.size > 0, WAIT);
   await progress();
 
-  // They stay on without the flag.
-  for (const node of nodes) await restart(node, current);
+  // The cluster can still be rolled back.
+  for (const node of nodes) await restart(node, releasedProgram());
   await expectIdsOn(nodes);
   await progress();
   await check();

@@ -2,7 +2,7 @@
 import { readdir } from 'node:fs/promises';
 import { expect, test, vi } from 'vitest';
 import { graft } from '../../cli/graft-process.js';
-import { currentProgram, type KvNode, startCluster, untilWriteIds, WAIT } from './cluster.js';
+import { currentProgram, type KvNode, releasedProgram, startCluster, untilWriteIds, WAIT } from './cluster.js';
 import { expectExactlyOnce } from './faulty-cluster.js';
 import { clientOf, failureOf, gateway, relay } from './gateway.js';
 import { loseNextResponse } from './lost-response.js';
@@ -26,16 +26,16 @@ async function lossyLinkTo({ url }: KvNode) {
 }
 
 // A single node has no peer that could refill its directory.
-test('a map without write ids gets them only from --write-ids, also after a snapshot, and then keeps them', async () => {
+test('a map without write ids gets them from the upgrade, also after a snapshot, and keeps them after a rollback', async () => {
   const current = await currentProgram();
-  const nodes = await startCluster(current, ['a'], { hasIds: false });
+  const nodes = await startCluster(releasedProgram(), ['a'], { hasIds: false });
   const [node] = nodes;
   const kv = clientOf(nodes, PATIENT);
   // Without ids, a write can fail whenever a stall costs the node its lease.
   const set = (key: string, value: string) => vi.waitFor(() => kv.set(key, value), WAIT);
   await set('k', 'old');
   const lost = clientOf([await lossyLinkTo(node)], PATIENT).set('lost', 'v');
-  expect(await failureOf(lost)).toMatch(/^OUTCOME_UNKNOWN .*--write-ids/);
+  expect(await failureOf(lost)).toMatch(/^OUTCOME_UNKNOWN /);
   await vi.waitUntil(
     async () => {
       // JSON makes six bytes of each of these, so few writes fill the log.
@@ -46,13 +46,11 @@ test('a map without write ids gets them only from --write-ids, also after a snap
   );
   await set('filler', 'after the snapshot');
   const { entries } = await kv.list();
-  await restart(node, current);
   await expectIdsOff(nodes);
-  expect((await kv.list()).entries).toEqual(entries);
 
-  await restart(node, current, '--write-ids');
-  await untilWriteIds(nodes);
   await restart(node, current);
+  await untilWriteIds(nodes);
+  await restart(node, releasedProgram());
   expect((await kv.list()).entries).toEqual(entries);
   await expectIdsOn(nodes);
 });

@@ -97,12 +97,12 @@ test.each([3, 4])('responses have the fence if ids are on (machine version %i)',
   }
 });
 
-test('while ids are off, a write with one is refused, and the error names the flag', async () => {
+test('while ids are off, a write with one is refused, and the error says what to do', async () => {
   const { json, state } = await serve({ machineVersion: 3 });
   for (const request of formsWith(id))
     expect(await json(...request)).toMatchObject({
       error: 'UPGRADE_NEEDED',
-      message: expect.stringContaining('--write-ids'),
+      message: expect.stringContaining('start or remove that member'),
     });
   expect(state.index).toBe(0);
 });

@@ -51,15 +51,18 @@ test('a watcher can begin before the first change, and the versions fit into 31 
   }
 });
 
-test.each(['a', 'abc'])('the upgraded cluster %s keeps its machine version, and so its rollback', async (ids) => {
-  const spy = withOlderMember();
-  const cluster = new Cluster();
-  const founders = await cluster.found(ids);
-  for (const founder of founders) founder.kill();
-  spy.mockRestore();
-  for (const founder of founders) await cluster.restart(founder);
-  await cluster.run(5_000);
-  await cluster.write('later');
-  expect(cluster.leader.status.machineVersion).toBe(2);
-  expect((await cluster.settled(cluster.leader.map.list())).version).toBeLessThan(20);
-});
+test.each(['a', 'abc'])(
+  'the upgraded cluster %s gets the newest machine version, and keeps counting its commands',
+  async (ids) => {
+    const spy = withOlderMember();
+    const cluster = new Cluster();
+    const founders = await cluster.found(ids);
+    for (const founder of founders) founder.kill();
+    spy.mockRestore();
+    for (const founder of founders) await cluster.restart(founder);
+    await cluster.run(5_000);
+    await cluster.write('later');
+    expect(cluster.leader.status.machineVersion).toBe(4);
+    expect((await cluster.settled(cluster.leader.map.list())).version).toBeLessThan(20);
+  },
+);

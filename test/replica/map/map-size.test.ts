@@ -1,5 +1,6 @@
 // Rule 48, map size.
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { MachineVersions } from '../../../src/core/raft/machine-versions.js';
 import { MapMachine } from '../../../src/replica/map/map-machine.js';
 import { defaultMaxBytes, freezeAndMeasure } from '../../../src/replica/map/map-size.js';
 import { Cluster, codeOf, type Member } from '../members/cluster.js';
@@ -18,12 +19,14 @@ async function flood(cluster: Cluster, members: readonly Member[]): Promise<stri
 }
 
 describe.each([
-  [3, false, 10_000],
-  [1, true, 30_000],
-])('at machine version %i', (machineVersion, isOld, mostBytes) => {
+  [4, 10_000],
+  [1, 30_000],
+])('at machine version %i', (machineVersion, mostBytes) => {
+  beforeEach(() => void vi.spyOn(MachineVersions.prototype, 'commonVersion').mockReturnValue(machineVersion));
+
   async function flooded() {
     const cluster = new Cluster();
-    const members = await cluster.found('abc', () => ({ isOld, maxBytes: 10_000 }));
+    const members = await cluster.found('abc', () => ({ maxBytes: 10_000 }));
     const outcomes = await flood(cluster, members);
     expect(members[0].status.machineVersion).toBe(machineVersion);
     return { cluster, members, outcomes, bytes: members[0].map.usage().bytes };
@@ -52,7 +55,7 @@ describe.each([
 
   test('a stored map that is over the limit opens whole, and can shrink', async () => {
     const cluster = new Cluster();
-    const [large] = await cluster.found('a', () => ({ isOld, snapshotAfterBytes: 10_000 }));
+    const [large] = await cluster.found('a', () => ({ snapshotAfterBytes: 10_000 }));
     await flood(cluster, [large]);
     await cluster.write('after the snapshot');
     const { map } = await cluster.restart(large, { maxBytes: 1_000 });

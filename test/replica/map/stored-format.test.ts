@@ -56,7 +56,9 @@ test('machine version 4 has its receipts and its floor, and recognises the same 
     const response = await fetch(server.url + path, request);
     return { status: response.status, response: await response.json() };
   };
+  await store.catchUp();
+  expect(store.machine.stateChecksum()).toBe(checksum);
   for (const write of writes) expect(await repeat(write)).toEqual({ status: write.status, response: write.response });
   expect((await repeat(evicted)).status).toBe(410);
-  expect([[...store.machine.view().entries([''])], store.machine.stateChecksum()]).toEqual([entries, checksum]);
+  expect([...store.machine.view().entries([''])]).toEqual(entries);
 }, 90_000);

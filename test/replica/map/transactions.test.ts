@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { MapMachine } from '../../../src/replica/map/map-machine.js';
+import { MachineVersions } from '../../../src/core/raft/machine-versions.js';
 import { Cluster } from '../members/cluster.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -62,29 +62,13 @@ test('wrong arguments are refused, and nothing is proposed', async () => {
 });
 
 describe('rule 46: a cluster of format 1', () => {
-  async function idle() {
-    const cluster = new Cluster();
-    const [a, b, c] = await cluster.found('abc', () => ({ isOld: true }));
-    await cluster.settled(b.map.update('first', () => 2).then(() => b.map.list()));
-    await cluster.run(1_500);
-    return { cluster, a, b, c };
-  }
-
-  test('keeps machine version 1, and so its rollback, until the first transaction', async () => {
-    const { cluster, a, b } = await idle();
-    expect(a.status).toMatchObject({ format: 1, machineVersion: 1 });
-    await cluster.settled(b.map.set('lock', 'b', { ttlMs: 9_000 }));
-    expect([a.status.machineVersion, b.map.peek('lock')]).toEqual([2, 'b']);
-  });
-
-  test('mutant: loses its rollback unasked if the map does not defer the version', async () => {
-    vi.spyOn(MapMachine.prototype, 'defersVersion', 'get').mockReturnValue(false);
-    expect((await idle()).a.status.machineVersion).toBe(3);
-  });
-
   test('refuses transactions and expiry while the version of a member is unknown', async () => {
-    const { cluster, b, c } = await idle();
+    const withOlderMember = vi.spyOn(MachineVersions.prototype, 'commonVersion').mockReturnValue(1);
+    const cluster = new Cluster();
+    const [, b, c] = await cluster.found('abc', () => ({ isOld: true }));
     c.kill();
+    await cluster.run(1_500);
+    withOlderMember.mockRestore();
     const calls = [
       b.map.transaction({ writes: [{ key: 'first', delete: true }] }),
       b.map.set('lock', 'b', { ttlMs: 100 }),
@@ -93,6 +77,6 @@ describe('rule 46: a cluster of format 1', () => {
     expect(await cluster.settled(Promise.all(calls))).toEqual(calls.map(() => 'UPGRADE_NEEDED'));
     await cluster.restart(c);
     expect(await cluster.settled(b.map.renew('first', { ttlMs: 9_000 }))).toBe(true);
-    expect(b.map.peekAll()).toEqual([['first', 2]]);
+    expect(b.map.peekAll()).toEqual([['first', true]]);
   });
 });

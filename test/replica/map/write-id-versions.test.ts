@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { DivergenceCheck } from '../../../src/core/raft/divergence.js';
 import { MachineVersions } from '../../../src/core/raft/machine-versions.js';
 import { Replica, ReplicatedMap } from '../../../src/host/index.js';
-import { MAP_VERSIONS } from '../../../src/replica/machine/first-index.js';
+import { MAP_VERSION } from '../../../src/replica/machine/first-index.js';
 import { MapMachine } from '../../../src/replica/map/map-machine.js';
 import { MapStore } from '../../../src/replica/map/map-store.js';
 import { seededRng } from '../../../src/testing/index.js';
@@ -19,7 +19,7 @@ const { startMap } = Replica;
 beforeEach(() => {
   Replica.startMap = (options, size) => {
     const supported = supportedBy.get(options.rpc);
-    if (supported < 4) options.machine[MAP_VERSIONS] = { supported, founding: supported };
+    if (supported < 4) options.machine[MAP_VERSION] = supported;
     return startMap(options, size);
   };
 });
@@ -29,15 +29,15 @@ afterEach(() => {
 });
 
 /** The options of a member whose code applies the versions up to `supported`. */
-function code(supported: number, policy?: string) {
+function code(supported: number) {
   const start = async (options) => {
     supportedBy.set(options.rpc, supported);
-    const store = await MapStore.start(options, policy);
+    const store = await MapStore.start(options);
     return Object.assign(new ReplicatedMap(store, options), { store });
   };
   return { release: { start } };
 }
-const [V2, V3, MAP, KV, WITH_FLAG] = [code(2), code(3), code(4), code(4, 'newClusters'), code(4, 'allClusters')];
+const [V2, V3, V4] = [code(2), code(3), code(4)];
 
 async function upgraded(from, ...to) {
   const cluster = new Cluster();
@@ -49,29 +49,39 @@ async function upgraded(from, ...to) {
 }
 
 test.each([
-  ['a new graft kv', 4, [KV]],
-  ['a new ReplicatedMap', 3, [MAP]],
-  ['an upgraded cluster', 3, [V3, KV, KV, KV]],
-  ['an upgraded cluster of version 2', 2, [V2, KV, KV, KV]],
-  ['an upgraded cluster with the flag', 4, [V3, WITH_FLAG, KV, MAP]],
-  ['a cluster of version 2 with the flag', 4, [V2, WITH_FLAG, KV, KV]],
-  ['a cluster of version 2 with the flag and an older member', 2, [V2, WITH_FLAG, WITH_FLAG, V3]],
+  ['a new map', 4, [V4]],
+  ['an upgraded cluster', 4, [V3, V4, V4, V4]],
+  ['an upgraded cluster of version 2', 4, [V2, V4, V4, V4]],
+  ['a cluster with an older member', 3, [V2, V4, V4, V3]],
+  ['a cluster of format 1', 4, [{ ...V4, isOld: true }]],
 ])('%s has version %i', async (_, version, codes) => {
   const { members, versions } = await upgraded(...codes);
   expect(versions).toEqual([version, version, version]);
   for (const { map } of members) expect(map.store.machine.fence !== undefined).toBe(version === 4);
 });
 
+test('a map whose founder has missed the first write gets version 4 when that one responds', async () => {
+  const cluster = new Cluster();
+  const heal = cluster.drop(({ from, message }) => from.id === 'c' && message.kind === 'comparison');
+  const [a] = await cluster.found('abc');
+  await cluster.run(3_000);
+  expect(a.status.machineVersion).toBe(1);
+  heal();
+  await cluster.until(() => cluster.all.every(({ status }) => status.machineVersion === 4));
+  const { lastIndex } = a.status;
+  await cluster.run(5_000);
+  expect(a.status.lastIndex).toBe(lastIndex);
+});
+
 test('mutant: a leader that does not wait for all members stops the older one', async () => {
-  const { targetVersion } = MachineVersions.prototype;
-  vi.spyOn(MachineVersions.prototype, 'targetVersion').mockImplementation(function () {
-    return targetVersion.call(this, 4);
-  });
-  expect((await upgraded(V3, WITH_FLAG)).members[2].codes).toContain('MACHINE_TOO_OLD');
+  const { cluster, members } = await upgraded(V3, V4);
+  vi.spyOn(MachineVersions.prototype, 'commonVersion').mockReturnValue(4);
+  await cluster.run(3_000);
+  expect(members[2].codes).toContain('MACHINE_TOO_OLD');
 });
 
 async function twoCopiesBelowVersion4() {
-  const { cluster, members } = await upgraded(V3, KV);
+  const { cluster, members } = await upgraded(V3, V4);
   const write = () => members[0].map.store.write({ key: 'k', value: 'v', id: [0, 'writer', 1, 7] });
   const outcome = () =>
     cluster.settled(
@@ -100,19 +110,18 @@ test("a verdict on a map's state outlasts the upgrade, whereas a user's new vers
     new DivergenceCheck({}, { machine: { checksums, codeVersion: 4, ...machine }, queue: { applied: 5 } }).matches(
       verdict,
     );
-  expect(isLifted({ declaredVersion: 2, mapVersions: new MapMachine()[MAP_VERSIONS] })).toBe(false);
+  expect(isLifted({ declaredVersion: 2, isMap: true })).toBe(false);
   expect(isLifted({ declaredVersion: 4 })).toBe(true);
 });
 
 test(
-  'in upgrades with rollbacks and partitions, ids come only with the flag, stop no member, and count once',
+  'in upgrades with rollbacks and partitions, ids come after the last member, stop no member, and count once',
   async () => {
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       const rng = seededRng(seed);
       const pick = (items) => items[Math.floor(rng.next() * items.length)];
-      const [cluster, old, hasFlag] = [new Cluster(), pick([V2, V3]), seed % 3 > 0];
+      const [cluster, old] = [new Cluster(), pick([V2, V3])];
       const members = await cluster.found('abc', () => ({ ...old, rng }));
-      const before = members[0].status.machineVersion;
       const results = new Set();
       const write = async ({ map }) =>
         results.add((await map.store.write({ key: 'k', value: 'v', id: [0, 'writer', 1, 7] })).version);
@@ -125,21 +134,15 @@ test(
       };
       const last = pick([0, 1, 2]);
       const others = [0, 1, 2].filter((at) => at !== last);
-      const newer = hasFlag ? WITH_FLAG : KV;
-      await restart(pick(others), newer);
-      await restart(pick(others), pick([old, V3, MAP]));
-      for (const at of others) await restart(at, newer);
-      await restart(last, newer);
-      if (hasFlag) {
-        await cluster.until(() => members.every(({ status }) => status.machineVersion === 4));
-        await cluster.settled(Promise.all(members.map(write)));
-      } else {
-        await restart(pick([0, 1, 2]), old);
-        await cluster.settled(Promise.all(members.map(({ map }) => map.get('k'))));
-      }
+      await restart(pick(others), V4);
+      await restart(pick(others), old);
+      for (const at of others) await restart(at, V4);
+      await restart(last, V4);
+      await cluster.until(() => members.every(({ status }) => status.machineVersion === 4));
+      await cluster.settled(Promise.all(members.map(write)));
       const versions = new Set(members.map(({ status }) => status.machineVersion));
       const stops = cluster.all.flatMap(({ codes }) => codes).filter((each) => /TOO_OLD|DIVERGED/.test(each));
-      expect([[...versions], results.size, stops], `seed ${seed}`).toEqual(hasFlag ? [[4], 1, []] : [[before], 0, []]);
+      expect([[...versions], results.size, stops], `seed ${seed}`).toEqual([[4], 1, []]);
       for (const member of members) member.kill();
     }
   },

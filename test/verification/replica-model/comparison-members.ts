@@ -107,7 +107,7 @@ function machineOf(profile: Profile, commandIndex: number): MachineView {
     machineVersion: 1,
     codeVersion: code,
     declaredVersion: code,
-    defersVersion: false,
+    isMap: false,
     hasCommands: commandIndex > 0,
     commandIndex,
     checksums: {

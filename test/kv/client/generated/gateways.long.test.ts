@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { EndpointChecks } from '../../../../src/kv/client/kv-checks.js';
 import { WriteCopies } from '../../../../src/kv/client/kv-copies.js';
-import { currentProgram, startCluster, untilWriteIds } from '../cluster.js';
+import { currentProgram, releasedProgram, startCluster, untilWriteIds } from '../cluster.js';
 import { Upstreams } from './generated-gateway.js';
 import { type Check, refusesTxn, type World } from './promises.js';
 import { drawWorld, runSeed, type Setting } from './scenario.js';
@@ -20,7 +20,7 @@ vi.setConfig({ testTimeout: 600_000 + 2_000 * (LAST - FIRST) });
 async function setUp(): Promise<Setting> {
   const program = await currentProgram();
   const [withIds, withoutIds] = await Promise.all(
-    [true, false].map((hasIds) => startCluster(program, ['a', 'b', 'c'], { hasIds })),
+    [true, false].map((hasIds) => startCluster(hasIds ? program : releasedProgram(), ['a', 'b', 'c'], { hasIds })),
   );
   await untilWriteIds(withIds);
   const clusters = { withIds: new Upstreams(withIds), withoutIds: new Upstreams(withoutIds) };

@@ -1,12 +1,12 @@
 import { Replica, ReplicatedMap, type ReplicationOptions } from '../../../../src/host/index.js';
-import { MAP_VERSIONS } from '../../../../src/replica/machine/first-index.js';
+import { MAP_VERSION } from '../../../../src/replica/machine/first-index.js';
 
 /** Starts a map whose code claims to know only machine version 1 (rule 46). */
 export function startFirstVersionMap(options: ReplicationOptions): Promise<ReplicatedMap<string>> {
   // A map creates its machine and passes it on before its first `await`, so no other map meets this replacement.
   const { startMap } = Replica;
   Replica.startMap = (given, size) => {
-    Object.assign(given.machine, { machineVersion: 1, [MAP_VERSIONS]: { supported: 1, founding: 1 } });
+    Object.assign(given.machine, { machineVersion: 1, [MAP_VERSION]: 1 });
     return startMap(given, size);
   };
   try {
