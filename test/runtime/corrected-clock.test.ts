@@ -2,6 +2,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { firstTermOf } from '../../src/node/options.js';
 import { MemoryJournal } from '../../src/pool/index.js';
+import { LeaderDate } from '../../src/replica/requests/leader-date.js';
 import { systemClock } from '../../src/runtime/clock.js';
 import { joinAndLead } from '../pool/jetstream/members.js';
 import { PoolSim, VOTERS } from '../pool/pool-sim.js';
@@ -13,6 +14,9 @@ const HOUR_MS = 3_600_000;
 
 /** `b` starts with a wrong date, which is then corrected. A lock is taken under one leader, and the other takes over. */
 async function lockAcrossLeaders(errorMs: number, adapt = (clock) => clock) {
+  // A failover would otherwise hide the error.
+  const spy = vi.spyOn(LeaderDate.prototype, 'continueLog').mockImplementation((stamp) => stamp);
+  onTestFinished(() => spy.mockRestore());
   const cluster = new Cluster();
   const { clock, correct } = clockWithWrongDate(cluster.clock, errorMs);
   const [a, b] = await cluster.found('abc', (id) => (id === 'b' ? { clock: adapt(clock) } : {}));

@@ -30,7 +30,7 @@ const BY_ORIGIN = {
   'examples and placeholders':
     'Acme BACKUP_DIR BACKUP_PORT DIR.SUFFIX LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu x x.b',
   'ours, but described as removed or internal': `DEFAULT_TIMINGS GraftTimingsDiffer INPUT_OVERFLOW MISSING_HANDLER NodeClock
-    OWN_CONNECTION_DEFAULTS Patience RELAXED_TIMINGS Refusal Replica.takeSnapshot SharedParts Sometimes SteppedDown
+    OWN_CONNECTION_DEFAULTS Patience RELAXED_TIMINGS Refusal Replica.takeSnapshot SharedParts Sometimes StateMachine.defersVersion SteppedDown
     Trace adviseTimings allSometimes b059ac5f crowd describePlan describeSchedule drawPlan isClusterName isNodeId onEncoded rehearse
     systemClock warmUp`,
   'mistakes that are refused': 'demoted grantVotes onStateChange',

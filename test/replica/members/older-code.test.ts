@@ -14,7 +14,7 @@ async function foundBeforeRollback(ids: string): Promise<{ cluster: Cluster; fou
   const spy = vi.spyOn(ReplicatedState.prototype, 'requireVersion');
   const cluster = new Cluster();
   const founders = await cluster.found(ids);
-  await cluster.until(() => founders.every(({ status }) => status.machineVersion === 3));
+  await cluster.until(() => founders.every(({ status }) => status.machineVersion === 4));
   const newer = new Set(spy.mock.contexts);
   spy.mockImplementation(function (version, source) {
     if (!newer.has(this)) Object.assign(this, { codeVersion: 1 });
