@@ -14,6 +14,7 @@ import { graftHere } from '../cli/graft-here.js';
 import { GraftProcess } from '../cli/graft-process.js';
 import {
   afterRestore,
+  afterStart,
   EVENTUALLY,
   expectToContinue,
   FIXTURES,
@@ -81,7 +82,7 @@ describe.each(RELEASES)('Replicas of $release', (samples) => {
     await using maps = new Running<ReplicatedMap<unknown>>();
     for (const id of Object.keys(roles)) maps.add(await start(id));
     for (const map of maps.all) {
-      await vi.waitFor(async () => expect((await map.list()).entries).toEqual(sample.entries), EVENTUALLY);
+      await vi.waitFor(async () => expect((await map.list()).entries).toEqual(afterStart(sample.entries)), EVENTUALLY);
       expect(rolesOf(await map.replica.members.list())).toEqual(roles);
     }
     await expectToContinue(maps.all[0], sample);
@@ -130,7 +131,7 @@ describe.each(RELEASES)('`graft kv` on the data of $release', (samples) => {
   }
 
   async function expectToServe(processes: readonly GraftProcess[], entries): Promise<void> {
-    const lines = entries.map((entry) => ({ kind: 'set', ...entry }));
+    const lines = afterStart(entries).map((entry) => ({ kind: 'set', ...entry }));
     for (const kv of processes) await vi.waitFor(async () => expect(await request(kv, '')).toEqual(lines), EVENTUALLY);
     const stored = lastVersion(await request(processes[0], ''));
     const [{ version }] = await request(processes[0], '/next', { method: 'PUT', body: 'value' });
@@ -196,7 +197,7 @@ describe('Hosts of 0.3', () => {
         if (!group.hosts.includes(host.id)) await expect(list()).rejects.toMatchObject({ code: 'NOT_HERE' });
         else
           await vi.waitFor(
-            async () => expect(await list(), `${name} on ${host.id}`).toEqual(expected(group.entries)),
+            async () => expect(await list(), `${name} on ${host.id}`).toEqual(afterStart(expected(group.entries))),
             EVENTUALLY,
           );
       }

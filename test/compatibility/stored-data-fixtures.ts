@@ -80,6 +80,15 @@ export function afterRestore(entries) {
   return entries.map((entry) => ({ ...entry, version: expect.toSatisfy((version) => version > lastVersion(entries)) }));
 }
 
+/** The first command after a start may move the stored deadlines by up to a minute (rule 49, expiry). */
+export function afterStart(entries) {
+  return entries.map((entry) => {
+    if (entry.expiresAtMs === undefined) return entry;
+    const isInRange = (ms: number): boolean => ms >= entry.expiresAtMs && ms <= entry.expiresAtMs + 60_000;
+    return { ...entry, expiresAtMs: expect.toSatisfy(isInRange) };
+  });
+}
+
 export async function expectToContinue(map, { entries, term }): Promise<void> {
   await map.set('next', 1);
   expect((await map.getEntry('next'))?.version).toBeGreaterThan(lastVersion(entries));

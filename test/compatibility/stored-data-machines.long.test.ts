@@ -6,6 +6,7 @@ import { forceNewCluster, PersistentStateMachine, Replica, ReplicaHost, Replicat
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import {
   afterRestore,
+  afterStart,
   EVENTUALLY,
   expectToContinue,
   Running,
@@ -77,7 +78,7 @@ describe('Replicas of 0.4', () => {
     }
     await forceNewCluster({ directory: files.path('z') });
     await using map = await ReplicatedMap.start(optionsOf(files, sample.cluster, 'z'));
-    expect((await map.list()).entries).toEqual(afterRestore(sample.entries));
+    expect((await map.list()).entries).toEqual(afterStart(afterRestore(sample.entries)));
   });
 
   test.concurrent('stay quarantined until their code is corrected, and refuse a replaced directory', async () => {
@@ -123,7 +124,7 @@ describe('A map of 0.4 whose clock was set forward', () => {
   test('keeps its random versions and its moved deadlines', async () => {
     await using files = await UnpackedSample.of(sample);
     await using map = await ReplicatedMap.start(optionsOf(files, sample.cluster, 'a'));
-    expect((await map.list()).entries).toEqual(sample.entries);
+    expect((await map.list()).entries).toEqual(afterStart(sample.entries));
     await expectToContinue(map, sample);
   });
 });

@@ -6,6 +6,7 @@ import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { graftHere } from '../cli/graft-here.js';
 import {
   afterRestore,
+  afterStart,
   EVENTUALLY,
   expectToContinue,
   Running,
@@ -61,7 +62,7 @@ async function expectEntries(hosts, name: string, entries): Promise<void> {
   await vi.waitFor(async () => {
     for (const id of (await hosts[0].locate(name)).target) {
       const map = await hosts[IDS.indexOf(id)].open(name, { create: false });
-      expect((await map.list()).entries, `${name} on ${id}`).toEqual(entries);
+      expect((await map.list()).entries, `${name} on ${id}`).toEqual(afterStart(entries));
     }
   }, EVENTUALLY);
 }

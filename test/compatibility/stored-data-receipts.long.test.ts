@@ -5,6 +5,7 @@ import { graftHere } from '../cli/graft-here.js';
 import { GraftProcess } from '../cli/graft-process.js';
 import {
   afterRestore,
+  afterStart,
   EVENTUALLY,
   Running,
   SAMPLES_4860AA58,
@@ -36,7 +37,9 @@ async function send(kv, { path, ...init }) {
 }
 
 async function expectEntries(kv, entries) {
-  expect((await send(kv, { path: '/kv' })).lines).toEqual(entries.map((entry) => ({ kind: 'set', ...entry })));
+  expect((await send(kv, { path: '/kv' })).lines).toEqual(
+    afterStart(entries).map((entry) => ({ kind: 'set', ...entry })),
+  );
 }
 
 test.each([SAMPLES_4860AA58.receipts, SAMPLES_4860AA58.raised])(
