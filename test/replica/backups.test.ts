@@ -73,7 +73,8 @@ test('the backup of a large map reports progress, and ignores writes during the 
   const progress: BackupProgress[] = [];
   const stream = await world.settled(map.snapshot({ onProgress: (each) => progress.push(each) }));
   await world.settled(map.delete('x'));
-  const keys = (await chunksIn(stream)).flatMap((chunk) => JSON.parse(chunk).map(([key]: string[]) => key));
+  const rows = (await chunksIn(stream)).map((chunk) => JSON.parse(chunk)).filter(Array.isArray);
+  const keys = rows.flat().map(([key]: string[]) => key);
   expect(keys).toEqual(['x', 'y', 'z']);
   expect(progress).toEqual([262_144, stream.bytes].map((bytes) => ({ bytes, totalBytes: stream.bytes })));
 });

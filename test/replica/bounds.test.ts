@@ -49,7 +49,7 @@ function replica({ leads, isDiskSlow }: { readonly leads: boolean; readonly isDi
     log: { isOpen: true },
     space: { shortage: 0, guard: {} },
   });
-  const proposals = new Proposals({ ...deps, backpressure, reads: new Reads(deps, 'lease') });
+  const proposals = new Proposals({ ...deps, state: {}, backpressure, reads: new Reads(deps, 'lease') });
   let serial = 0;
   /** Forwards commands of 1 MiB, and returns the number of those that are taken. */
   const forward = (count: number): number => {
