@@ -60,7 +60,7 @@ describe('Replicas of 0.4', () => {
     await using files = await UnpackedSample.of(sample);
     const start = (options) => Replica.start({ ...options, machine: new StoredRows(files) });
     await using single = await start(optionsOf(files, 'books', 'a'));
-    await using host = await ReplicaHost.start({ ...optionsOf(files, 'banks', 'h'), start });
+    await using host = await ReplicaHost.start({ ...optionsOf(files, 'banks', 'h'), start, deleteDatabase: () => {} });
     for (const [name, expected] of Object.entries(sample.machines)) {
       const replica = name === 'single' ? single : await host.open(name, { create: false });
       expect(await replica.read(({ rows, rowsAtOpen }) => ({ rows, rowsAtOpen })), name).toEqual(expected);

@@ -84,7 +84,7 @@ test('a group without a quorum is named, and the removal of its dead hosts ends 
   expect(error.code).toBe('OUTCOME_UNKNOWN');
   expect(error.message).toContain('"tenant"');
   expect(error.message).not.toContain('"everywhere"');
-  await hosts.settle(hosts.host('a').remove('tenant'));
+  await hosts.settle(hosts.host('a').remove('tenant', { force: true }));
   await eventually(hosts, () => hosts.host('a').status().retiring.length === 0);
   expect(votingHosts(hosts, 'a')).toEqual(['a', 'b', 'c']);
 });

@@ -82,7 +82,7 @@ describe('a removed group', () => {
     const old = hosts.host('c').peek('tenant');
     hosts.network.isolate('c');
     await hosts.clock.advance(FAILOVER_MS);
-    await hosts.settle(hosts.host('a').remove('tenant'));
+    await hosts.settle(hosts.host('a').remove('tenant', { force: true }));
     await write(hosts, 'a', 'tenant', 'new', { voters: ['a', 'b'] });
     await hosts.settle(old.set('plan', 'lost'));
     expect(hosts.electionOf('a', 'tenant').term).toBeGreaterThan(old.replica.election.term);
