@@ -54,7 +54,7 @@ export interface MachineListener extends HostReports {
   /** Whether the world has provoked this error, although no fault of the network or a disk could. */
   isProvoked(error: GraftError): boolean;
   onReplica(handle: Handle): void;
-  /** A removal of this group, which had `copies`, has succeeded. */
+  /** A removal of this group has succeeded without `force`. */
   onEnded(number: GroupNumber): void;
   /** The hosts' option of that name. */
   serve?(handle: Handle, request: number): Promise<number>;
@@ -290,7 +290,7 @@ async function startHost(world: MachineListener, options: HostOptions<Handle>): 
   const untilEnded = shell.removals.untilEnded.bind(shell.removals);
   shell.removals.untilEnded = async (removed, given) => {
     await untilEnded(removed, given);
-    if (removed.copies !== undefined && !given.force) world.onEnded(removed.number);
+    if (!given.force) world.onEnded(removed.number);
   };
   return { host: new ReplicaHost(shell), facts: shell.facts };
 }
