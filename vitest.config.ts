@@ -23,6 +23,7 @@ const overRealServers = [
   'test/cli/backup/files.test.ts',
   'test/cli/live/**/*.test.ts',
   'test/cli/commands/hosts.test.ts',
+  'test/cli/commands/init.test.ts',
   'test/cli/commands/members.test.ts',
   'test/client/accounts.test.ts',
   'test/client/http.test.ts',

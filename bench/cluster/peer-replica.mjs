@@ -33,6 +33,7 @@ const machine = {
 
 const replica = await Replica.start({
   ...options,
+  initialClusterState: 'new',
   rpc: new TimedDriver(driver),
   machine,
   codec: { encode: (bytes) => bytes, decode: (bytes) => bytes, readsInPlace: true },

@@ -42,11 +42,17 @@ async function connect() {
   if (system !== 'host') {
     return (group) => {
       const own = { cluster: { name: `bench.g${group}`, voters }, directory: join(directory, String(group)) };
-      return startReplica({ ...common, ...own, rpc: new NatsRpcDriver(source) }, group);
+      return startReplica({ ...common, ...own, initialClusterState: 'new', rpc: new NatsRpcDriver(source) }, group);
     };
   }
   host = await ReplicaHost.start({
-    ...{ ...common, cluster: { name: 'bench', voters }, rpc: new NatsRpcDriver(source), directory },
+    ...{
+      ...common,
+      cluster: { name: 'bench', voters },
+      rpc: new NatsRpcDriver(source),
+      initialClusterState: 'new',
+      directory,
+    },
     ...{ start: startReplica, maxGroups: 20_000, balance: false },
   });
   return (group) => (place === 0 ? host.open(String(group)) : undefined);

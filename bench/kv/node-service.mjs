@@ -14,7 +14,13 @@ const STORES = {
     const { ReplicatedMap } = await entryPoint('host');
     const { HttpRpcDriver } = await entryPoint('transport/http');
     const cluster = { name: 'bench', voters: Object.keys(peers) };
-    return await ReplicatedMap.start({ id, cluster, directory, rpc: new HttpRpcDriver({ peers }) });
+    return await ReplicatedMap.start({
+      id,
+      cluster,
+      initialClusterState: 'new',
+      directory,
+      rpc: new HttpRpcDriver({ peers }),
+    });
   },
 
   async KvClient() {

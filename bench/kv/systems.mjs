@@ -76,7 +76,8 @@ export class KvOverHttp extends Servers {
 
   commandOf({ id, port, directory }) {
     const node = ['--cluster', 'bench', '--voters', IDS.join(), '--id', id, '--dir', directory];
-    return [process.execPath, [this.#main, 'kv', ...node, '--serve', String(port), ...this.transportFlags]];
+    const more = ['--serve', String(port), '--initial-cluster-state', 'new'];
+    return [process.execPath, [this.#main, 'kv', ...node, ...more, ...this.transportFlags]];
   }
 
   get transportFlags() {

@@ -191,7 +191,7 @@ export class GraftCluster extends Cluster {
     const { main } = this.#library;
     this.spawn(member, process.execPath, [
       ...[main, 'kv', '--cluster', 'bench', '--id', member.id, '--dir', member.directory],
-      ...['--serve', String(member.port), ...flags, '--allow-admin'],
+      ...['--serve', String(member.port), ...flags, '--allow-admin', '--initial-cluster-state', 'new'],
     ]);
   }
 

@@ -18,6 +18,7 @@ const windowsMs = [];
 
 const host = await ReplicaHost.start({
   ...options,
+  initialClusterState: 'new',
   copies: 3,
   rpc: new NatsRpcDriver({ servers: natsUrl }),
   handler: { asyncError: () => undefined },

@@ -8,7 +8,7 @@ const load = (file) => import(pathToFileURL(join(library, file)).href);
 const { Voter } = await load('pool/index.js');
 const { NatsRpcDriver } = await load('transport/nats/index.js');
 
-await Voter.start({ id, voters, directory, rpc: new NatsRpcDriver({ servers: natsUrl }) });
+await Voter.start({ id, voters, initialClusterState: 'new', directory, rpc: new NatsRpcDriver({ servers: natsUrl }) });
 measureOnOrder();
 process.send({ ready: id });
 process.on('disconnect', () => process.exit());

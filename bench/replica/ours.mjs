@@ -13,6 +13,7 @@ const replica = await Replica.start({
   cluster: { name: 'bench', voters },
   id: voters[place],
   rpc: new NatsRpcDriver({ servers: natsUrl }),
+  initialClusterState: 'new',
   directory,
   machine: { apply: () => undefined, snapshot: () => [], restore: () => undefined },
   codec: { encode: (bytes) => bytes, decode: (bytes) => bytes, readsInPlace: true },

@@ -19,6 +19,7 @@ const options = {
   cluster: { name: 'bench', voters },
   id: voters[place],
   rpc: new HttpRpcDriver({ peers }),
+  initialClusterState: 'new',
   directory,
   handler: { asyncError: () => undefined },
 };

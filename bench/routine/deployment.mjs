@@ -60,6 +60,7 @@ export class Deployment {
     this.env = {
       PATH: process.env.PATH,
       HOME: this.directory,
+      GRAFT_INITIAL_CLUSTER_STATE: 'new',
       NATS_URL: this.#nats.url,
       STORE_URL: urlOf(this.#store.address().port),
     };

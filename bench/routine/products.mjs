@@ -146,7 +146,8 @@ async function startExample(deployment, example, { workload, edits = [], envOf }
 /** Their logs are compacted early, so that the disk and the caches reach their bounds within the first third of a run. */
 async function startReplicas(deployment, example, { edits = [], ...options }) {
   const compaction = [/join: true,/, 'snapshotAfterBytes: 2 ** 18,'];
-  const services = await startExample(deployment, example, { ...options, edits: [compaction, ...edits] });
+  const founding = [/directory: `/, "initialClusterState: 'new', $&"];
+  const services = await startExample(deployment, example, { ...options, edits: [compaction, founding, ...edits] });
   for (const service of services) {
     deployment.repeat('a visit', 200, async () => {
       const count = await service.request('/visits', { method: 'POST' });

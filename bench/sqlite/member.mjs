@@ -59,6 +59,7 @@ await takeOrders({
       join: place > 0 && addresses[0],
       id: 'abc'[place],
       rpc: new HttpRpcDriver({ address: addresses[place] }),
+      initialClusterState: 'new',
       directory: join(directory, 'log'),
       timeoutMs: 120_000,
       handler: { asyncError: (error) => error.code === 'STATE_MACHINE_FAILED' && console.error(error) },

@@ -1,5 +1,6 @@
 # A replicated map: three nodes of graft kv, which talk over HTTP. docs/operations/deploying.md says how to make the secret
 # graft-kv. The image is made from deploy/docker/kv.Dockerfile.
+# Run graft init by hand, once. In an init container, it would turn lost volumes into a new, empty cluster.
 apiVersion: v1
 kind: Service
 metadata:
@@ -125,10 +126,6 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # Change this to `existing` once all pods have been ready, then apply and run rollout.sh. With `new`, pods whose
-            # volumes are all missing found a new, empty cluster: docs/operations/deploying.md, "After the first start".
-            - name: GRAFT_INITIAL_CLUSTER_STATE
-              value: new
             # For graft commands in kubectl exec.
             - name: GRAFT_CLUSTER
               value: graft-kv

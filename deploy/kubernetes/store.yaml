@@ -1,5 +1,6 @@
 # Three replicas of a map or a SQLite database, or three hosts of tenants. It runs a program of examples/kubernetes, or your
 # own. docs/operations/deploying.md has the steps.
+# Run graft init by hand, once. In an init container, it would turn lost volumes into a new, empty cluster.
 apiVersion: v1
 kind: Service
 metadata:
@@ -99,10 +100,6 @@ spec:
             # The initial voters. Leave this as it is when the cluster grows.
             - name: VOTERS
               value: store-0,store-1,store-2
-            # Change this to `existing` once all pods have been ready, then apply and run rollout.sh. With `new`, pods whose
-            # volumes are all missing create a new, empty cluster: docs/operations/deploying.md, "After the first start".
-            - name: GRAFT_INITIAL_CLUSTER_STATE
-              value: new
             - name: NATS_URL
               value: nats://nats:4222
             - name: DATA_DIR

@@ -1,5 +1,6 @@
 # The three voters of all pools: graft voters, once for all services. docs/operations/deploying.md has the steps.
 # The image is made from deploy/docker/voters.Dockerfile.
+# Run graft init by hand, once. In an init container, it would turn lost volumes into a new, empty cluster.
 apiVersion: v1
 kind: Service
 metadata:
@@ -81,10 +82,6 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # Change this to `existing` once all pods have been ready, then apply and run rollout.sh. With `new`, pods whose
-            # volumes are all missing found a second set of voters: docs/operations/deploying.md, "After the first start".
-            - name: GRAFT_INITIAL_CLUSTER_STATE
-              value: new
             - name: NATS_URL
               value: nats://nats:4222
           ports:

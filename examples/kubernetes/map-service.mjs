@@ -5,7 +5,7 @@ import { NatsRpcDriver } from 'graft-election/nats';
 import { ReplicatedMap } from 'graft-election/replica';
 import { createReplicaServer, drain } from './replica-server.mjs';
 
-const { CLUSTER, NODE_ID, VOTERS, GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
+const { CLUSTER, NODE_ID, VOTERS, NATS_URL, DATA_DIR, PORT } = process.env;
 if (!DATA_DIR) throw new Error('DATA_DIR is not set: give the folder in which this process keeps its data');
 
 // A container's first process ignores SIGTERM unless it has a handler, so this comes before the start.
@@ -16,7 +16,6 @@ const map = await ReplicatedMap.start({
   cluster: { name: CLUSTER, voters: VOTERS?.split(',') },
   id: NODE_ID,
   join: true, // pods that are not in VOTERS join the running cluster
-  initialClusterState: GRAFT_INITIAL_CLUSTER_STATE,
   rpc: new NatsRpcDriver({ servers: NATS_URL }, { allowAdmin: true }), // for backups and graft members
   directory: `${DATA_DIR}/log`,
   logger: console,

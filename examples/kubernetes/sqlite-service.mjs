@@ -6,7 +6,7 @@ import { Replica } from 'graft-election/replica';
 import { SqliteStateMachine } from 'graft-election/sqlite';
 import { createReplicaServer, drain } from './replica-server.mjs';
 
-const { CLUSTER, NODE_ID, VOTERS, GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
+const { CLUSTER, NODE_ID, VOTERS, NATS_URL, DATA_DIR, PORT } = process.env;
 if (!DATA_DIR) throw new Error('DATA_DIR is not set: give the folder in which this process keeps its data');
 
 // A container's first process ignores SIGTERM unless it has a handler, so this comes before the start.
@@ -17,7 +17,6 @@ const replica = await Replica.start({
   cluster: { name: CLUSTER, voters: VOTERS?.split(',') },
   id: NODE_ID,
   join: true, // pods that are not in VOTERS join the running cluster
-  initialClusterState: GRAFT_INITIAL_CLUSTER_STATE,
   rpc: new NatsRpcDriver({ servers: NATS_URL }, { allowAdmin: true }), // for backups and graft members
   directory: `${DATA_DIR}/log`,
   logger: console,

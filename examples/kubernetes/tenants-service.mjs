@@ -6,7 +6,7 @@ import { ReplicaHost } from 'graft-election/replica';
 import { serveBackups } from './backup-server.mjs';
 import { createReplicaServer, drain } from './replica-server.mjs';
 
-const { CLUSTER, NODE_ID, VOTERS, GRAFT_INITIAL_CLUSTER_STATE, NATS_URL, DATA_DIR, PORT } = process.env;
+const { CLUSTER, NODE_ID, VOTERS, NATS_URL, DATA_DIR, PORT } = process.env;
 const { BACKUP_DIR, BACKUP_PORT = '8081' } = process.env;
 if (!DATA_DIR) throw new Error('DATA_DIR is not set: give the folder in which this process keeps its data');
 
@@ -18,7 +18,6 @@ const host = await ReplicaHost.start({
   cluster: { name: CLUSTER, voters: VOTERS?.split(',') },
   id: NODE_ID,
   join: true, // pods that are not in VOTERS join the running cluster
-  initialClusterState: GRAFT_INITIAL_CLUSTER_STATE,
   rpc: new NatsRpcDriver({ servers: NATS_URL }, { allowAdmin: true }), // for backups and graft members
   directory: `${DATA_DIR}/log`,
   logger: console,

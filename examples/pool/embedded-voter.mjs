@@ -1,4 +1,5 @@
 // A pool whose voters run inside its members, for tests. Run it three times, with the arguments v1, v2 and v3.
+// Before the first start, run `graft init v1 v2 v3`.
 import { NatsRpcDriver } from 'graft-election/nats';
 import { Pool, Voter } from 'graft-election/pool';
 

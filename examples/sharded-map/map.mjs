@@ -1,5 +1,6 @@
 // A host of a map whose keys are spread over 16 groups: `node map.mjs a`, and b and c in two more terminals. Hosts d to f may
 // join later. Optional arguments are the peer ports of all hosts, and this host's API port: `a 7400,7401,7402 7500`.
+// Before the first start, run `graft init sharded-a sharded-b sharded-c`.
 import { createHash } from 'node:crypto';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';

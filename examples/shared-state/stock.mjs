@@ -1,5 +1,6 @@
 // One of three replicas of a stock count: `node stock.mjs a`, and b and c in two more terminals.
 // Optional arguments are the ports of the three peers, and this replica's API port: `a 7400,7401,7402 7500`.
+// Before the first start, run `graft init stock-a stock-b stock-c`.
 import { createServer } from 'node:http';
 import { HttpRpcDriver } from 'graft-election/http';
 import { Replica } from 'graft-election/replica';

@@ -1,5 +1,6 @@
 // One of three replicas of a bank in SQLite: `node bank.mjs a`, and b and c in two more terminals.
 // Optional arguments are the ports of the three peers, and this replica's API port: `a 7400,7401,7402 7500`.
+// Before the first start, run `graft init bank-a-log bank-b-log bank-c-log`.
 import { createServer } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { HttpRpcDriver } from 'graft-election/http';

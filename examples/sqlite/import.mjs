@@ -40,6 +40,7 @@ try {
     id: 'import',
     rpc: new MockRpcDriver(new MemoryNetwork()),
     directory: join(folder, 'log'),
+    initialClusterState: 'new', // only because this directory is temporary: a service needs graft init instead
     machine: new SqliteStateMachine({
       folderOf: () => folder,
       driver: createRequire(import.meta.url).resolve('better-sqlite3'),

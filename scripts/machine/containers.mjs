@@ -70,7 +70,7 @@ const OVER_NATS = '--detach --network host --volume data:/var/lib/graft -e NATS_
 /**
  * For each image: how to build it, the arguments of `docker run`, a command that succeeds once it serves, and commands
  * that store something and find it again.
- * @type {Record<string, { context: string, run: string, ready: string, write?: string, read?: string }>}
+ * @type {Record<string, { context: string, run: string, directory?: string, ready: string, write?: string, read?: string }>}
  */
 const IMAGES = {
   kv: {
@@ -83,6 +83,7 @@ const IMAGES = {
   voters: {
     context: '--file deploy/docker/voters.Dockerfile /images/source',
     run: `${OVER_NATS} registry.example/graft-voters:1 --id a --voters a --dir /var/lib/graft/votes --http 127.0.0.1:8080`,
+    directory: '/var/lib/graft/votes',
     ready: 'curl -fsS -m 9 127.0.0.1:8080/ready',
   },
   own: {
@@ -105,12 +106,16 @@ export async function checkContainers(guest) {
     docker import -c 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin' /images/base.tar node:24-slim`,
     BUILD_TIMEOUT_MS,
   );
-  for (const [image, { context, run, ready, write = 'true', read = 'true' }] of Object.entries(IMAGES)) {
+  for (const [
+    image,
+    { context, run, directory = '/var/lib/graft/log', ready, write = 'true', read = 'true' },
+  ] of Object.entries(IMAGES)) {
     // Each container has its own host name, as by default, and the restrictions of the Kubernetes manifests.
-    const start = async (hostname, state) => {
+    const start = async (hostname, { isFirst }) => {
       const id = await guest.sh(
-        `docker run --hostname ${hostname} -e GRAFT_INITIAL_CLUSTER_STATE=${state} --read-only --cap-drop ALL --memory 256m ${run} | tail -1`,
+        `docker run --hostname ${hostname} --read-only --cap-drop ALL --memory 256m ${run} | tail -1`,
       );
+      if (isFirst) await guest.sh(`docker exec ${id} graft init ${directory}`);
       await guest.until(`${ready} || test $(docker inspect -f {{.State.Running}} ${id}) = false`);
       await guest.sh(`${ready} || { docker logs ${id}; false; }`);
       return id;
@@ -123,13 +128,13 @@ export async function checkContainers(guest) {
       ),
     );
     await check(`containers: ${image}: it starts on a new volume`, async () => {
-      container = await start('first', 'new');
+      container = await start('first', { isFirst: true });
       await guest.sh(write);
     });
     await check(`containers: ${image}: a new container takes over from a killed one`, async () => {
       await guest.sh(`docker rm --force ${container}`);
-      // With this state, a member that had lost its data would not become ready.
-      container = await start('second', 'existing');
+      // A member that had lost its data would not become ready.
+      container = await start('second', { isFirst: false });
       await guest.sh(read);
     });
     await check(`containers: ${image}: as PID 1, it exits with 0 on SIGTERM`, () =>

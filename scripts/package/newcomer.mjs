@@ -75,6 +75,7 @@ async function copyLeads(user, { url }) {
   const file = 'on-voters.mjs';
   user.write(file, readFileSync(join(project, 'examples/pool', file), 'utf8').replace(ADDRESS, url));
   const env = { ...process.env, NATS_URL: url, PATH: `${user.path('node_modules/.bin')}:${process.env.PATH}` };
+  await user.run('graft', only(/`graft (init [^`]+)`/, POOLS).split(' '));
   const voters = ['v1', 'v2', 'v3'].map(
     (id) =>
       new Subprocess('sh', ['-c', `exec ${line.replace('--id v1', `--id ${id}`).replace('./v1', `./${id}`)}`], {

@@ -71,6 +71,7 @@ export async function checkRecipes(user, server) {
 
 async function checkLocks(user, env) {
   const port = await freePort();
+  await user.node(GRAFT, 'init', './locks-a');
   const store = start(
     user,
     GRAFT,
@@ -112,6 +113,7 @@ async function checkService(user, program, env, health = '/leader') {
  */
 async function checkPoolService(user, env) {
   const ids = ['v1', 'v2', 'v3'];
+  await user.node(GRAFT, 'init', ...ids.map((id) => `./${id}`));
   const voters = ids.map((id) =>
     start(user, GRAFT, env, ['voters', '--id', id, '--voters', ids.join(','), '--dir', `./${id}`]),
   );

@@ -60,8 +60,11 @@ async function checkCommands(commands) {
       [
         [`run -c jobs --voters a,b --id a --log a.json --allow-step-down --metrics PORT ${PROGRAM}`, 'knows_leader'],
         [`run -c jobs --voters a,b --id b --log b.json --allow-step-down --metrics PORT ${PROGRAM}`, 'knows_leader'],
-        ['kv -c map --voters a --id a --dir map --serve 0 --allow-admin --http PORT', 'is_leader'],
-        ['voters --voters v --id v --dir voter --http PORT', 'voter_votes'],
+        [
+          'kv -c map --voters a --id a --dir map --initial-cluster-state new --serve 0 --allow-admin --http PORT',
+          'is_leader',
+        ],
+        ['voters --voters v --id v --dir voter --initial-cluster-state new --http PORT', 'voter_votes'],
         [`run --pool voted --election e --member m --metrics PORT ${PROGRAM}`, 'pool_is_leader'],
         [`run --pool stored --jetstream --election e --member m --metrics PORT ${PROGRAM}`, 'pool_is_leader'],
       ].map(([line, metric]) => commands.serve(line, '/metrics', new RegExp(`^graft_${metric}\\{.* 1$`, 'm'))),
@@ -91,7 +94,8 @@ async function checkCommands(commands) {
 }
 
 async function checkWithoutMetrics(user, commands) {
-  const kv = (name) => `kv -c ${name} --voters a --id a --dir ${name} --serve 0 --http PORT`;
+  const kv = (name) =>
+    `kv -c ${name} --voters a --id a --dir ${name} --initial-cluster-state new --serve 0 --http PORT`;
   await check('/metrics says why an installed Prometheus client does not load', async () => {
     rmSync(user.path('node_modules/tdigest'), { recursive: true });
     await commands.serve(kv('broken'), '/metrics', /^404 .*@prometheus-io\/client does not load: .*tdigest/);

@@ -1,5 +1,5 @@
 // The start mode `initialClusterState: 'existing'`, which replicas (rule 40, founding) and pool voters (rule P9, first
-// start) share. Each core refuses to found a cluster by itself. This file only explains the resulting wait.
+// start) share. Each core refuses to found a cluster without a founding mark. This file only explains the resulting wait.
 import type { NodeId } from './names.js';
 
 /** What a member with an empty directory knows about the others. */
@@ -17,13 +17,11 @@ export function describeMissingCluster({ empty, silent, survivors = [] }: Search
   const list = (label: string, ids: readonly string[]) => (ids.length === 0 ? [] : `${label}: ${ids.join(', ')}`);
   const found = [list('empty directory', empty), list('data but no leader', survivors), list('no response', silent)];
   return [
-    `found no working cluster, and the initial cluster state "existing" forbids founding one (${found.flat().join('; ')})`,
+    `found no working cluster, and an empty directory founds none (${found.flat().join('; ')})`,
     // An empty member that still runs when a quorum is back is refilled, and its original directory is then refused.
     'If volumes are missing, stop all empty members, and then restart them on their original directories',
     'Start any member that is down',
-    ...(survivors.length > 0
-      ? []
-      : ["Only for a first start, use --initial-cluster-state new (initialClusterState: 'new')"]),
+    ...(survivors.length > 0 ? [] : ['Only for a new cluster, run graft init DIRECTORY once for each founder']),
     'If data is lost, see docs/operations/recovery.md#no-cluster-is-found',
   ].join('. ');
 }

@@ -130,7 +130,7 @@ export interface ReplicaStatus {
   readonly shortages?: readonly ('throughput' | 'disk' | 'heap')[] | undefined;
   /** True if it was recovered beside a working cluster, and waits for an operator's decision. Otherwise absent. */
   readonly isHeld?: boolean | undefined;
-  /** True while its directory belongs to no cluster, and `initialClusterState` forbids founding one. Otherwise absent. */
+  /** True while its directory belongs to no cluster, and it may not found one without `graft init`. Otherwise absent. */
   readonly awaitsCluster?: boolean | undefined;
   /** The local number of keys of a `ReplicatedMap`, and their size. Absent for other state machines. */
   readonly map?: { readonly keys: number; readonly bytes: number } | undefined;

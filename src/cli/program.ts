@@ -31,6 +31,7 @@ export const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['trigger', async () => (await import('./commands/trigger.js')).triggerCommand],
   ['tune', async () => (await import('./commands/tune.js')).tuneCommand],
   ['log', async () => (await import('./commands/log.js')).logCommand],
+  ['init', async () => (await import('./commands/init.js')).initCommand],
   ['kv', async () => (await import('./kv/command.js')).kvCommand],
   ['members', async () => (await import('./commands/members.js')).membersCommand],
   ['groups', async () => (await import('./commands/groups.js')).groupsCommand],

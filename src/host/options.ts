@@ -15,6 +15,7 @@ import { TIMINGS_GROUP } from '../base/timings.js';
 import { MAX_LISTED_GROUPS } from '../core/host/catalogue-records.js';
 import { DEFAULT_REPAIR_AFTER_MS } from '../core/host/placement-stalls.js';
 import {
+  foundingOf,
   parseReplicaOptions,
   REPLICA_CLUSTER,
   REPLICATION_OPTIONS,
@@ -222,13 +223,13 @@ export function parseHostOptions(options: HostOptions & ServeOptions<never>, mac
   const { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs } = replication;
   const forGroups = { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs };
   // Any host may create a group, wherever the catalogue's leader is.
-  const catalogue = parseReplicaOptions({
+  const parsed = parseReplicaOptions({
     ...replication,
     forward: true,
     storage: UNOPENED,
     machine,
   });
-  const { rpc } = catalogue;
+  const { rpc } = parsed;
   if (rpc.format !== 2 || ('openPeerChannel' in rpc && rpc.namedChannels !== true)) {
     const text = `rpc does not declare ${rpc.format === 2 ? 'namedChannels' : 'format: 2'}, which a host needs`;
     throw new GraftError('INVALID_OPTION', `${text}. Declare it once it passes its conformance suite`);
@@ -238,6 +239,7 @@ export function parseHostOptions(options: HostOptions & ServeOptions<never>, mac
   }
   const owner = { cluster: parseClusterName(options.cluster.name), id: parseNodeId(options.id) };
   const shared = storage ?? new DirectoryHostStorage({ directory: directory ?? '', owner });
+  const catalogue = { ...parsed, ...foundingOf(options, shared) };
   const deleteDatabase = unbound && bindContext(unbound);
   const deletion = { deleteDatabase, deletesById: unbound === undefined || unbound.length === 1 };
   return { catalogue, storage: shared, ...deletion, maxGroups, balance, copies, zone, repairAfterMs, forGroups };

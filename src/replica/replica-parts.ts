@@ -9,6 +9,7 @@ import { replacedDirectory } from '../core/raft/replaced-directories.js';
 import type { ReplicaMessage } from '../core/replication/messages.js';
 import type { Shell } from '../node/shell.js';
 import { ownLocation } from '../runtime/process-identity.js';
+import { FoundingWatch } from '../storage/files/founding-watch.js';
 import { logIdOf } from '../wire/replica/persistent-formats.js';
 import { Backups } from './backup/backups.js';
 import { Backpressure, type SizedMap } from './capacity/backpressure.js';
@@ -95,6 +96,7 @@ export class ReplicaParts<Command, Result> {
   readonly channel: ReplicaChannel;
   readonly peers: ReplicaPeers;
   readonly compared: ComparedMachine;
+  readonly founding: FoundingWatch | undefined;
 
   readonly compactor: Compactor;
   readonly migrationTrim: MigrationTrim | undefined;
@@ -175,6 +177,15 @@ export class ReplicaParts<Command, Result> {
     };
     this.peers = new ReplicaPeers({ rpc, joinAddresses: options.joinAddresses, ...deps });
     this.members = new MemberRequests({ rpc, ...deps });
+    this.founding =
+      options.foundingMark &&
+      new FoundingWatch(options.foundingMark, {
+        timer: loop.timer,
+        reporter,
+        hasCluster: () => group.replicator?.configuration.written?.isInForce === true,
+        awaitsCluster: () => group.awaitsCluster,
+        onMark: (isPresent) => loop.post({ kind: 'foundingMark', isPresent }),
+      });
     this.channel = channel;
     this.state = state;
     this.queue = queue;

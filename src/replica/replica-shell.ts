@@ -80,6 +80,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         if (!isCleared) throw quarantineError(settings.id, verdict);
         log.setQuarantine(undefined);
       }
+      if (shell.parts.founding !== undefined) await shell.parts.founding.load();
       shell.parts.peers.update();
       await shell.parts.channel.open();
       const { members, backups } = shell.parts;
@@ -101,6 +102,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       throw shell.#failure;
     }
     shell.#phase = 'running';
+    shell.parts.founding?.start();
     shell.parts.space.start();
     shell.parts.migrationTrim?.start();
     shell.#logIfVotersDiffer(options.voters);
@@ -444,6 +446,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     parts.reads.afterStep();
     parts.compactor.afterStep();
     parts.migrationTrim?.check();
+    parts.founding?.removeIfSpent();
   }
 
   async #load(to: NodeId, from: LogIndex, maxBytes: number): Promise<void> {
@@ -515,7 +518,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   protected closeStorage(): Promise<unknown> {
-    return this.parts.persistence.close().then(() => this.#log.close());
+    const { persistence, founding } = this.parts;
+    const closing = persistence.close().then(() => this.#log.close());
+    return founding === undefined ? closing : Promise.all([closing, founding.settled()]);
   }
 
   #stopServing(): Promise<void> {

@@ -5,11 +5,17 @@ import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 import { compiledSourceDir } from '../support/compiled.js';
 import { SHORT_LIVED } from '../support/short-lived.js';
 
-/** The environment of a command under test. It has no address of a server, and no settings for colours. */
-export const BARE_ENV = { PATH: process.env['PATH'], HOME: '/nonexistent' };
+/**
+ * The environment of a command under test. It has no address of a server, and no settings for colours. Empty directories
+ * found a cluster in it, unless a test adds {@link NEEDS_INIT}.
+ */
+export const BARE_ENV = { PATH: process.env['PATH'], HOME: '/nonexistent', GRAFT_INITIAL_CLUSTER_STATE: 'new' };
+
+/** Gives a command the initial cluster state that users get by default. */
+export const NEEDS_INIT = { GRAFT_INITIAL_CLUSTER_STATE: undefined };
 
 export interface GraftOptions {
-  readonly env?: Readonly<Record<string, string>>;
+  readonly env?: Readonly<Record<string, string | undefined>>;
   readonly cwd?: string;
 }
 

@@ -53,7 +53,7 @@ test.each(
     const { driver, inquirer } = await endsOver(transport);
     await using map = await serving.ReplicatedMap.start({
       ...{ ...QUICK, id: 'a', cluster: { name: 'flags', voters: ['a'] } },
-      ...{ directory: await scratchDirectory(), rpc: driver(serving) },
+      ...{ initialClusterState: 'new', directory: await scratchDirectory(), rpc: driver(serving) },
     });
     const values = Array.from({ length: 16 }, () => randomBytes(375_000).toString('base64'));
     for (const [at, value] of values.entries()) await map.set(`key-${at}`, value);

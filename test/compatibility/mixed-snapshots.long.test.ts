@@ -42,7 +42,14 @@ async function start(library, options) {
   };
   const directory = mkdtempSync(join(tmpdir(), 'graft-snapshots-'));
   const rpc = new LossyDriver({ address });
-  const replica = await library.Replica.start({ ...options, directory, rpc, machine, timeoutMs: 60_000 });
+  const replica = await library.Replica.start({
+    ...options,
+    initialClusterState: 'new',
+    directory,
+    rpc,
+    machine,
+    timeoutMs: 60_000,
+  });
   onTestFinished(() => replica.close().then(() => rmSync(directory, { recursive: true })));
   return { replica, address, seen };
 }

@@ -8,6 +8,7 @@ import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { type Leadership, Pool, type PoolOptions, Voter } from '../../src/pool/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { graftHere } from '../cli/graft-here.js';
+import { graftInit } from '../docs/graft-init.js';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
 import { runsAll } from '../support/rounds.js';
 import {
@@ -228,6 +229,7 @@ describe.concurrent('Stored pools', () => {
       test('control: without the directories, no token is greater', async () => {
         await using files = await UnpackedSample.of(sample);
         await files.empty();
+        await graftInit(files.path('.'), ...voters);
         expect(await electWithVoters(files)).toEqual([]);
       });
     },

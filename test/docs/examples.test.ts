@@ -5,6 +5,7 @@ import { expect, onTestFailed, test, vi } from 'vitest';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
 import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
+import { initAsShown } from './graft-init.js';
 import { manualPath } from './pages.js';
 import { PATIENT_TIMINGS } from './patient-timings.js';
 import { RunningService } from './running-service.js';
@@ -50,6 +51,7 @@ test('shared-state: the stock never goes below zero, and a replica recovers it a
   await using project = await UserProject.create();
   await using ports = await ReservedPorts.reserve(6);
   const program = await install('shared-state/stock.mjs', project);
+  await initAsShown('examples/README.md', project.folder, 'stock-a stock-b stock-c');
   const [peerPorts, apiPorts] = [ports.all.slice(0, 3), ports.all.slice(3)];
   const start = (at: number) =>
     new RunningService(
@@ -87,6 +89,7 @@ test('sharded-map: keys go to different groups, and a host serves all of them af
   await using project = await UserProject.create();
   await using ports = await ReservedPorts.reserve(8);
   const program = await install('sharded-map/map.mjs', project);
+  await initAsShown('examples/README.md', project.folder, 'sharded-a sharded-b sharded-c');
   const [peerPorts, apiPorts] = [ports.all.slice(0, 4), ports.all.slice(4)];
   const start = (at: number) =>
     new RunningService(

@@ -11,6 +11,7 @@ import { graftHere } from '../cli/graft-here.js';
 import { gateway } from '../kv/client/gateway.js';
 import { serve } from '../kv/server/served-map.js';
 import { codeBlocks } from './code-blocks.js';
+import { initAsShown } from './graft-init.js';
 import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';
 import { PATIENT_FLAGS } from './patient-timings.js';
@@ -69,6 +70,7 @@ test('three terminals and curl, as shown; kill -9 of the leader, its lost disk a
     }, LIMIT);
 
   for (const port of ports.all) await ports.take(port);
+  await initAsShown(page.path, cwd, './a ./b ./c');
   const nodes = [0, 1, 2].map(start);
   for (const at of [0, 1, 2]) await succeeds(at, '/kv');
   const changes = type(/`(curl -sN [^`]+)`/.exec(text)?.[1]);
@@ -137,6 +139,7 @@ test('the commands of the security page serve and read a key over HTTPS', { time
   await using credentials = script('to make credentials');
   expect(await credentials.end(), credentials.output).toBe(0);
   for (const port of ports.all) await ports.take(port);
+  await initAsShown('docs/operations/kv-security.md', cwd, './a');
   await using node = new ShellCommand(marked('as a node with HTTPS').trim(), { cwd, env: { PATH: command.path } });
   await vi.waitFor(() => expect(node.output).toContain('serves https://'), LIMIT);
   await using client = script('as a client with HTTPS');

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, test } from 'vitest';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
 import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
 import { codeBlocks } from './code-blocks.js';
+import { graftInit } from './graft-init.js';
 import { readPage } from './pages.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
@@ -25,6 +26,8 @@ async function listing(page: string, part: string): Promise<string> {
 async function runAlone(project: UserProject, code: string): Promise<RunningService & { readonly cwd: string }> {
   const cwd = join(project.folder, 'cwd');
   await mkdir(cwd);
+  const [, prefix] = /directory: `(.*)\$\{id\}`/.exec(code) ?? [];
+  if (prefix !== undefined) await graftInit(cwd, `${prefix}a`);
   const local = code
     .replace("['a', 'b', 'c']", "['a']")
     .replace(/name: '\w+/, `$&-${crypto.randomUUID()}`)

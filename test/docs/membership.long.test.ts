@@ -6,9 +6,10 @@ import { KvStore, Load } from '../../bench/membership/load.mjs';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { checkHistory } from '../../src/testing/linearizability.js';
 import { graftHere } from '../cli/graft-here.js';
-import { GraftProcess } from '../cli/graft-process.js';
+import { GraftProcess, NEEDS_INIT } from '../cli/graft-process.js';
 import { scratchDirectory } from '../storage/scratch.js';
 import { codeBlocks, withFixedFileName } from './code-blocks.js';
+import { graftInit } from './graft-init.js';
 import { readPage } from './pages.js';
 
 const LIMIT = { timeout: 60_000, interval: 300 };
@@ -59,7 +60,7 @@ class Operator {
     const [port, address] = [await this.#port(), `http://127.0.0.1:${await this.#port()}`];
     const [target = address] = [...this.machines.values()].map((machine) => machine.address);
     const args = argsOf(how, { id, voters: id, dir: join(this.folder, id), serve: port, address, join: target });
-    const process = await GraftProcess.start([...args, ...TIMINGS], { env: this.env });
+    const process = await GraftProcess.start([...args, ...TIMINGS], { env: { ...this.env, ...NEEDS_INIT } });
     onTestFailed(() => console.error(`--- ${id} at ${address}\n${process.stderr}`));
     onTestFinished(() => process[Symbol.asyncDispose]());
     this.machines.set(id, { process, port, address });
@@ -120,6 +121,7 @@ test('1, 3, 5, 3, the leader removed, a machine replaced, all addresses changed,
     expect(await Promise.all(ids.map((id) => operator.stop(id)))).toEqual(ids.map(() => 0));
   };
 
+  await graftInit(operator.folder, 'a');
   await operator.start('a', 'found');
   await serve('one');
   for (const id of ['b', 'c']) await operator.start(id);

@@ -4,6 +4,7 @@ import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
 import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
 import { codeBlocks } from './code-blocks.js';
+import { initAsShown } from './graft-init.js';
 import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';
 import { RunningService } from './running-service.js';
@@ -37,6 +38,7 @@ test('three copies that vote elect one of them; after Ctrl-C another one leads',
   await using server = await NatsServer.start();
   await using project = await UserProject.create();
   const program = await programOf(await example('embedded-voter'), project, server);
+  await initAsShown('examples/pool/embedded-voter.mjs', project.folder, 'v1 v2 v3');
   await using v1 = new RunningService(program, ['v1'], project.folder);
   await using v2 = new RunningService(program, ['v2'], project.folder);
   await using v3 = new RunningService(program, ['v3'], project.folder);
@@ -56,6 +58,7 @@ test('three voters that are typed elect among copies of a service; after kill -9
       cwd: project.folder,
       env: { PATH: command.path, NATS_URL: server.url },
     });
+  await initAsShown(path, project.folder, './v1 ./v2 ./v3');
   await using v1 = startVoter('v1');
   await using _v2 = startVoter('v2');
   await using _v3 = startVoter('v3');

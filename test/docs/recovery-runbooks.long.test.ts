@@ -7,9 +7,10 @@ import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test, vi } f
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { freePorts } from '../../scripts/harness/ports.mjs';
 import { graftHere } from '../cli/graft-here.js';
-import { GraftProcess } from '../cli/graft-process.js';
+import { GraftProcess, NEEDS_INIT } from '../cli/graft-process.js';
 import { scratchDirectory } from '../storage/scratch.js';
 import { codeBlocks, withFixedFileName } from './code-blocks.js';
+import { graftInit } from './graft-init.js';
 import { readPage } from './pages.js';
 
 const EVENTUALLY = { timeout: 60_000, interval: 300 };
@@ -42,6 +43,7 @@ class Site {
   static async found(founding: Founding, ids: readonly string[], scheme = 'http'): Promise<Site> {
     const site = new Site(founding, scheme, await scratchDirectory(), await freePorts(2 * IDS.length));
     onTestFinished(() => site.stop(IDS));
+    await graftInit(site.#folder, ...ids);
     await site.startAsUsual(ids);
     await site.expectHealthy();
     await site.put('a', 'blue');
@@ -177,6 +179,7 @@ class Site {
     const process = await GraftProcess.start([...args, ...kept], {
       cwd: this.#folder,
       env: {
+        ...NEEDS_INIT,
         ...this.#env,
         FULL_MARKER: this.fullMarker,
         NODE_OPTIONS: `--import ${new URL('./full-disk.mjs', import.meta.url)}`,

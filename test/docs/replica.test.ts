@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { codeBlocks } from './code-blocks.js';
+import { initAsShown } from './graft-init.js';
 import { readPage } from './pages.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
@@ -17,6 +18,7 @@ test('three copies count their starts: one of them through a kill and a lost dis
   const address = 'nats://127.0.0.1:4222';
   expect(code).toContain(address);
   const program = await project.program('owners', code.replace(address, server.url));
+  await initAsShown(path, project.folder, 'owners-a owners-b owners-c');
   const start = (id: string) => new RunningService(program, [id], project.folder);
 
   await using a = start('a');
@@ -40,6 +42,7 @@ test('three hosts create a group each, and one finds all of them after a restart
   const address = 'nats://127.0.0.1:4222';
   expect(code).toContain(address);
   const program = await project.program('shop', code.replace(address, server.url));
+  await initAsShown(guide.path, project.folder, 'shop-a shop-b shop-c');
   const start = (id: string) => new RunningService(program, [id], project.folder);
 
   await using a = start('a');

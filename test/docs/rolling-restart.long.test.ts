@@ -32,6 +32,7 @@ test('the script ends although a job is failing, and waits while a voter is down
       id,
       cluster,
       rpc,
+      initialClusterState: 'new',
       directory: join(folder, id),
       handler: { asyncError() {} },
     });

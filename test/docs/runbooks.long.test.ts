@@ -7,8 +7,9 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
 import { graftHere } from '../cli/graft-here.js';
-import { GraftProcess } from '../cli/graft-process.js';
+import { GraftProcess, NEEDS_INIT } from '../cli/graft-process.js';
 import { codeBlocks } from './code-blocks.js';
+import { graftInit } from './graft-init.js';
 import { readPage } from './pages.js';
 
 const LIMIT = { timeout: 40_000, interval: 300 };
@@ -87,6 +88,8 @@ class Deployment implements AsyncDisposable {
     const { flag } = this.#founding;
     const machines = [await this.machine('a'), await this.machine('b'), await this.machine('c')];
     const peers = flag === '--peers' ? [flag, machines.map(({ id, address }) => `${id}=${address}`).join()] : [];
+    const founders = flag === '--join' ? machines.slice(0, 1) : machines;
+    await graftInit(this.#folder, ...founders.map(({ dir }) => dir));
     for (const machine of machines) {
       const flags = ['--voters', 'a,b,c', ...peers, '--allow-admin'];
       if (flag !== '--join') await this.start(machine, [...argsOf('three terminals', machine), ...flags]);
@@ -116,7 +119,7 @@ class Deployment implements AsyncDisposable {
   }
 
   async spawn(args: readonly string[]): Promise<GraftProcess> {
-    const process = await GraftProcess.start([...args, ...TIMINGS], { env: this.#env });
+    const process = await GraftProcess.start([...args, ...TIMINGS], { env: { ...this.#env, ...NEEDS_INIT } });
     this.#started.push({ args, process });
     return process;
   }

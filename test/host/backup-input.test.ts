@@ -13,7 +13,13 @@ import { Hosts } from './hosts.js';
 test('a group is restored from gzipped bytes, and from a pipe, which can be read only once', async () => {
   const folder = await scratchDirectory();
   await using host = await ReplicaHost.start({
-    ...{ ...QUICK, id: 'a', cluster: { name: 'shop', voters: ['a'] }, directory: join(folder, 'a') },
+    ...{
+      ...QUICK,
+      id: 'a',
+      cluster: { name: 'shop', voters: ['a'] },
+      initialClusterState: 'new',
+      directory: join(folder, 'a'),
+    },
     ...{ rpc: new MockRpcDriver(new MemoryNetwork()), start: (options) => ReplicatedMap.start(options) },
   });
   await (await host.open('tenant')).set('plan', 'gold');

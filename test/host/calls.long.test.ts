@@ -37,7 +37,13 @@ test.each([
   const [createDriver, folder] = [await connect(), await scratchDirectory()];
   const start = async (id) => {
     const host = await ReplicaHost.start({
-      ...{ id, cluster: { name: 'shop', voters: IDS }, rpc: createDriver(), directory: join(folder, id) },
+      ...{
+        id,
+        cluster: { name: 'shop', voters: IDS },
+        rpc: createDriver(),
+        initialClusterState: 'new',
+        directory: join(folder, id),
+      },
       ...{ timings: PATIENT_TIMINGS, timeoutMs: 30_000, handler: { asyncError: () => undefined } },
       serve: (map, echo) => echo ?? sleep(30).then(() => map.update('n', (n = 0) => n + 1)),
     });

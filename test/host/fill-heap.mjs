@@ -21,7 +21,13 @@ async function startOwn(options) {
 }
 
 const host = await ReplicaHost.start({
-  ...{ id: 'a', cluster: { name: 'shop', voters: ['a'] }, rpc: new MockRpcDriver(new MemoryNetwork()), directory },
+  ...{
+    id: 'a',
+    cluster: { name: 'shop', voters: ['a'] },
+    rpc: new MockRpcDriver(new MemoryNetwork()),
+    initialClusterState: 'new',
+    directory,
+  },
   ...{ timeoutMs: 60_000, handler: { asyncError: () => undefined } },
   start: kind === 'own' ? startOwn : (options) => ReplicatedMap.start(options),
 });

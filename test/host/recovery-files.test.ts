@@ -18,7 +18,7 @@ let templates: string;
 function startHost(directory: string) {
   const [cluster, rpc] = [{ name: 'shop', voters: ['a'] }, new MockRpcDriver(new MemoryNetwork())];
   const start = (options) => ReplicatedMap.start(options);
-  return ReplicaHost.start({ id: 'a', cluster, rpc, directory, start, timeoutMs: 60_000 });
+  return ReplicaHost.start({ id: 'a', cluster, rpc, initialClusterState: 'new', directory, start, timeoutMs: 60_000 });
 }
 
 /** Makes a host whose group `tenant` consists of a snapshot and one later write. */

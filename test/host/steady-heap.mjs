@@ -8,7 +8,13 @@ const { MemoryNetwork, MockRpcDriver } = await import(pathToFileURL(`${library}/
 globalThis.otherData = Array.from({ length: 80 }, () => new Array(131_072).fill(0.5));
 const createMachine = () => ({ apply: () => undefined, snapshot: () => [], restore: () => undefined });
 const host = await ReplicaHost.start({
-  ...{ id: 'a', cluster: { name: 'shop', voters: ['a'] }, rpc: new MockRpcDriver(new MemoryNetwork()), directory },
+  ...{
+    id: 'a',
+    cluster: { name: 'shop', voters: ['a'] },
+    rpc: new MockRpcDriver(new MemoryNetwork()),
+    initialClusterState: 'new',
+    directory,
+  },
   ...{ timeoutMs: 60_000, handler: { asyncError: () => undefined } },
   start: (options, name) =>
     name === 'map'

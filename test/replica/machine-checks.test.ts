@@ -14,7 +14,12 @@ const CODEC = { encode: (text) => Buffer.from(text), decode: (bytes) => Buffer.f
 async function start(options: object) {
   const [parent, rpc] = [await scratchDirectory(), new MockRpcDriver(new MemoryNetwork())];
   const init = vi.spyOn(rpc, 'init');
-  const place = { cluster: { name: 'jobs', voters: ['a'] }, id: 'a', directory: join(parent, 'log') };
+  const place = {
+    cluster: { name: 'jobs', voters: ['a'] },
+    id: 'a',
+    initialClusterState: 'new',
+    directory: join(parent, 'log'),
+  };
   const outcome = await Replica.start({ ...place, rpc, machine: counter(), ...options }).catch((error) => error);
   onTestFinished(() => outcome.close?.());
   return { outcome, files: await readdir(parent), inits: init.mock.calls.length };

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, vi } from 'vitest';
 import { freePort } from '../../scripts/harness/ports.mjs';
+import { initAsShown } from '../docs/graft-init.js';
 import { RunningService } from '../docs/running-service.js';
 import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
 import { seededRandom } from '../support/seeded-random.js';
@@ -33,7 +34,9 @@ export class BankCluster implements AsyncDisposable {
   #transfers = 0;
 
   static async create(): Promise<BankCluster> {
-    return new BankCluster(await Promise.all([...IDS, ...IDS].map(() => freePort())));
+    const bank = new BankCluster(await Promise.all([...IDS, ...IDS].map(() => freePort())));
+    await initAsShown('examples/README.md', bank.folder, 'bank-a-log bank-b-log bank-c-log');
+    return bank;
   }
 
   private constructor(ports: number[]) {

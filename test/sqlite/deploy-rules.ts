@@ -101,6 +101,7 @@ export const DEPLOY_RULES: readonly Rule[] = [
           id: 'a',
           cluster: { name: 'shop', voters: ['a'] },
           rpc: new MockRpcDriver(new MemoryNetwork()),
+          initialClusterState: 'new',
           directory: join(folder, 'log'),
           timeoutMs: 30_000,
           handler: { asyncError: (error) => void errors.push(error) },

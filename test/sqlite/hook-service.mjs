@@ -11,6 +11,7 @@ const replica = await Replica.start({
   id,
   cluster: { name: 'sql', voters: ['a', 'b', 'c'] },
   rpc: new NatsRpcDriver({ servers }),
+  initialClusterState: 'new',
   directory: `${id}-log`,
   machine: new SqliteStateMachine({ folderOf: () => id, migrations, beforeCommand }),
   timeoutMs: 60_000,

@@ -119,6 +119,7 @@ export function loadMachine(...edits: Edit[]) {
     async start(id: string, machine, { voters = ['a', 'b', 'c'], ...options } = {}) {
       const replica = await Replica.start({
         ...{ id, machine, cluster: { name: 'sql', voters }, rpc: new MockRpcDriver(network), timeoutMs: 30_000 },
+        initialClusterState: 'new',
         directory: join(folder, `${id}-log`),
         handler: { asyncError: ({ code }) => void reports.push(`${id}: ${code}`) },
         ...options,

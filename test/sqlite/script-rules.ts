@@ -129,7 +129,13 @@ const NEW_DATABASE_RULES: readonly Rule[] = [
       async check({ create, folder }) {
         const deploy = (machineOf) =>
           ReplicaHost.start({
-            ...{ id: 'a', cluster: { name: 'sql', ...ALONE }, directory: join(folder, 'host'), timeoutMs: 30_000 },
+            ...{
+              id: 'a',
+              cluster: { name: 'sql', ...ALONE },
+              initialClusterState: 'new',
+              directory: join(folder, 'host'),
+              timeoutMs: 30_000,
+            },
             rpc: new MockRpcDriver(new MemoryNetwork()),
             handler: { asyncError: () => undefined },
             start: (options) => Replica.start({ ...options, machine: machineOf() }),
@@ -236,7 +242,13 @@ export const SCRIPT_RULES: readonly Rule[] = [
         migrations: [TABLES, BROKEN, CORRECT, 'BEGIN TRAN; COMMIT;'],
       };
       await using host = await ReplicaHost.start({
-        ...{ id: 'a', cluster: { name: 'sql', ...ALONE }, directory: join(folder, 'host'), timeoutMs: 30_000 },
+        ...{
+          id: 'a',
+          cluster: { name: 'sql', ...ALONE },
+          initialClusterState: 'new',
+          directory: join(folder, 'host'),
+          timeoutMs: 30_000,
+        },
         rpc: new MockRpcDriver(new MemoryNetwork()),
         start: (options) => Replica.start({ ...options, machine: create(undefined, scripts) }),
       });

@@ -11,6 +11,7 @@ import { MemoryNetwork, MockRpcDriver, simulateStateMachine } from '../../src/te
 import { createImage, editProgram, LIMIT } from '../deploy/kubernetes/pods.js';
 import { startStorePod, visit } from '../deploy/kubernetes/store.js';
 import { codeBlocks } from '../docs/code-blocks.js';
+import { initAsShown } from '../docs/graft-init.js';
 import { isReleasedManual, readPage } from '../docs/pages.js';
 import { RunningService } from '../docs/running-service.js';
 import { UserProject } from '../docs/user-project.js';
@@ -82,6 +83,7 @@ test("the guide's first program runs on three processes", async () => {
   const code = shown('runs: three databases');
   await using server = await NatsServer.start();
   await writeFile(join(folder, 'todos.mjs'), code.replace('nats://127.0.0.1:4222', server.url));
+  await initAsShown('docs/guide/sqlite.md', folder, 'todos-a-log todos-b-log todos-c-log');
   const run = (id) => new RunningService('todos.mjs', [id], folder, { NODE_PATH: join(packages.sqlite, '..') });
   await using a = run('a');
   await using b = run('b');
@@ -241,6 +243,7 @@ test(`a file of ${IMPORT_MB} MB with a full-text index is imported into a cluste
     id: 'a',
     cluster: { name: 'sql', ...ALONE },
     rpc: new MockRpcDriver(new MemoryNetwork()),
+    initialClusterState: 'new',
     directory: join(folder, 'host'),
     timeoutMs: 30_000,
     start: (options) => Replica.start({ ...options, machine: machine('tenant') }),

@@ -28,6 +28,7 @@ const host = await ReplicaHost.start({
   id: 'a',
   cluster: { name: 'shop', voters: ['a'] },
   rpc: new MockRpcDriver(new MemoryNetwork()),
+  initialClusterState: 'new',
   directory: 'host',
   timings: { electionTimeoutMinMs: 150, electionTimeoutMaxMs: 300, heartbeatIntervalMs: 30 },
   handler: { asyncError: ({ message }) => message.includes('belongs to log') && reach('refused') },

@@ -129,7 +129,14 @@ test('the small driver carries replicas: writes, a join, a move, a backup and a 
   const switchboard: Switchboard = new Map();
   const start = async (id: string, address: string, options: object) => {
     const map = await ReplicatedMap.start<string>({
-      ...{ id, cluster: { name: 'flags' }, directory: join(folder, id), timeoutMs: 60_000, ...options },
+      ...{
+        id,
+        cluster: { name: 'flags' },
+        initialClusterState: 'new',
+        directory: join(folder, id),
+        timeoutMs: 60_000,
+        ...options,
+      },
       timings: { electionTimeoutMinMs: 200, electionTimeoutMaxMs: 300, heartbeatIntervalMs: 40 },
       rpc: new DirectDriver(switchboard, address, { allowAdmin: true }),
       handler: { asyncError: () => undefined },

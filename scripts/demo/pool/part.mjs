@@ -8,7 +8,7 @@ const ELECTION = 'nightly';
 export async function startPart({ id, voters, directory, rpc, library, report }) {
   const { Pool, Voter } = library;
   if (voters.includes(id)) {
-    const voter = await Voter.start({ id, voters, directory, rpc });
+    const voter = await Voter.start({ id, voters, initialClusterState: 'new', directory, rpc });
     voter.on('asyncError', ({ code, message }) => report({ kind: 'error', id, atMs: nowMs(), code, message }));
     report({ kind: 'started', id, atMs: nowMs(), text: `votes, and never leads; pid ${process.pid}` });
     return voter;

@@ -39,7 +39,13 @@ function nodeOptions(run, id = 'a', voters = ['a']) {
 
 /** @param {Run} run */
 function replicaOptions(run, id = 'a', voters = ['a']) {
-  return { ...nodeOptions(run, id, voters), directory: `/data/${id}`, timeoutMs: 60_000, snapshotAfterBytes: 1e6 };
+  return {
+    ...nodeOptions(run, id, voters),
+    initialClusterState: 'new',
+    directory: `/data/${id}`,
+    timeoutMs: 60_000,
+    snapshotAfterBytes: 1e6,
+  };
 }
 
 /** @param {(id: string) => string} folderOf */

@@ -1,14 +1,13 @@
-import { readFile, readlink, realpath, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { readFile, realpath, stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
-import { nodeFileSystem } from '../../storage/files/node-file-system.js';
-import { describeSelf, lifeOf, parseOwner } from '../../storage/lock/lock-owner.js';
-import { inspectLog, LOCKED_NAME, type LogInspection } from '../../storage/segments/directory-log-storage.js';
-import { type HostInspection, inspectHostLog } from '../../storage/shared/inspect.js';
+import { LOCKED_NAME, type LogInspection } from '../../storage/segments/directory-log-storage.js';
+import type { HostInspection } from '../../storage/shared/inspect.js';
 import { decodeLog } from '../../storage/vote-file/format.js';
 import type { Command } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { table } from '../output/terminal.js';
+import { inspectDirectory, type LockHolder, lockHolderOf } from './stored-logs.js';
 
 export const logCommand: Command = {
   summary: 'checks the log of a node or a replica, and shows its content',
@@ -82,15 +81,13 @@ async function readLogFile(path: string, file: string): Promise<ShownLog> {
   };
 }
 
-const MAX_READ_ATTEMPTS = 10;
-
 /**
  * Reads the log directory of a replica or a host.
  * @param directory the real path of `path`.
  * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
  */
 async function readLogDirectory(path: string, directory: string): Promise<ShownLog> {
-  const found = await inspect(directory).catch(unreadable(path));
+  const found = await inspectDirectory(directory).catch(unreadable(path));
   const owner = await lockHolderOf(join(directory, LOCKED_NAME));
   if ('groups' in found) return showHostLog(path, found, owner);
   const { owner: of, storageId, hardState, isSeated, isHeld, entries, snapshots, segments, disagreedAtIndex } = found;
@@ -139,7 +136,11 @@ function countsText({ isSeated, isHeld }: Pick<LogInspection, 'isSeated' | 'isHe
   return isSeated ? 'yes' : 'not yet: the replica is a learner, which receives the log but does not vote';
 }
 
-function showHostLog(path: string, { owner: of, ...found }: HostInspection, owner: LockHolder | undefined): ShownLog {
+function showHostLog(
+  path: string,
+  { owner: of, hasCluster: _, ...found }: HostInspection,
+  owner: LockHolder | undefined,
+): ShownLog {
   const { storageId, groups, liveBytes, snapshots, segments } = found;
   const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0);
   return {
@@ -156,49 +157,6 @@ function showHostLog(path: string, { owner: of, ...found }: HostInspection, owne
     ],
     checked: 'all segments and snapshots are intact',
   };
-}
-
-/** Scripts use the exit code to find a failing disk, so a corrupt file counts even if a start would skip it. */
-function assertIntact(found: LogInspection): LogInspection {
-  if (found.skipped.length === 0) return found;
-  const { entries } = found;
-  const last = entries === undefined ? '' : `. Its last entry is ${entries.last}, of term ${entries.lastTerm}`;
-  const text = `${found.skipped.join('. ')}. The replica does not need that data and can start, but check its disk`;
-  throw new GraftError('LOG_CORRUPT', `${text}${last}`);
-}
-
-/** Retries while the replica is running: a file that is written or removed between two reads looks like corruption. */
-async function inspect(directory: string): Promise<LogInspection | HostInspection> {
-  const fs = nodeFileSystem(process.platform);
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return (await inspectHostLog(fs, directory)) ?? (await inspectLog(fs, directory).then(assertIntact));
-    } catch (error) {
-      const isCorrupt = error instanceof GraftError && error.code === 'LOG_CORRUPT';
-      const isInUse = (await lockHolderOf(join(directory, LOCKED_NAME))) !== undefined;
-      if (!isCorrupt || !isInUse || attempt === MAX_READ_ATTEMPTS) throw error;
-    }
-  }
-}
-
-/** The process that has a log open, as far as it can be seen from here. */
-interface LockHolder {
-  readonly pid: number;
-  readonly host: string;
-}
-
-/**
- * Returns the process that has locked `file`, a real path. A lock left by a crash has no holder. A process whose state
- * is unknown counts as alive.
- */
-async function lockHolderOf(file: string): Promise<LockHolder | undefined> {
-  const owner = parseOwner(await readlink(`${file}.lock`).catch(() => ''));
-  if (owner === undefined) return undefined;
-  const directory = dirname(file);
-  const self = await describeSelf(directory, owner.socket);
-  const life = await lifeOf(owner, self, directory).catch(() => 'unknown');
-  const { pid, host } = owner;
-  return life === 'ended' ? undefined : { pid, host };
 }
 
 function lockText(holder: LockHolder | undefined): string {

@@ -9,17 +9,17 @@ export const INITIAL_STATE_FLAG = {
   [NAME]: {
     value: 'STATE',
     env: 'GRAFT_INITIAL_CLUSTER_STATE',
-    help: 'new; or existing, to never found a cluster',
-    default: 'new',
+    help: 'existing founds only after graft init; new, for tests, whenever all directories are empty',
+    default: 'existing',
   },
 } as const satisfies Flags;
 
 /** The response of `/ready` while a member in the state `existing` has found no cluster. */
-export const AWAITS_CLUSTER_TEXT = 'has an empty directory, and waits for the existing cluster\n';
+export const AWAITS_CLUSTER_TEXT = 'has an empty directory, and waits for the existing cluster or for graft init\n';
 
 /** @throws UsageError for an unknown state. A misspelling must not turn the protection off. */
 export function readInitialStateFlag(flags: FlagValues): 'new' | 'existing' {
-  const state = flags.text(NAME) ?? 'new';
+  const state = flags.text(NAME) ?? 'existing';
   if (state === 'new' || state === 'existing') return state;
   throw new UsageError(`${flags.source(NAME)} is ${describe(state)}: give new or existing`);
 }

@@ -87,7 +87,7 @@ export const beginAnewCommand: Command = {
     if (left.length === 0) {
       terminal.line(
         'no voter has its data left: if their volumes are only missing, restart them on those. Otherwise stop all ' +
-          'voters, empty their directories, and start them again as a new set, with --initial-cluster-state new',
+          'voters, empty their directories, run graft init on them, and start them again as a new set',
       );
       return EXIT.refused;
     }

@@ -10,9 +10,10 @@ export interface VoterOptions {
   /** The names of all voters, including this one, the same on each. Read at the first start only (rule P9). */
   readonly voters: readonly string[];
   /**
-   * With `existing`, this voter never takes part in founding a voter set, so missing volumes cannot turn into a second set.
-   * On an empty directory it starts, and reports `CLUSTER_NOT_FOUND` if no voter of its set responds. Joining that set still
-   * needs `replace` or `add`. Set it once all voters have met. Default `new`: `voters` found a set if all are empty.
+   * With `existing`, this voter takes part in founding a voter set only after `graft init` on its directory, so missing
+   * volumes cannot turn into a second set. Until then it waits, and reports `CLUSTER_NOT_FOUND` if no voter of its set responds.
+   * Joining that set needs `replace` or `add`. With `new`, `voters` found a set whenever all are empty, which suits only tests.
+   * Default: `existing`, or `new` with a `MemoryJournal`.
    */
   readonly initialClusterState?: 'new' | 'existing' | undefined;
   /**

@@ -16,7 +16,7 @@ export interface VoterStatus {
   readonly membership: VoterMembershipKind;
   /** While meeting or joining, the voters that have not responded yet (rule P9). Empty afterwards. */
   readonly waitsFor: readonly NodeId[];
-  /** True while it has found no voter set to join, and `initialClusterState` forbids founding one. Otherwise absent. */
+  /** True while it has found no voter set to join, and may not found one without `graft init`. Otherwise absent. */
   readonly awaitsCluster?: boolean | undefined;
   /** True once it has bootstrapped and the wait after its start is over (rule P4, promise). */
   readonly votes: boolean;

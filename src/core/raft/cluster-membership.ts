@@ -106,7 +106,7 @@ export class ClusterMembership {
   }
 
   get #activeSearch(): ClusterSearch | undefined {
-    return this.#search === undefined || this.#state.hasCluster ? undefined : this.#search;
+    return this.#state.mayFound || this.#state.hasCluster ? undefined : this.#search;
   }
 
   members(at: Instant): readonly ReplicaMember[] {

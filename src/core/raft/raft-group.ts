@@ -136,6 +136,11 @@ export class RaftGroup {
     return this.#rest?.isSettled === true;
   }
 
+  /** Whether this replica has no cluster, and may not found one (rule 40, founding). */
+  get awaitsCluster(): boolean {
+    return !this.#state.mayFound && !this.#state.hasCluster;
+  }
+
   /** Whether the leader has said that this replica is not a member. */
   get isRemoved(): boolean {
     return this.#membership.isRemoved;
@@ -278,6 +283,9 @@ export class RaftGroup {
       case 'close':
         if (this.isTransferring) state.stepElector({ kind: 'stepDown', nowMs, wallMs });
         state.stepElector(input);
+        return;
+      case 'foundingMark':
+        state.onFoundingMark(input.isPresent, at);
         return;
       case 'applied':
       case 'covers':

@@ -32,7 +32,16 @@ export type RaftInput = Instant &
       >
     | Exclude<
         ReplicatorInput,
-        { readonly kind: 'logMessage' | 'tick' | 'saveHardState' | 'saveConfiguration' | 'reconfigure' | 'clusterSeen' }
+        {
+          readonly kind:
+            | 'logMessage'
+            | 'tick'
+            | 'saveHardState'
+            | 'saveConfiguration'
+            | 'reconfigure'
+            | 'clusterSeen'
+            | 'foundAfter';
+        }
       >
     | { readonly kind: 'logMessage'; readonly message: LogMessage | ReadMessage | Comparison | SnapshotMessage }
     | LocalRead
@@ -43,6 +52,8 @@ export type RaftInput = Instant &
     | SnapshotInput
     /** A message of the election. */
     | { readonly kind: 'message'; readonly message: Message }
+    /** The mark of `graft init` has appeared in the directory, or is gone (rule 40, founding). */
+    | { readonly kind: 'foundingMark'; readonly isPresent: boolean }
     /** The covers of a hosted group may have changed (rule G6, epochs). */
     | { readonly kind: 'covers' }
     /** Entries have been applied, and `ReplicaComparison.needsDeadline` holds. */

@@ -19,7 +19,7 @@ export interface RaftGroupOptions extends Omit<ElectorOptions, 'recovered'> {
   readonly log: RecoveredLog;
   /** Without it, the voters are those of `settings`, and the configuration keeps format 1 (rule 45, formats). */
   readonly membership?: MembershipOptions | undefined;
-  /** With `existing`, this replica neither proposes nor accepts a first configuration (rule 40, founding). */
+  /** With `existing`, only a founding mark lets this replica propose or accept a first configuration (rule 40, founding). */
   readonly initialClusterState?: 'new' | 'existing' | undefined;
   /** True if no earlier cluster can be running, so a restored replica begins without asking for one (rule 43, recovery). */
   readonly hasNoPredecessor?: boolean | undefined;
@@ -52,7 +52,8 @@ export class RaftState {
   readonly #parts: RaftStateParts;
   readonly #membership: MembershipOptions | undefined;
   readonly #recentBytes: number | undefined;
-  readonly #mayFound: boolean;
+  readonly #needsMark: boolean;
+  #hasMark = false;
   #replicator: Replicator | undefined;
   #configuration: Configuration;
   #leadsSinceMs: number | undefined;
@@ -78,7 +79,7 @@ export class RaftState {
     this.#parts = parts;
     this.#membership = membership;
     this.#recentBytes = options.covers && HOSTED_RECENT_BYTES;
-    this.#mayFound = options.initialClusterState !== 'existing';
+    this.#needsMark = options.initialClusterState === 'existing';
     this.#replicator = this.#createReplicator(log);
     this.#configuration = this.#replicator.configuration;
   }
@@ -103,6 +104,10 @@ export class RaftState {
   /** False while the directory is empty. */
   get hasCluster(): boolean {
     return this.#configuration.saved?.isInForce === true || (this.#replicator?.position.index ?? 0) > 0;
+  }
+
+  get mayFound(): boolean {
+    return !this.#needsMark || this.#hasMark;
   }
 
   get nextDeadlineMs(): number {
@@ -146,6 +151,11 @@ export class RaftState {
   onDeadline(input: Input): void {
     this.stepElector(input);
     if (this.#logDeadlineMs <= input.nowMs) this.stepReplicator({ kind: 'tick', nowMs: input.nowMs }, input);
+  }
+
+  onFoundingMark(isPresent: boolean, at: Instant): void {
+    this.#hasMark = isPresent;
+    this.stepReplicator({ kind: 'foundAfter', delayMs: this.#foundAfterMs(), nowMs: at.nowMs }, at);
   }
 
   /**
@@ -218,7 +228,7 @@ export class RaftState {
   #createReplicator(log: RecoveredLog): Replicator {
     const { id, timings, electorate: given } = this.elector.settings;
     const membership = this.#membership;
-    const { founders = [], address, join } = membership ?? {};
+    const { founders = [], address } = membership ?? {};
     const electorate = membership === undefined ? given : new Electorate({ voters: founders, size: founders.length });
     const own = { voter: id, storageId: log.storageId };
     const stored = { written: log.voters, inLog: log.votersInLog };
@@ -229,15 +239,21 @@ export class RaftState {
       knownFormat: membership && 2,
       address,
     });
-    // Other founders would tell of an existing cluster before they agree. Members that have joined later have to be asked.
-    // A recovered member whose address the founders lack needs time to reach them. New logs do not vote that early anyway.
-    const listensMs = membership?.needsAddresses ? timings.electionTimeoutMinMs : 0;
-    const asksMs = founders.length === 1 || join ? timings.electionTimeoutMaxMs : listensMs;
-    const foundAfterMs = this.#mayFound ? asksMs : Number.POSITIVE_INFINITY;
+    const foundAfterMs = this.#foundAfterMs();
     // A blocked event loop delays the end of a write too, and must not cost a leadership that the timings would keep.
     const stalledAfterMs = timings.electionTimeoutMinMs;
     const options = { configuration, resendAfterMs: RESEND_AFTER_MS, foundAfterMs, stalledAfterMs, recovered: log };
     return new Replicator({ recentBytes: this.#recentBytes, ...options }, this.#parts.replicator);
+  }
+
+  #foundAfterMs(): number {
+    if (!this.mayFound) return Number.POSITIVE_INFINITY;
+    const { timings } = this.elector.settings;
+    const { founders = [], join, needsAddresses } = this.#membership ?? {};
+    // Other founders would tell of an existing cluster before they agree. Members that have joined later have to be asked.
+    if (founders.length === 1 || join) return timings.electionTimeoutMaxMs;
+    // A recovered member whose address the founders lack needs time to reach them. New logs do not vote that early anyway.
+    return needsAddresses ? timings.electionTimeoutMinMs : 0;
   }
 
   // ---------------------------------------------------------------- term and vote

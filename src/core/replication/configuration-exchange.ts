@@ -70,6 +70,11 @@ export class ConfigurationExchange {
     this.#agree();
   }
 
+  /** Starts the search for an existing cluster again. With `Infinity`, it never ends. */
+  foundAfter(delayMs: number): void {
+    this.#foundAfterMs = delayMs;
+  }
+
   onClusterSeen(clusterId: number, isUnrelated: boolean): void {
     const known = this.#isUnrelated.get(clusterId);
     if (known === undefined && this.#isUnrelated.size >= MAX_CLUSTERS) this.#hasSeenCluster = true;

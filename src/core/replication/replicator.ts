@@ -39,6 +39,8 @@ export type ReplicatorInput = { readonly nowMs: number } & (
   | { readonly kind: 'reconfigure'; readonly voters: SeatList }
   /** A cluster of this name exists. Unless it knows none of the founders, they must not found one (rule 40, founding). */
   | { readonly kind: 'clusterSeen'; readonly clusterId: number; readonly isUnrelated: boolean }
+  /** Replaces the option `foundAfterMs`, counted from now. */
+  | { readonly kind: 'foundAfter'; readonly delayMs: number }
   /** Stores the committed configuration again, with a mark that concerns only this replica (rule 43, recovery). */
   | { readonly kind: 'saveConfiguration'; readonly voters: SeatList }
   /** The election needs its term and vote to be durable. */
@@ -246,6 +248,9 @@ export class Replicator {
         break;
       case 'clusterSeen':
         this.#exchange.onClusterSeen(input.clusterId, input.isUnrelated);
+        break;
+      case 'foundAfter':
+        this.#exchange.foundAfter(input.delayMs);
         break;
       case 'saveConfiguration':
         this.#state.saveConfiguration(input.voters);

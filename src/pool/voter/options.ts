@@ -4,6 +4,7 @@ import { parseVoterSettings, VOTER_OPTIONS, type VoterOptions, type VoterSetting
 import { type Clock, systemClock } from '../../runtime/clock.js';
 import { type LoggerLike, lineWriter, type NestLogger, type WriteLine } from '../../runtime/logger.js';
 import type { Runtime } from '../../runtime/runtime.js';
+import { type FoundingMark, FoundingMarkFile } from '../../storage/files/founding-mark.js';
 import { DirectoryJournal } from '../../storage/journal/directory-journal.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
@@ -31,6 +32,7 @@ export interface VoterStartOptions extends VoterOptions {
 export interface VoterStartSettings {
   readonly settings: VoterSettings;
   readonly journal: VoterJournal;
+  readonly foundingMark: FoundingMark | undefined;
   readonly rpc: ChannelDriver;
   readonly writeLine: WriteLine | undefined;
   readonly signal: AbortSignal | undefined;
@@ -53,11 +55,13 @@ const START_OPTIONS: OptionTable<VoterStartOptions> = {
 export function parseVoterOptions(options: VoterStartOptions): VoterStartSettings {
   checkOptions(options, { call: 'start', prefix: '', names: START_OPTIONS });
   const { directory, rpc, logger, signal, clock, rng = { next: Math.random }, ...rules } = options;
-  const settings = parseVoterSettings(rules);
+  const foundingMark = typeof directory === 'string' ? new FoundingMarkFile(directory) : undefined;
+  const { initialClusterState = foundingMark ? 'existing' : 'new' } = rules;
+  const settings = parseVoterSettings({ ...rules, initialClusterState });
   const writeLine = logger === undefined ? undefined : lineWriter(logger);
   const journal = parseJournal(directory);
   const runtime = runtimeOf(clock, parseDriver(rpc));
-  return { settings, journal, rpc, writeLine, signal, runtime, wallClock: clock ?? systemClock, rng };
+  return { settings, journal, foundingMark, rpc, writeLine, signal, runtime, wallClock: clock ?? systemClock, rng };
 }
 
 function parseJournal(directory: string | VoterJournal): VoterJournal {

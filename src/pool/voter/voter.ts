@@ -16,6 +16,7 @@ import type { Listener } from '../../runtime/events.js';
 import { drawIncarnation } from '../../runtime/process-identity.js';
 import { Reporter } from '../../runtime/reporter.js';
 import { StepLoop } from '../../runtime/step-loop.js';
+import { FoundingWatch } from '../../storage/files/founding-watch.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
 import { type ControlMessage, type PoolQuestion, triggerEnvelope } from '../../wire/pool/codec.js';
 import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, toMember } from '../channel.js';
@@ -53,6 +54,7 @@ export class Voter implements AsyncDisposable {
   readonly #schedules: ScheduleCache;
   readonly #orphans: OrphanTracker;
   readonly #clones: CloneDetector;
+  readonly #founding: FoundingWatch | undefined;
   /** The write that records this voter's bootstrap; 0 if that happened before this start. */
   #begunWrite: WriteNumber = 0;
   #channel: PoolChannel | undefined;
@@ -61,7 +63,7 @@ export class Voter implements AsyncDisposable {
 
   /**
    * Opens the directory and connects. Resolves once this voter is listening. It starts to vote `promiseMs` later (rule
-   * P4, promise), and at the first start only after all voters have met (rule P9, first start).
+   * P4, promise), and at the first start only after `graft init`, once all voters have met (rule P9, first start).
    *
    * Rejects, and leaves nothing running, if an option is invalid (`INVALID_*`, `MISSING_*`), if the directory cannot be
    * opened (`LOG_*`), if the driver cannot listen (`DRIVER_*`), or with the reason of `options.signal` if that aborts.
@@ -72,7 +74,10 @@ export class Voter implements AsyncDisposable {
     const { journal, wallClock, rng } = start;
     const durable = await journal.open({
       create: () => ({ id: drawIncarnation(rng), createdMs: Math.floor(wallClock.wallMs()) }),
-      written: (upTo) => voter.#held.release(upTo),
+      written: (upTo) => {
+        voter.#held.release(upTo);
+        voter.#founding?.removeIfSpent();
+      },
       failed: (error) => voter.#retryWrite(error),
     });
     const voter: Voter = new Voter(start, durable);
@@ -82,7 +87,7 @@ export class Voter implements AsyncDisposable {
 
   private constructor(start: VoterStartSettings, durable: VoterDurableState) {
     if (start?.runtime === undefined) throw notConstructible('Voter');
-    const { settings, journal, runtime, rng, writeLine } = start;
+    const { settings, journal, foundingMark, runtime, rng, writeLine } = start;
     const { clock } = runtime;
     runtime.keepPaceWith(intervalsOf(settings.promiseMs).heartbeatMs);
     this.id = settings.id;
@@ -119,6 +124,15 @@ export class Voter implements AsyncDisposable {
       failed: (error) => this.#closeWithError(error),
     });
     this.#clones = new CloneDetector(settings, incarnation);
+    this.#founding =
+      foundingMark &&
+      new FoundingWatch(foundingMark, {
+        timer: this.#loop.timer,
+        reporter: this.#reporter,
+        hasCluster: () => this.#hasDurablyBegun,
+        awaitsCluster: () => this.status().awaitsCluster === true,
+        onMark: (isPresent) => this.#loop.post({ kind: 'foundingMark', isPresent }),
+      });
   }
 
   /** A snapshot of this voter's state. */
@@ -171,6 +185,7 @@ export class Voter implements AsyncDisposable {
   async #join(start: VoterStartSettings): Promise<void> {
     const { rpc, signal } = start;
     try {
+      if (this.#founding !== undefined) await this.#founding.load();
       this.#channel = await openPoolChannel({
         driver: rpc,
         id: this.id,
@@ -186,6 +201,7 @@ export class Voter implements AsyncDisposable {
       throw error;
     }
     this.#loop.post({ kind: 'start' });
+    this.#founding?.start();
     this.#announcePeriodically();
     this.#hasStarted = true;
   }
@@ -203,6 +219,7 @@ export class Voter implements AsyncDisposable {
         new GraftError('LOG_WRITE_FAILED', `the journal could not be closed: ${error}`, { cause: error }),
       );
     });
+    if (this.#founding !== undefined) await this.#founding.settled();
   }
 
   #receive(message: PoolMessage | ControlMessage, subject: string): boolean {
@@ -227,6 +244,10 @@ export class Voter implements AsyncDisposable {
     return true;
   }
 
+  get #hasDurablyBegun(): boolean {
+    return this.#durable.hasBegun && this.#journal.written >= this.#begunWrite;
+  }
+
   get #isSuspended(): boolean {
     return this.#clones.isSuspended(this.#clock.nowMs());
   }
@@ -248,8 +269,7 @@ export class Voter implements AsyncDisposable {
    * itself. Later lists were chosen before this voter adopted them.
    */
   #announce(presence: VoterPresence): boolean {
-    const { hasBegun, isListed } = this.#durable;
-    if (!hasBegun || !isListed || this.#journal.written < this.#begunWrite) return false;
+    if (!this.#hasDurablyBegun || !this.#durable.isListed) return false;
     this.#send(AMONG_VOTERS, { ...introductionOf(this.id, this.#durable), presence });
     return true;
   }

@@ -42,7 +42,10 @@ async function adviceFor(denied: string, directory: string): Promise<string | un
   const names = await readdir(directory).catch(() => undefined);
   const chownAll = `chown -hR ${uid}:${gid} ${quoted(directory)}`;
   if (names === undefined) return `${facts}. If it has only the files of this service, run as root: ${chownAll}`;
-  if (names.some(isDataFile) || names.every((name) => /^(?:lost\+found$|journal\b|\.graft-lock-)/.test(name)))
+  if (
+    names.some(isDataFile) ||
+    names.every((name) => /^(?:lost\+found$|may-found$|journal\b|\.graft-lock-)/.test(name))
+  )
     return fix(chownAll);
   // A directory such as /var/lib must keep its owner.
   if (!stats.isDirectory()) return fix(`chown -h ${uid}:${gid} ${quoted(path)}`);

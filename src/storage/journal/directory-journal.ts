@@ -13,6 +13,8 @@ import { GroupCommit } from '../wal/group-commit.js';
 import { decodeRecords, encodeRecords } from './records.js';
 import type { JournalPorts, VoterJournal } from './voter-journal.js';
 
+const JOURNAL_NAME = 'journal';
+
 /** The path of a journal file, reserved for this process. */
 export interface JournalLocation {
   readonly path: string;
@@ -99,7 +101,7 @@ export class DirectoryJournal implements VoterJournal {
   /** Creates the directory and locks the file. The simulator overrides this, since its disks have no locks. */
   protected async acquire(): Promise<JournalLocation> {
     await makeDirectory(this.#directory);
-    const path = join(await realpath(this.#directory), 'journal');
+    const path = join(await realpath(this.#directory), JOURNAL_NAME);
     return { path, lock: await FileLock.acquire(path, { what: 'journal', user: 'voter' }) };
   }
 }
@@ -235,7 +237,12 @@ export function decodeJournal(bytes: Uint8Array, path: string): VoterDurableStat
   return durable ?? noHeader(path);
 }
 
-async function read({ fs, path }: JournalFileOptions): Promise<VoterDurableState | undefined> {
+/** Reads the journal in a directory, without its lock. Undefined if there is none. @throws as {@link JournalFile.open}. */
+export function readJournal(directory: string): Promise<VoterDurableState | undefined> {
+  return read({ fs: nodeFileSystem(process.platform), path: join(directory, JOURNAL_NAME) });
+}
+
+async function read({ fs, path }: Pick<JournalFileOptions, 'fs' | 'path'>): Promise<VoterDurableState | undefined> {
   const bytes = await readIfThere(fs, path);
   return bytes && decodeJournal(bytes, path);
 }

@@ -10,6 +10,7 @@ import { openFailure } from '../files/denied-access.js';
 import { directFileSystem } from '../files/direct-file-system.js';
 import type { SegmentFileSystem } from '../files/file-system.js';
 import { unlessMissing } from '../files/file-system.js';
+import { FoundingMarkFile } from '../files/founding-mark.js';
 import { makeDirectory } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
 import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../wal/batch-file.js';
@@ -44,6 +45,7 @@ export interface DirectoryLogStorageOptions {
  */
 export class DirectoryLogStorage implements LogStorage {
   readonly format = 2;
+  readonly foundingMark: FoundingMarkFile;
   readonly #options: DirectoryLogStorageOptions;
   readonly #directory: string;
 
@@ -51,6 +53,7 @@ export class DirectoryLogStorage implements LogStorage {
   constructor(options: DirectoryLogStorageOptions) {
     this.#options = options;
     this.#directory = parseDirectory(options.directory);
+    this.foundingMark = new FoundingMarkFile(this.#directory);
   }
 
   /** {@inheritDoc LogStorage.open} */
@@ -103,6 +106,8 @@ export interface LogInspection {
   readonly owner: LogOwner;
   readonly storageId: number;
   readonly hardState: HardState;
+  /** False until the replica has founded or joined a cluster. */
+  readonly hasCluster: boolean;
   /**
    * Whether this log's storage id is a voter in the configuration (docs/internals/replication.md, rule 22, lost disk).
    */
@@ -154,7 +159,8 @@ export async function inspectLog(fs: SegmentFileSystem, directory: string): Prom
   const isOwn = (seat: ReplicaSeat): boolean => seat.voter === owner.id && seat.storageId === storageId;
   const isSeated = voters?.isInForce === true && voters.seats.some(isOwn);
   const marks = { disagreedAtIndex, isHeld: voters?.roster?.isHeld === true };
-  const content = { owner, storageId, hardState, isSeated, snapshots, segments, skipped: texts, ...marks };
+  const hasCluster = voters?.isInForce === true || nextIndex > 1;
+  const content = { owner, storageId, hardState, hasCluster, isSeated, snapshots, segments, skipped: texts, ...marks };
   const [newest] = places.from(nextIndex - 1, 0);
   if (newest === undefined) return { ...content, entries: undefined };
   const records = newest.place === IN_MEMORY ? lastWrite.records : await readRecords(fs, newest);

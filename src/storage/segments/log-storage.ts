@@ -4,6 +4,7 @@ import type { SeatList, StorageId } from '../../core/membership/seats.js';
 import type { DiskReading } from '../../core/replication/disk-budget.js';
 import type { LogOutline } from '../../core/replication/durable-log.js';
 import type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../../core/replication/log.js';
+import type { FoundingMark } from '../files/founding-mark.js';
 
 /** Describes a {@link LogSnapshot} without its state. */
 export interface SnapshotPlace extends Omit<LogSnapshot, 'state'> {
@@ -95,6 +96,11 @@ export interface LogStorage {
    * of the cluster cannot change (docs/internals/replication.md, rule 45, formats).
    */
   readonly format?: 2 | undefined;
+  /**
+   * Present if `graft init` can mark this storage. Its member then founds no cluster by default.
+   * @internal
+   */
+  readonly foundingMark?: FoundingMark | undefined;
   /**
    * Takes ownership and reads the log. Everything it then contains is durable. A missing log is created: term 0, no
    * vote, no voters, no entries, next index 1.

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import { directFileSystem } from '../files/direct-file-system.js';
 import { logFailure } from '../files/file-system.js';
+import { FoundingMarkFile } from '../files/founding-mark.js';
 import { nodeFileSystem } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
 import {
@@ -26,6 +27,7 @@ export interface DirectoryHostStorageOptions extends Omit<DirectoryLogStorageOpt
 
 /** Keeps the shared log of a host in a directory, which is locked while it is open. It needs a POSIX file system. */
 export class DirectoryHostStorage implements HostStorage {
+  readonly foundingMark: FoundingMarkFile;
   readonly #options: DirectoryHostStorageOptions;
   readonly #directory: string;
 
@@ -33,6 +35,7 @@ export class DirectoryHostStorage implements HostStorage {
   constructor(options: DirectoryHostStorageOptions) {
     this.#options = options;
     this.#directory = parseDirectory(options.directory);
+    this.foundingMark = new FoundingMarkFile(this.#directory);
   }
 
   /** {@inheritDoc HostStorage.open} */

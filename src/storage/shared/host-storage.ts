@@ -2,6 +2,7 @@ import type { GraftError } from '../../base/errors.js';
 import type { GroupNumber } from '../../base/names.js';
 import type { SeatList } from '../../core/membership/seats.js';
 import type { LogRecord } from '../../core/replication/log.js';
+import type { FoundingMark } from '../files/founding-mark.js';
 import type { LogStorage } from '../segments/log-storage.js';
 import type { SharedVolume } from './shared-volume.js';
 
@@ -20,6 +21,11 @@ import type { SharedVolume } from './shared-volume.js';
 
 /** Stores the logs of all groups of a host. It is open in one process at a time. */
 export interface HostStorage {
+  /**
+   * Present if `graft init` can mark this storage. Its member then founds no cluster by default.
+   * @internal
+   */
+  readonly foundingMark?: FoundingMark | undefined;
   /**
    * Takes ownership and reads the log. A missing log is created.
    * @throws GraftError `LOG_CORRUPT`, `LOG_LOCKED`, `LOG_OWNED_BY_OTHER_ID`, `LOG_READ_FAILED`. Nothing was removed.

@@ -15,6 +15,8 @@ import { SharedIndex } from './shared-index.js';
 export interface HostInspection {
   readonly owner: LogOwner;
   readonly storageId: number;
+  /** False until the host has founded or joined a cluster. */
+  readonly hasCluster: boolean;
   /** The number of copies, without the catalogue. */
   readonly groups: number;
   readonly mark: GroupNumber;
@@ -61,8 +63,20 @@ export async function inspectHostLog(fs: SegmentFileSystem, directory: string): 
     }
   }
   const groups = index.copies.size - (index.copies.has(0) ? 1 : 0);
-  const isHeld = index.copies.get(0)?.state.voters?.roster?.isHeld === true;
-  return { owner, storageId, groups, mark: index.mark, liveBytes, snapshots, segments, ...(isHeld && { isHeld }) };
+  const catalogue = index.copies.get(0)?.state;
+  const isHeld = catalogue?.voters?.roster?.isHeld === true;
+  const hasCluster = catalogue !== undefined && (catalogue.voters?.isInForce === true || catalogue.nextIndex > 1);
+  return {
+    owner,
+    storageId,
+    hasCluster,
+    groups,
+    mark: index.mark,
+    liveBytes,
+    snapshots,
+    segments,
+    ...(isHeld && { isHeld }),
+  };
 }
 
 /** Only damage to the catalogue is a reason to replace the whole directory. */

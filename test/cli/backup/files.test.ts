@@ -157,7 +157,14 @@ test('gzip is recognized by its content, and other wrappers and defects are name
   for (const file of [path('x'), inTwoMembers]) expect(await verifySnapshot(file)).toEqual(await verifySnapshot(plain));
   for (const file of [path('x'), zipped]) await restoreSnapshot({ file, directory: path('b'), id: 'b' });
   const [rpc, cluster] = [new MockRpcDriver(new MemoryNetwork()), { name: 'flags', voters: ['b'] }];
-  await using restored = await ReplicatedMap.start({ ...QUICK, id: 'b', cluster, rpc, directory: path('b') });
+  await using restored = await ReplicatedMap.start({
+    ...QUICK,
+    id: 'b',
+    cluster,
+    rpc,
+    initialClusterState: 'new',
+    directory: path('b'),
+  });
   expect(await restored.get('key-23')).toEqual(await map.get('key-23'));
 
   const stored = (...parts: Uint8Array[]) => gzipSync(Buffer.concat(parts), { level: 0 });

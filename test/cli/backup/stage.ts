@@ -22,7 +22,14 @@ export async function servedMap(values = 1) {
   const address = `http://127.0.0.1:${await freePort()}`;
   const rpc = new HttpRpcDriver({ address, allowAdmin: true });
   const cluster = { name: 'flags', voters: ['a'] };
-  const map = await ReplicatedMap.start({ ...QUICK, id: 'a', cluster, rpc, directory: path('a') });
+  const map = await ReplicatedMap.start({
+    ...QUICK,
+    id: 'a',
+    cluster,
+    rpc,
+    initialClusterState: 'new',
+    directory: path('a'),
+  });
   onTestFinished(() => map.close());
   for (let at = 0; at < values; at++) await map.set(`key-${at}`, randomBytes(75_000).toString('base64'));
   const env = { GRAFT_CLUSTER: 'flags', GRAFT_ENDPOINTS: address };

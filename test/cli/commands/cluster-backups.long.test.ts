@@ -17,7 +17,13 @@ test('verify names the groups that a backup lacks, and force-new-cluster those t
     handler: { asyncError: () => undefined },
   };
   const start = (id) =>
-    ReplicaHost.start({ ...common, id, directory: join(folder, id), rpc: new MockRpcDriver(network) });
+    ReplicaHost.start({
+      ...common,
+      id,
+      initialClusterState: 'new',
+      directory: join(folder, id),
+      rpc: new MockRpcDriver(network),
+    });
   const [a, b] = await Promise.all(['a', 'b'].map(start));
   onTestFinished(() => Promise.all([a.close(), b.close()]));
   await Promise.all(

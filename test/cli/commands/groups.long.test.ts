@@ -47,7 +47,14 @@ async function startHosts(transport, voters, options = {}) {
   };
   const hosts = await Promise.all(
     voters.map(async (id) =>
-      ReplicaHost.start({ ...common, id, zone: id[0], directory: join(folder, id), rpc: await driverOf(id) }),
+      ReplicaHost.start({
+        ...common,
+        id,
+        zone: id[0],
+        initialClusterState: 'new',
+        directory: join(folder, id),
+        rpc: await driverOf(id),
+      }),
     ),
   );
   onTestFinished(() => Promise.all(hosts.map((host) => host.close())));

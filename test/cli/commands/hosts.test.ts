@@ -23,7 +23,12 @@ test('hosts are inspected, backed up, changed and recovered', async () => {
   const start = async (id, options) => {
     await cluster.vacate(id);
     const host = await ReplicaHost.start({
-      ...{ id, directory: join(folder, id), rpc: new HttpRpcDriver({ address: cluster.peers[id], allowAdmin: true }) },
+      ...{
+        id,
+        initialClusterState: 'new',
+        directory: join(folder, id),
+        rpc: new HttpRpcDriver({ address: cluster.peers[id], allowAdmin: true }),
+      },
       ...{
         timings: STEADY,
         timeoutMs: 60_000,

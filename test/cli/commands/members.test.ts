@@ -37,7 +37,13 @@ test.each(['HTTP', 'NATS'] as const)('over %s, the one member with allowAdmin ta
   const folder = await scratchDirectory();
   const start = async (id: string, allowAdmin: boolean, options: object) => {
     const map = await ReplicatedMap.start({
-      ...{ id, cluster: { name: 'flags' }, directory: join(folder, id), rpc: await driver(id, allowAdmin) },
+      ...{
+        id,
+        cluster: { name: 'flags' },
+        initialClusterState: 'new',
+        directory: join(folder, id),
+        rpc: await driver(id, allowAdmin),
+      },
       ...{ timings: STEADY, handler: { asyncError: () => undefined }, ...options },
     });
     onTestFinished(() => map.close());

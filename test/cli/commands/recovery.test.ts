@@ -14,7 +14,15 @@ const timings = { electionTimeoutMinMs: 100, electionTimeoutMaxMs: 200, heartbea
 function startMap(name: string, id: string, directory: string) {
   const rpc = new MockRpcDriver(new MemoryNetwork());
   const handler = { asyncError: () => undefined };
-  return ReplicatedMap.start({ cluster: { name, voters: ['a', 'b', 'c'] }, id, directory, rpc, timings, handler });
+  return ReplicatedMap.start({
+    cluster: { name, voters: ['a', 'b', 'c'] },
+    id,
+    initialClusterState: 'new',
+    directory,
+    rpc,
+    timings,
+    handler,
+  });
 }
 
 async function snapshotsIn(directory: string): Promise<string[]> {

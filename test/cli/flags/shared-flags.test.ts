@@ -119,6 +119,6 @@ test('the variables for NATS do not concern a command over HTTP, even if they ar
   expect(await readHttpFlags(parsed)).toMatchObject({ tls: undefined });
 });
 
-test('the initial cluster state is new by default', () => {
-  expect(readInitialStateFlag(parseFlags(INITIAL_STATE_FLAG, [], {}))).toBe('new');
+test('the initial cluster state is existing by default', () => {
+  expect(readInitialStateFlag(parseFlags(INITIAL_STATE_FLAG, [], {}))).toBe('existing');
 });

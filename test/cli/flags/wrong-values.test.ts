@@ -57,6 +57,7 @@ beforeAll(async () => {
     await Voter.start({
       id: 'v',
       voters: ['v'],
+      initialClusterState: 'new',
       directory: sample.path('voter'),
       rpc: new NatsRpcDriver({ servers: open.url }),
     }),

@@ -29,7 +29,7 @@ test('over NATS all nodes have one map, and two go on after kill -9 of the third
   onTestFinished(() => rm(cwd, { recursive: true }));
   const start = (id: string) => {
     const line = `graft kv -c flags --voters a,b,c --id ${id} --dir ./${id} --serve 0 --server ${server.url}`;
-    return new ShellCommand(line, { cwd, env: { PATH: command.path } });
+    return new ShellCommand(line, { cwd, env: { PATH: command.path, GRAFT_INITIAL_CLUSTER_STATE: 'new' } });
   };
   await using a = start('a');
   await using b = start('b');

@@ -1,12 +1,13 @@
-// --initial-cluster-state existing, with real processes over NATS. Member a is never given a state.
+// graft init and missing volumes, with real processes over NATS. Members a and b have the default initial cluster state.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
+import { graftInit } from '../../docs/graft-init.js';
 import { graftHere } from '../graft-here.js';
-import { GraftProcess } from '../graft-process.js';
+import { GraftProcess, NEEDS_INIT } from '../graft-process.js';
 
 const LIMIT = { timeout: 60_000, interval: 200 };
 const IDS = ['a', 'b', 'c'];
@@ -25,15 +26,15 @@ test.each([
   const stopAll = () => Promise.all([...running.values()].map((each) => each.end('SIGKILL')));
   onTestFinished(() => stopAll().then(() => rm(cwd, { recursive: true })));
 
-  async function start(id: string, volume: string, state: string, more: readonly string[] = []): Promise<void> {
+  async function start(id: string, volume: string, more: readonly string[] = []): Promise<void> {
     const args = [...command, '--voters', IDS.join(), '--id', id, '--dir', `${volume}-${id}`, ...more];
-    const options = { cwd, env: { NATS_URL: server.url, ...(id === 'b' && { GRAFT_INITIAL_CLUSTER_STATE: state }) } };
-    if (id === 'c') args.push('--initial-cluster-state', state, '--http', `127.0.0.1:${port}`);
+    const options = { cwd, env: { NATS_URL: server.url, ...NEEDS_INIT } };
+    if (id === 'c') args.push('--initial-cluster-state', 'existing', '--http', `127.0.0.1:${port}`);
     running.set(id, await GraftProcess.start(args, options));
   }
-  async function restartAll(volume: string, state: string): Promise<void> {
+  async function restartAll(volume: string): Promise<void> {
     await stopAll();
-    for (const id of IDS) await start(id, volume, state);
+    for (const id of IDS) await start(id, volume);
   }
   const untilStatus = (code: number, readiness: RegExp) =>
     vi.waitFor(async () => {
@@ -46,19 +47,26 @@ test.each([
     }, LIMIT);
   const identityOf = ({ nodes, voters }) => nodes?.[0].replica.clusterId ?? voters[0].listNumber;
 
-  await restartAll('volume', 'new');
+  await graftInit(cwd, 'volume-a');
+  await restartAll('volume');
+  await running.get('b').logs(/volume-b belongs to no cluster.* run graft init .* If a volume is missing/);
+  await untilStatus(exitCode, /^503 has an empty directory/);
+  await graftInit(cwd, 'volume-b');
+  await restartAll('volume');
+  await untilStatus(exitCode, /^503 has an empty directory/);
+  await graftInit(cwd, 'volume-c');
   const identity = identityOf(await untilStatus(0, /^200/));
   expect(identity).toBeGreaterThan(0);
 
-  await restartAll('unmounted', 'existing');
-  for (const id of ['b', 'c']) await running.get(id).logs(/CLUSTER_NOT_FOUND/);
+  await restartAll('unmounted');
+  for (const id of IDS) await running.get(id).logs(/CLUSTER_NOT_FOUND/);
   const { troubles } = await untilStatus(exitCode, /^503 has an empty directory/);
   expect(troubles).toEqual([expect.stringMatching(NOT_FOUND)]);
 
-  await restartAll('volume', 'existing');
+  await restartAll('volume');
   expect(identityOf(await untilStatus(0, /^200/))).toBe(identity);
 
   await running.get('c').end('SIGKILL');
-  await start('c', 'unmounted', 'existing', refill);
+  await start('c', 'unmounted', refill);
   await untilStatus(0, /^200/);
 });

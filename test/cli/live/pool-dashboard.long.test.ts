@@ -39,7 +39,15 @@ const rpc = () => new NatsRpcDriver({ servers: server.urls });
 
 async function startVoter(id: string): Promise<Voter> {
   const directory = await mkdtemp(join(folder, id));
-  const voter = await Voter.start({ id, voters: VOTERS, directory, rpc: rpc(), promiseMs: PROMISE_MS, replace: true });
+  const voter = await Voter.start({
+    id,
+    voters: VOTERS,
+    initialClusterState: 'new',
+    directory,
+    rpc: rpc(),
+    promiseMs: PROMISE_MS,
+    replace: true,
+  });
   onTestFinished(() => voter.close());
   return voter;
 }

@@ -139,7 +139,8 @@ test.each([
   const timings = { electionTimeoutMinMs: 8_000, electionTimeoutMaxMs: 8_500 };
   const common = { id: 'a', cluster: { name, voters: ['a'] }, timings };
   const start = async () => {
-    if (kind === 'replica') return await ReplicatedMap.start({ ...common, rpc: driver(), directory });
+    if (kind === 'replica')
+      return await ReplicatedMap.start({ ...common, rpc: driver(), initialClusterState: 'new', directory });
     if (kind === 'node') return await Node.start({ ...common, rpc: driver(), log: new MemoryLog() });
     const { ThreadedNode } = await compiledThreads();
     return await ThreadedNode.start({ ...common, rpc: { nats: login('all'), options }, log: join(directory, 'log') });

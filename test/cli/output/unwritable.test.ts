@@ -43,6 +43,7 @@ test('queries report it as JSON, and a watch ends', async () => {
   await using host = await ReplicaHost.start({
     id: 'a',
     cluster: { name: 'shop', voters: ['a'] },
+    initialClusterState: 'new',
     directory: await scratchDirectory(),
     rpc: new HttpRpcDriver({ address, allowAdmin: true }),
     timeoutMs: 60_000,

@@ -140,6 +140,12 @@ export class Stage {
     return this;
   }
 
+  /** Tells running voters that `graft init` has marked their directories. */
+  mark(...ids: readonly string[]): this {
+    for (const id of ids) this.#tellVoter(this.#voter(id), { kind: 'foundingMark', isPresent: true });
+    return this;
+  }
+
   /** Adds a machine with an empty directory, for a further voter or for one that moves. Starts nothing. */
   addMachine(machine: string, voter = machine): this {
     const rest = {

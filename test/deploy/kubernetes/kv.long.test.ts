@@ -9,7 +9,8 @@ import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { graftHere } from '../../cli/graft-here.js';
-import { GraftProcess } from '../../cli/graft-process.js';
+import { GraftProcess, NEEDS_INIT } from '../../cli/graft-process.js';
+import { graftInit } from '../../docs/graft-init.js';
 import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
 import { documentedDiskBytes } from '../../support/disk-formula.js';
 
@@ -64,6 +65,7 @@ async function podsOf(count: number) {
   const folder = await mkdtemp(join(tmpdir(), 'graft-kv-pods-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   for (const name of ['peers', 'tokens']) await writeFile(join(folder, name), `the-secret-of-the-${name}`);
+  await graftInit(folder, '0', '1', '2');
   const ports = await ReservedPorts.reserve(3 * count);
   for (const port of ports.all) await ports.take(port);
   const address = (pod: number, port: string) =>
@@ -82,7 +84,7 @@ async function podsOf(count: number) {
         .replace(podName, (_, other, port) => address(Number(other), port)),
     );
   // A change of leader could fail a write, or a change of the members.
-  const start = (pod: number) => GraftProcess.start(['kv', ...argsOf(pod), ...PATIENT_FLAGS]);
+  const start = (pod: number) => GraftProcess.start(['kv', ...argsOf(pod), ...PATIENT_FLAGS], { env: NEEDS_INIT });
   const shows = (pod: number, path: string, pattern: RegExp) =>
     vi.waitFor(async () => {
       const answer = await fetch(`http://${address(pod, '8080')}${path}`);
@@ -111,7 +113,7 @@ test('a pod with a new volume shows in readiness, metrics and status until it co
   await using _replacement = await start(0);
   await shows(0, '/metrics', /^graft_replica_counts\S* 0$/m);
   await shows(0, container.livenessProbe.httpGet.path, /^200/);
-  await shows(0, ready, /^503 does not count yet/);
+  await shows(0, ready, /^503 (?:has an empty directory|does not count yet)/);
   await shows(2, ready, /^503 has no leader/);
   const asking = argsOf(0).filter((arg) => /^--(?:cluster|peers|secret-file)=/.test(arg));
   await vi.waitFor(async () => {

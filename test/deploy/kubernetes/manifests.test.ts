@@ -1,5 +1,5 @@
 /** deploy/kubernetes: valid by Kubernetes' own schemas, and what docs/operations/deploying.md says of it. */
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { StatefulSet } from 'kubernetes-models/apps/v1';
 import { PodDisruptionBudget } from 'kubernetes-models/policy/v1';
 import { Service } from 'kubernetes-models/v1';
@@ -173,3 +173,13 @@ test.each(['kv', 'orders', 'reports', 'store', 'voters'])(
     });
   },
 );
+
+test('no manifest, image, unit or deployed program lets empty directories found a cluster', async () => {
+  for (const folder of ['deploy/kubernetes', 'deploy/docker', 'deploy/systemd', 'examples/kubernetes']) {
+    const url = new URL(`../../../${folder}/`, import.meta.url);
+    for (const name of await readdir(url)) {
+      const code = (await readFile(new URL(name, url), 'utf8')).replace(/^\s*(?:#|\/\/).*$/gm, '');
+      expect(code, name).not.toMatch(/initial.?cluster.?state|graft\W+init\b|may-found/i);
+    }
+  }
+});

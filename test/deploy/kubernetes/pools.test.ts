@@ -10,7 +10,8 @@ import { parseAllDocuments } from 'yaml';
 import manifest from '../../../package.json' with { type: 'json' };
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { GraftProcess } from '../../cli/graft-process.js';
+import { GraftProcess, NEEDS_INIT } from '../../cli/graft-process.js';
+import { graftInit } from '../../docs/graft-init.js';
 import { RunningService } from '../../docs/running-service.js';
 import { UserProject } from '../../docs/user-project.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
@@ -103,13 +104,14 @@ test('three voters as the manifest has them are ready once all have met, and the
         .replace('/var/lib/graft', join(project.folder, names[index] ?? ''))
         .replace(/\[::\]:\d+/, `127.0.0.1:${ports.all[index]}`),
     );
-    return GraftProcess.start(['voters', ...args], { env: { NATS_URL: server.url } });
+    return GraftProcess.start(['voters', ...args], { env: { ...NEEDS_INIT, NATS_URL: server.url } });
   };
   await using _first = await startVoter(0);
   await using _second = await startVoter(1);
   await vi.waitFor(async () => expect((await status(0, voter.livenessProbe.httpGet.path)).status).toBe(200), 30_000);
   expect(await status(0, voter.readinessProbe.httpGet.path)).toMatchObject({ status: 503 });
   await using _third = await startVoter(2);
+  await graftInit(project.folder, ...names.map((name) => `${name}/votes`));
   for (const index of [0, 1, 2]) {
     await vi.waitFor(async () => expect((await status(index, '/ready')).status).toBe(200), 30_000);
   }

@@ -33,7 +33,6 @@ test.concurrent('three pods share a map once all have started, and one drains an
   expect(await ended, first.output).toBe(0);
 
   delete first.environment['VOTERS'];
-  first.environment['GRAFT_INITIAL_CLUSTER_STATE'] = 'existing';
   first.start();
   expect(await visit(first), first.output).toBe('6');
 });

@@ -1,11 +1,12 @@
 import { freePort } from '../../../scripts/harness/ports.mjs';
+import { graftInit } from '../../docs/graft-init.js';
 import type { UserProject } from '../../docs/user-project.js';
 import { only, podOf, readManifests } from './manifests.js';
 import { Pod } from './pods.js';
 
 const { container } = podOf(only('StatefulSet', await readManifests('store.yaml')));
 
-/** Starts a pod of store.yaml, by default with the manifest's own program. */
+/** Starts a pod of store.yaml, by default with the manifest's own program, and runs `graft init` in it if it is a founder. */
 export async function startStorePod(
   image: UserProject,
   ordinal: number,
@@ -19,6 +20,8 @@ export async function startStorePod(
     await pod[Symbol.asyncDispose]();
     throw error;
   });
+  if (pod.environment['VOTERS']?.split(',').includes(`store-${ordinal}`))
+    await graftInit(pod.environment['DATA_DIR'], 'log');
   return pod;
 }
 

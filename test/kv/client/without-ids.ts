@@ -9,7 +9,13 @@ export async function foundWithoutIds(folder: string, voters: readonly string[])
   const options = { cluster: { name: 'flags', voters }, timeoutMs: 60_000, handler: { asyncError: () => undefined } };
   const maps = await Promise.all(
     voters.map((id) =>
-      ReplicatedMap.start({ ...options, id, rpc: new MockRpcDriver(network), directory: join(folder, id) }),
+      ReplicatedMap.start({
+        ...options,
+        id,
+        rpc: new MockRpcDriver(network),
+        initialClusterState: 'new',
+        directory: join(folder, id),
+      }),
     ),
   );
   try {

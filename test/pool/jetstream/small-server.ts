@@ -16,7 +16,14 @@ export async function smallServer(backend: string, library = current) {
   const rpc = () => new NatsRpcDriver({ servers });
   if (backend === 'voters') {
     const directory = new library.MemoryJournal();
-    const voter = await library.Voter.start({ id: 'v1', voters: ['v1'], directory, rpc: rpc(), promiseMs });
+    const voter = await library.Voter.start({
+      id: 'v1',
+      voters: ['v1'],
+      initialClusterState: 'new',
+      directory,
+      rpc: rpc(),
+      promiseMs,
+    });
     voter.on('asyncError', () => undefined);
     onTestFinished(() => voter.close());
   }

@@ -30,7 +30,14 @@ async function startVoters(): Promise<readonly Voter[]> {
   const directory = await scratchDirectory();
   // A busy machine must not depose a leader.
   const start = (id: string) =>
-    Voter.start({ id, voters: VOTERS, directory: join(directory, id), rpc: driver('voters'), promiseMs: 2_000 });
+    Voter.start({
+      id,
+      voters: VOTERS,
+      initialClusterState: 'new',
+      directory: join(directory, id),
+      rpc: driver('voters'),
+      promiseMs: 2_000,
+    });
   const voters = await Promise.all(VOTERS.map(start));
   onTestFinished(async () => void (await Promise.all(voters.map((voter) => voter.close()))));
   return voters;

@@ -43,6 +43,7 @@ export class Directories {
     });
     const errors: GraftError[] = [];
     const replica = await Replica.start({
+      initialClusterState: 'new',
       ...{ id, storage, clock, machine: new Tally(), cluster: { name: 'tally', voters: this.#voters } },
       rpc: new MockRpcDriver(this.#network, { clock }),
       handler: { asyncError: (error) => void errors.push(error) },

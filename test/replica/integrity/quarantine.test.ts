@@ -192,6 +192,7 @@ test('the verdict in a stored directory is read and checked', async () => {
       id: 'c',
       cluster: { name: 'tally' },
       join: true,
+      initialClusterState: 'new',
       directory: join(root, 'c'),
       rpc: new MockRpcDriver(new MemoryNetwork()),
     });

@@ -43,7 +43,13 @@ export async function watchedBackup({
   await monitor.flush();
   const errors: string[] = [];
   await using map = await node.ReplicatedMap.start({
-    ...{ ...QUICK, id: 'a', cluster: { name: 'orders', voters: ['a'] }, directory: await scratchDirectory() },
+    ...{
+      ...QUICK,
+      id: 'a',
+      cluster: { name: 'orders', voters: ['a'] },
+      initialClusterState: 'new',
+      directory: await scratchDirectory(),
+    },
     rpc: new node.NatsRpcDriver(login(nodeUser), { allowAdmin: true }),
     handler: { asyncError: ({ code }) => /MALFORMED|DRIVER/.test(code) && errors.push(code) },
   });

@@ -67,6 +67,7 @@ export class Replicas {
       cluster: { name: this.#name, voters: ['a', 'b', 'c'] },
       id,
       rpc: new NatsRpcDriver(typeof servers === 'string' ? { servers } : servers),
+      initialClusterState: 'new',
       directory: join(this.#directory, id),
       machine,
       codec: asTheyAre,

@@ -17,7 +17,7 @@ async function prepare(config: string, onLink = false) {
   const errors: string[] = [];
   const start = async (id: string, voters?: string[], source = { servers: server.url }) => {
     const map = await ReplicatedMap.start({
-      ...{ id, cluster: { name: 'm', voters }, directory: join(directory, id) },
+      ...{ id, cluster: { name: 'm', voters }, initialClusterState: 'new', directory: join(directory, id) },
       ...(voters === undefined && { join: true, role: 'learner' }),
       rpc: new NatsRpcDriver(onLink ? new NatsLink(source) : source),
       handler: { asyncError: ({ code, message }) => code === 'DRIVER_FAILED' && errors.push(message) },

@@ -19,6 +19,7 @@ test.each([
       id,
       cluster: { name: 'flags', ...(machine === 0 && { voters: [id] }) },
       join: machine > 0 && [addresses[0]],
+      initialClusterState: 'new',
       directory: join(folder, `${machine}`),
       rpc: new Driver({ address: addresses[machine] }),
       handler: { asyncError: () => undefined },

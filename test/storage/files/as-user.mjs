@@ -3,7 +3,7 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
-const { library, step, directory, file, user, isHost, killAt, isMutant } = JSON.parse(process.argv[2]);
+const { library, step, directory, file, user, isHost, killAt, isMutant, state = 'new' } = JSON.parse(process.argv[2]);
 const replica = await import(`${library}/host/index.js`);
 const { MemoryNetwork, MockRpcDriver } = await import(`${library}/testing/index.js`);
 const isRoot = process.getuid() === 0;
@@ -28,7 +28,7 @@ async function serve() {
   const options = {
     ...{ id: 'a', cluster: { name: 'flags', voters: ['a'] }, directory, rpc: new MockRpcDriver(new MemoryNetwork()) },
     timings: { electionTimeoutMinMs: 100, electionTimeoutMaxMs: 200, heartbeatIntervalMs: 20 },
-    ...{ timeoutMs: 30_000, handler: { asyncError: () => undefined } },
+    ...{ initialClusterState: state, timeoutMs: 30_000, handler: { asyncError: () => undefined } },
   };
   const start = (given) => replica.ReplicatedMap.start(given);
   const host = isHost ? await replica.ReplicaHost.start({ ...options, start }) : undefined;

@@ -3,6 +3,7 @@ import { execFile, execSync } from 'node:child_process';
 import { chmod, chown, mkdir, readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { graft } from '../../cli/graft-process.js';
 import { entryPointsDir } from '../../support/compiled.js';
 import { unprivileged } from '../log-process.js';
 import { scratchDirectory } from '../scratch.js';
@@ -35,6 +36,18 @@ test.each([false, true])('the service starts after a killed and after a whole fo
   expect(await run('force')).toBe('done');
   expect(await run('serve', { user })).toBe('start 3');
 });
+
+test.each(['missing', 'empty'])(
+  'the service founds a cluster after graft init on a directory that is %s',
+  async (how) => {
+    const { run, home } = await service();
+    const directory = join(home, 'new');
+    if (how === 'empty') await mkdir(directory);
+    expect(await graft(['init', directory])).toMatchObject({ code: 0 });
+    expect(await run('serve', { user, directory, state: 'existing' })).toBe('start 1');
+    expect(await readdir(directory)).not.toContain('may-found');
+  },
+);
 
 test('it starts after root has run it, in a directory that it does not own', async () => {
   const { run, directory } = await service();

@@ -48,7 +48,14 @@ async function expectRefusal(directory: string, call: () => Promise<unknown>, co
 
 function startMap(place: Pick<Parameters<typeof ReplicatedMap.start>[0], 'directory' | 'storage'>) {
   const rpc = new MockRpcDriver(new MemoryNetwork());
-  return ReplicatedMap.start({ id: 'a', cluster: { name: 'shop', voters: ['a'] }, rpc, timeoutMs: 60_000, ...place });
+  return ReplicatedMap.start({
+    id: 'a',
+    cluster: { name: 'shop', voters: ['a'] },
+    rpc,
+    timeoutMs: 60_000,
+    initialClusterState: 'new',
+    ...place,
+  });
 }
 
 describe('a host refuses', () => {

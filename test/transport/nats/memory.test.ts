@@ -23,7 +23,16 @@ const USERS = {
   },
   async map(source) {
     const [handler, directory] = [{}, await scratchDirectory()];
-    await (await ReplicatedMap.start({ id: 'a', cluster, handler, rpc: new NatsRpcDriver(source), directory })).close();
+    await (
+      await ReplicatedMap.start({
+        id: 'a',
+        cluster,
+        handler,
+        rpc: new NatsRpcDriver(source),
+        initialClusterState: 'new',
+        directory,
+      })
+    ).close();
     return handler;
   },
   async 'pool member'(source) {

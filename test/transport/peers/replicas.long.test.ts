@@ -42,7 +42,14 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
       await addresses.vacate(id);
       const rpc = new transport.Driver({ peers: addresses.peers, tls, secret: 'sixteen-characters-or-more' });
       return await Replica.start<string, number, Texts>({
-        ...{ cluster: { name: 'texts', voters }, id, rpc, directory: join(folder, directory), machine: new Texts() },
+        ...{
+          cluster: { name: 'texts', voters },
+          id,
+          rpc,
+          initialClusterState: 'new',
+          directory: join(folder, directory),
+          machine: new Texts(),
+        },
         ...{ timings: 'relaxed', reads: 'quorum', timeoutMs: 60_000, handler: { asyncError: () => undefined } },
       });
     };
@@ -82,7 +89,14 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
         allowStepDown: true,
       });
       return await Replica.start<string, number, Texts>({
-        ...{ cluster: { name: 'texts' }, id, rpc, directory: join(folder, id), machine: new Texts() },
+        ...{
+          cluster: { name: 'texts' },
+          id,
+          rpc,
+          initialClusterState: 'new',
+          directory: join(folder, id),
+          machine: new Texts(),
+        },
         ...{ timings: 'relaxed', timeoutMs: 60_000, handler: { asyncError: () => undefined }, ...options },
       });
     };

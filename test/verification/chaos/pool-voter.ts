@@ -15,7 +15,7 @@ const IN_STEP_MS = 500;
 await runProcess(async ({ voter: id, voters, log, fullFlag }: PoolVoterSettings, { rpc, history }) => {
   if (!(rpc instanceof NatsRpcDriver)) throw new Error('pools go over NATS alone');
   const directory = fullFlag === undefined ? log : new DirectoryJournal(log, { fs: fullWhile(fullFlag) });
-  const voter = await Voter.start({ id, voters, directory, rpc, replace: true, add: true });
+  const voter = await Voter.start({ id, voters, initialClusterState: 'new', directory, rpc, replace: true, add: true });
   voter.on('asyncError', ({ code, message }) => history.say({ kind: 'error', code, message }));
   history.say({ kind: 'started' });
   const telling = setInterval(() => {

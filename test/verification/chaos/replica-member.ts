@@ -29,6 +29,7 @@ await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
     join: founders === undefined && joinTargets(settings),
     id,
     rpc,
+    initialClusterState: 'new',
     storage: new DirectoryLogStorage({ directory, owner, fs, segmentBytes: SEGMENT_BYTES }),
     snapshotAfterBytes: SNAPSHOT_AFTER_BYTES,
     timeoutMs: 5_000,

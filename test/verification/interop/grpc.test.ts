@@ -96,6 +96,7 @@ describe('a generated Go client', () => {
     const { targetOf, peers } = await addresses(['a']);
     await using map = await ReplicatedMap.start({
       ...{ id: 'a', cluster: { name: 'flags', voters: ['a'] }, handler: new ChanHandler() },
+      initialClusterState: 'new',
       directory: join(dirname(await (await temporaryFiles())('empty', '')), 'a'),
       rpc: new GrpcRpcDriver({ address: peers['a'], allowAdmin: true }),
     });

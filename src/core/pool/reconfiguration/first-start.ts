@@ -23,8 +23,9 @@ export class FirstStart {
   #differsSinceMs: number | undefined;
   /** The last report, so that it is not repeated with every introduction. */
   #reported = '';
-  /** Set while a voter that may not found a set has not heard from an existing one. */
+  /** Set while a voter in the state `existing` has not heard from a running set. */
   #search: ClusterSearch | undefined;
+  #hasMark = false;
 
   constructor(settings: VoterSettings, durable: VoterDurableState, outbox: VoterOutbox) {
     this.#settings = settings;
@@ -33,7 +34,8 @@ export class FirstStart {
   }
 
   get nextDeadlineMs(): number {
-    return this.#isOver ? this.#introduceAgainMs : Math.min(this.#introduceAgainMs, this.#beginsAloneMs);
+    if (this.#isOver || !this.mayFound()) return this.#introduceAgainMs;
+    return Math.min(this.#introduceAgainMs, this.#beginsAloneMs);
   }
 
   /** The voters whose introductions are still missing. */
@@ -42,14 +44,13 @@ export class FirstStart {
   }
 
   get awaitsCluster(): boolean {
-    return this.#search !== undefined;
+    return this.#search !== undefined && !this.mayFound();
   }
 
   start(nowMs: number): void {
     const { id, voters, promiseMs } = this.#settings;
-    if (this.mayFound()) {
-      if (this.#others().length === 0) this.#beginsAloneMs = nowMs + this.waitAlone();
-    } else if (!this.#isOver) {
+    if (this.#others().length === 0) this.#beginsAloneMs = nowMs + this.waitAlone();
+    if (!this.mayFound() && !this.#isOver) {
       this.#search = new ClusterSearch({ id, voters, responseMs: intervalsOf(promiseMs).presenceMs });
     }
     if (!this.#isOver) this.#advance(nowMs);
@@ -63,6 +64,14 @@ export class FirstStart {
    */
   blockSoloStart(): void {
     this.#beginsAloneMs = Number.POSITIVE_INFINITY;
+  }
+
+  onFoundingMark(isPresent: boolean, nowMs: number): void {
+    this.#hasMark = isPresent;
+    if (!isPresent || this.#isOver) return;
+    // The wait may have been long, and the list must not name a directory that has been replaced meanwhile.
+    this.#met.clear();
+    this.#beginsAloneMs = Math.max(this.#beginsAloneMs, nowMs + this.waitAlone());
   }
 
   onDeadline(nowMs: number): void {
@@ -99,7 +108,7 @@ export class FirstStart {
 
   /** A set needs the stored list of every voter, so one that refuses keeps all the others from bootstrapping too. */
   protected mayFound(): boolean {
-    return this.#settings.initialClusterState !== 'existing';
+    return this.#settings.initialClusterState !== 'existing' || this.#hasMark;
   }
 
   /**
@@ -166,6 +175,7 @@ export class FirstStart {
   #begin(): void {
     this.#outbox.record({ kind: 'begun' });
     this.#met.clear();
+    this.#search = undefined;
   }
 
   #introduce(nowMs: number): void {
@@ -173,7 +183,7 @@ export class FirstStart {
       ? Number.POSITIVE_INFINITY
       : nowMs + intervalsOf(this.#settings.promiseMs).idleMs;
     this.#outbox.introduce(introductionOf(this.#settings.id, this.#durable));
-    const text = this.#search?.takeReport(nowMs);
+    const text = this.mayFound() ? undefined : this.#search?.takeReport(nowMs);
     if (text !== undefined) this.#outbox.report('CLUSTER_NOT_FOUND', text);
   }
 

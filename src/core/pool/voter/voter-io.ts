@@ -24,6 +24,8 @@ export type VoterInput = { readonly nowMs: number } & (
   | { readonly kind: 'frame'; readonly pool: PoolName; readonly frame: Frame }
   | { readonly kind: 'introduction'; readonly introduction: Introduction }
   | { readonly kind: 'listMessage'; readonly message: ListMessage }
+  /** The mark of `graft init` has appeared in the directory, or is gone (rule P9, first start). */
+  | { readonly kind: 'foundingMark'; readonly isPresent: boolean }
   /** An early deadline is harmless. */
   | { readonly kind: 'deadline' }
 );

@@ -108,6 +108,9 @@ export class VoterRules {
       case 'listMessage':
         this.#onListMessage(input.message, nowMs);
         break;
+      case 'foundingMark':
+        this.#firstStart.onFoundingMark(input.isPresent, nowMs);
+        break;
       case 'deadline':
         this.#onDeadline(nowMs);
         break;

@@ -17,7 +17,7 @@ test('a misspelt state is rejected', () => {
   );
 });
 
-test.each([[['v1']], [['v1', 'v2', 'v3']]])('the empty voters %j found a set only once the state is new', (voters) => {
+test.each([[['v1']], [['v1', 'v2', 'v3']]])('the empty voters %j found a set once the state is new', (voters) => {
   const stage = new Stage({ voters, hasBegun: false, settings: { ...EXISTING, replace: true, add: true } });
   const restart = () => voters.reduce((each, id) => each.kill(id), stage).startVoters();
   stage.startVoters().startMembers('m1').run(6_000);
@@ -26,6 +26,22 @@ test.each([[['v1']], [['v1', 'v2', 'v3']]])('the empty voters %j found a set onl
   expect(restart().run(3_000).events).toEqual([]);
   stage.configure(NEW);
   expect(restart().run(3_000).leaders()).toEqual(['m1']);
+});
+
+test.each([[['v1']], [['v1', 'v2', 'v3']]])('the waiting voters %j found a set once all have a mark', (voters) => {
+  const stage = new Stage({ voters, hasBegun: false, settings: EXISTING }).startVoters().startMembers('m1');
+  expect(stage.mark(...voters.slice(1)).run(3_000).events).toEqual([]);
+  expect(stage.mark('v1').run(3_000).leaders()).toEqual(['m1']);
+});
+
+test('a mark does not let a single voter found a set after it has seen another one', () => {
+  const stage = new Stage({ voters: ['v1'], hasBegun: false, settings: { ...EXISTING, voters: ['v1'] } });
+  stage
+    .startVoters('v1')
+    .addForeignSet(['other'], 9_000_000)
+    .configure({ voters: ['other'] });
+  stage.startVoters('x-other').run(2_000).kill('x-other').run(2_000);
+  expect(stage.mark('v1').startMembers('m1').run(6_000).events).toEqual([]);
 });
 
 test('one voter in that state keeps the others from founding a set, and their directories can still join the old one', () => {

@@ -7,7 +7,9 @@ import { Pool, Voter } from 'graft-election/pool';
 const [servers = '', folder = ''] = process.argv.slice(2);
 const rpc = new NatsRpcDriver({ servers });
 const voters = await Promise.all(
-  ['v1', 'v2', 'v3'].map((id) => Voter.start({ id, voters: ['v1', 'v2', 'v3'], directory: join(folder, id), rpc })),
+  ['v1', 'v2', 'v3'].map((id) =>
+    Voter.start({ id, voters: ['v1', 'v2', 'v3'], initialClusterState: 'new', directory: join(folder, id), rpc }),
+  ),
 );
 const copies = await Promise.all([1, 2, 3].map(() => Pool.join({ name: 'consumer', rpc })));
 const led = new AbortController();

@@ -7,7 +7,13 @@ import { Replica, ReplicatedMap, type StateMachine } from 'graft-election/replic
 const [servers = '', folder = ''] = process.argv.slice(2);
 const cluster = { name: 'consumer-map', voters: ['a', 'b', 'c'] };
 const start = (id: string) => {
-  return ReplicatedMap.start<number>({ cluster, id, rpc: new NatsRpcDriver({ servers }), directory: join(folder, id) });
+  return ReplicatedMap.start<number>({
+    cluster,
+    id,
+    rpc: new NatsRpcDriver({ servers }),
+    initialClusterState: 'new',
+    directory: join(folder, id),
+  });
 };
 const [a, b, c] = await Promise.all([start('a'), start('b'), start('c')]);
 await a.replica.election.untilLeader();
@@ -19,7 +25,14 @@ await Promise.all([a, b, c].map((map) => map.close()));
 /** The types of a state machine reach its replica. */
 export async function countIn(machine: StateMachine<string, number> & { readonly count: number }): Promise<number> {
   const rpc = new NatsRpcDriver({ servers });
-  await using replica = await Replica.start({ cluster, id: 'a', rpc, directory: folder, machine });
+  await using replica = await Replica.start({
+    cluster,
+    id: 'a',
+    rpc,
+    initialClusterState: 'new',
+    directory: folder,
+    machine,
+  });
   const result: number = await replica.propose('more');
   return result + (await replica.read(({ count }) => count));
 }

@@ -22,7 +22,7 @@ await runProcess(async (settings: HostMemberSettings, { rpc, history }) => {
   const host: MapHost = await ReplicaHost.start<string>({
     cluster: { name: 'chaos', voters: founders },
     join: founders === undefined && joinTargets(settings),
-    ...{ id, rpc, directory, maxGroups: groups, timeoutMs: 60_000 },
+    ...{ id, rpc, initialClusterState: 'new', directory, maxGroups: groups, timeoutMs: 60_000 },
     timings: settings.relaxed ? 'relaxed' : undefined,
     handler: { asyncError: ({ code, message }) => history.say({ kind: 'error', code, message }) },
   });

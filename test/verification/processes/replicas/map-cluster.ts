@@ -81,7 +81,7 @@ export class MapCluster implements AsyncDisposable {
 
   start(id: string): MapMember {
     const cluster = { name: 'owners', voters: ['a', 'b', 'c'] };
-    const options = { cluster, id, directory: join(this.#home, id) };
+    const options = { cluster, id, initialClusterState: 'new', directory: join(this.#home, id) };
     const member = new MapMember(id, { sourceDir: this.#sourceDir, servers: this.#servers, clients: 3, options });
     this.members.push(member);
     member.send(PAUSE_MS.lightLoad);

@@ -20,7 +20,7 @@ function at(atMs: number, kind: string, whom = 'a') {
 
 /** Runs three founders on a calm network. Resolves with the excuses that were needed, and the broken invariant. */
 function outcomeOf(...schedule: readonly object[]): Promise<readonly string[]> {
-  return outcomeWith({ schedule, existing: [] });
+  return outcomeWith({ schedule, alwaysNew: ['a', 'b', 'c'] });
 }
 
 async function outcomeWith(plan: object): Promise<readonly string[]> {
@@ -81,10 +81,20 @@ describe('a world notices', () => {
     expect(await outcomeOf(...story)).toEqual(['no cluster is replaced by accident']);
   });
 
-  test('a replica that founds a cluster in the state existing', async () => {
-    const plan = { schedule: [], existing: ['b'], endsWithBlackout: true };
+  test('a replica that founds a cluster without graft init', async () => {
+    const plan = { schedule: [], alwaysNew: ['a', 'c'], endsWithBlackout: true };
     expect(await outcomeWith(plan)).toEqual([]);
     vi.spyOn(ConfigurationExchange.prototype, 'mayFound').mockReturnValue(true);
+    expect(await outcomeWith(plan)).toEqual(['no cluster is replaced by accident']);
+  });
+
+  test('replicas that found a cluster by default', async () => {
+    const plan = { schedule: [], alwaysNew: [], endsWithBlackout: true };
+    expect(await outcomeWith(plan)).toEqual([]);
+    const { start } = ReplicatedMap;
+    vi.spyOn(ReplicatedMap, 'start').mockImplementation((options) =>
+      start.call(ReplicatedMap, { ...options, initialClusterState: options.initialClusterState ?? 'new' }),
+    );
     expect(await outcomeWith(plan)).toEqual(['no cluster is replaced by accident']);
   });
 

@@ -75,10 +75,10 @@ export interface OperatorPlan extends PlanOf<OperatorFault> {
   /** Whether an action that destroys one directory is skipped if the quorum needs it. Such worlds need few excuses. */
   readonly sparesQuorum: boolean;
   /**
-   * The machines that start in the initial cluster state `existing` once a cluster has had a leader. If a founder is among
-   * them, no volume is mounted at the first boot after the blackout.
+   * The machines that always start in the initial cluster state `new`. The others have the default, and get `graft init` if
+   * they are founders. Unless all founders are listed, no volume is mounted at the first boot after the blackout.
    */
-  readonly existing: readonly string[];
+  readonly alwaysNew: readonly string[];
 }
 
 const FAULT_PHASE_MS = 8_000;
@@ -115,7 +115,7 @@ export function drawOperatorPlan(seed: number): OperatorPlan {
     network: { delayMs: [0, random.between(1, 15)], loss, repeat: loss / 2, reorder: random.chance(0.5) },
     schedule,
     quietAtMs: FAULT_PHASE_MS + 500,
-    existing: random.chance(0.3) ? ids.filter(() => random.chance(0.7)) : [],
+    alwaysNew: random.chance(0.4) ? ids.filter(() => random.chance(0.85)) : [],
   };
 }
 
@@ -154,12 +154,12 @@ export function describeOperatorFault(fault: OperatorFault, nameOf = (whom: Whom
 }
 
 export function describeOperatorPlan(plan: OperatorPlan): string {
-  const { machines, network, maxSyncMs, endsWithBlackout, existing } = plan;
+  const { machines, network, maxSyncMs, endsWithBlackout, alwaysNew } = plan;
   return [
     machines.map(({ id, startsAs }) => `${startsAs} ${id}`).join(', '),
     describeNetwork(network),
     `syncs take up to ${maxSyncMs} ms`,
-    ...(existing.length > 0 ? [`${existing.join(', ')} restart as existing`] : []),
+    ...(alwaysNew.length > 0 ? [`${alwaysNew.join(', ')} start as new`] : []),
     ...(endsWithBlackout ? ['ends with a blackout'] : []),
   ].join('; ');
 }

@@ -20,7 +20,6 @@ import { Volume } from './volume.js';
 
 /** Observes the replicas of a world. */
 export interface ServerListener extends Pick<Verdicts, 'violate'> {
-  readonly hasHadLeader: boolean;
   onError(server: Server, error: GraftError): void;
   onLeadership(server: Server, change: 'gained' | 'lost'): void;
   onConfiguration(server: Server, configuration: SeatList, state: 'appended' | 'committed'): void;
@@ -51,8 +50,6 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
   clockErrorMs = 0;
   /** Whether the current process has been in a cluster, and then found its directory empty. */
   hasOutlivedDirectory = false;
-  /** That of the latest process. */
-  initialClusterState: ReplicationOptions['initialClusterState'];
   readonly #listener: ServerListener;
   #volumes = 0;
 
@@ -66,6 +63,10 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
   /** Healing does not wait for processes, since some never start until the operator steps in. */
   override get isReady(): boolean {
     return true;
+  }
+
+  get isAlwaysNew(): boolean {
+    return this.deps.plan.alwaysNew.includes(this.replicaId);
   }
 
   get isLeader(): boolean {
@@ -105,8 +106,7 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
   }
 
   protected async run(process: Process): Promise<void> {
-    const { machines, snapshotAfterBytes, existing } = this.deps.plan;
-    this.initialClusterState = this.#listener.hasHadLeader && existing.includes(this.replicaId) ? 'existing' : 'new';
+    const { machines, snapshotAfterBytes } = this.deps.plan;
     const founders = machines.filter(({ startsAs }) => startsAs === 'founder').map(({ id }) => id);
     let isRefusal = false;
     const onError = (error: GraftError): void => {
@@ -128,7 +128,7 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
         ...this.options,
         cluster: { name: REPLICA_CLUSTER_NAME, voters: this.options.join ? undefined : founders },
         id: this.replicaId,
-        initialClusterState: this.initialClusterState,
+        initialClusterState: this.isAlwaysNew ? 'new' : undefined,
         rpc: process.driver,
         storage: this.#storageOf(process),
         clock: productionClock(process.clock),
@@ -188,7 +188,7 @@ export class Server extends DiskMachine<StringMap, OperatorPlan, ReplicaEvent> {
       };
       return log;
     };
-    return { ...storage, open };
+    return { ...storage, open, foundingMark: this.isAlwaysNew ? undefined : volume.foundingMark };
   }
 
   #onRecord(record: LogRecord): void {

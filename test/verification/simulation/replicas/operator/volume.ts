@@ -2,6 +2,7 @@ import { clusterIdOf } from '../../../../../src/core/membership/roster.js';
 import type { LogPosition } from '../../../../../src/core/replication/log.js';
 import type { LogStorage, SeatList } from '../../../../../src/host/index.js';
 import { logFailure, type SegmentFileSystem } from '../../../../../src/storage/files/file-system.js';
+import type { FoundingMark } from '../../../../../src/storage/files/founding-mark.js';
 import type { LogOwner } from '../../../../../src/storage/segments/log-storage.js';
 import { SegmentedLog } from '../../../../../src/storage/segments/segmented-log.js';
 import { HEADER_BYTES, readBatches } from '../../../../../src/storage/wal/batch-file.js';
@@ -35,6 +36,20 @@ export class Volume {
   isDamaged = false;
   /** Whether the last replica on it has refused it. */
   isRefused = false;
+  /** Whether it has the mark of `graft init`. */
+  isMarked = false;
+  /** The storage id of the last log whose replica has found that mark. */
+  markedStorageId: number | undefined;
+  readonly foundingMark: FoundingMark = {
+    directory: '/',
+    exists: async () => {
+      if (this.isMarked) this.markedStorageId = this.storageId;
+      return this.isMarked;
+    },
+    remove: async () => {
+      this.isMarked = false;
+    },
+  };
   readonly #owner: LogOwner;
   readonly #direct: SegmentFileSystem;
   /** The segment that was the newest when it was removed, or when its last write was corrupted. */
@@ -84,6 +99,7 @@ export class Volume {
 
   vanish(): void {
     this.disk.replace();
+    this.isMarked = false;
     this.isDamaged = true;
     this.#isMissing = true;
     this.#lostTail = undefined;

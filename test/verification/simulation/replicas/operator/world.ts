@@ -79,16 +79,17 @@ export class OperatorWorld
     await playback.injectFaults();
     if ((await repair.run(playback)) && this.plan.endsWithBlackout) {
       for (const server of this.servers) server.crash('powerCut');
-      const { machines, existing } = this.plan;
-      if (machines.some(({ id, startsAs }) => startsAs === 'founder' && existing.includes(id))) {
-        await this.#bootWithoutVolumes(playback);
-      }
+      if (this.#founders.some(({ isAlwaysNew }) => !isAlwaysNew)) await this.#bootWithoutVolumes(playback);
       this.startAll();
       await repair.run(playback);
     }
     if (this.breach === undefined) this.ledger.close();
     if (this.#excuses.size === 0) this.note('a run needs no excuse');
     this.end();
+  }
+
+  get #founders(): readonly Server[] {
+    return this.servers.filter((_, at) => this.plan.machines[at].startsAs === 'founder');
   }
 
   async #bootWithoutVolumes(playback: Playback<OperatorFault>): Promise<void> {
@@ -185,10 +186,6 @@ export class OperatorWorld
 
   // ---------------------------------------------------------------- observations
 
-  get hasHadLeader(): boolean {
-    return this.ledger.current !== undefined;
-  }
-
   onError({ id, volume }: Server, error: GraftError): void {
     const { code, message } = error;
     const { ledger } = this;
@@ -218,10 +215,10 @@ export class OperatorWorld
     const cluster = this.ledger.cluster(server.volume.clusterId);
     if (cluster.configurations.length === 0 && cluster.excuse === undefined && !server.options.join) {
       cluster.excuse = 'refounded';
-      for (const { id, volume, initialClusterState } of this.allServers) {
+      for (const { id, volume, isAlwaysNew } of this.allServers) {
         const isFounder = configuration.seats.some(({ storageId }) => storageId === volume.storageId);
-        if (isFounder && initialClusterState === 'existing')
-          this.violate('no cluster is replaced by accident', `${id} has founded a cluster in the state existing`);
+        if (isFounder && !isAlwaysNew && volume.markedStorageId !== volume.storageId)
+          this.violate('no cluster is replaced by accident', `${id} has founded a cluster without graft init`);
       }
       if (server.hasOutlivedDirectory) cluster.objection = `${server.id} founded it with another one's state in memory`;
       if (this.#hasHadContact(server)) cluster.objection = `${server.id} founded it beside a leader`;
@@ -261,6 +258,9 @@ export class OperatorWorld
 
   #sample(): void {
     this.#checkLeaderClocks();
+    // Until the first leader, the operator runs graft init wherever it is accepted, also on a replaced volume.
+    if (this.ledger.current === undefined)
+      for (const { volume } of this.#founders) volume.isMarked ||= volume.clusterId === 0;
     const servers = this.allServers;
     for (const server of servers) {
       const { volume, process, program, replicaId } = server;

@@ -26,8 +26,9 @@ test.each([
   [8564, 'a leader that has lost entries before it applied them keeps leading'],
   [352, 'a voter leaves while another cannot write'],
 ])('seed %i does not find that %s', async (seed) => {
-  // The state `existing` could hide these bugs.
-  const report = await runScenario(OPERATOR_SCENARIO, seed, { plan: (drawn) => ({ ...drawn, existing: [] }) });
+  // The default state could hide these bugs.
+  const alwaysNew = ['a', 'b', 'c', 'd', 'e'];
+  const report = await runScenario(OPERATOR_SCENARIO, seed, { plan: (drawn) => ({ ...drawn, alwaysNew }) });
   expect(report.breach && describeRun(OPERATOR_SCENARIO, report, { command })).toBeUndefined();
 });
 
