@@ -108,7 +108,7 @@ test('a follower whose first change of members was never committed catches up wh
   const allowElections = cluster.drop(
     ({ from, message }) => message.kind === (from === b ? 'voteRequest' : 'preVoteRequest'),
   );
-  // It waits four times as long for votes after each one (rule 5, slow writes).
+  // It waits longer for votes after each one (rule 5, slow writes).
   await cluster.until(() => b.status.term > term + 4, 120_000);
   allowElections();
   const heal = cluster.cutOff(b);

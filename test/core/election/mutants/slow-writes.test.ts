@@ -38,7 +38,7 @@ function firstLeaderAtMs(Kind, writeMs, ofCandidate = writeMs) {
 }
 
 describe('with slow writes', () => {
-  test.each([500, 800, 2_000, 20_000])('of %i ms, a majority elects after two of them', (writeMs) => {
+  test.each([500, 800, 2_000, 7_500])('of %i ms, a majority elects after two of them', (writeMs) => {
     expect(firstLeaderAtMs(Elector, writeMs)).toBeLessThan(1_000 + 2 * writeMs);
   });
 

@@ -50,6 +50,15 @@ export const WithEndlessVoteWait = withCandidate(
   },
 );
 
+/** A candidate's waits grow with the longest stall that it has seen. */
+export const WithoutMaxWait = withCandidate(
+  class extends CandidateRole {
+    override maxWaitMs() {
+      return Number.POSITIVE_INFINITY;
+    }
+  },
+);
+
 /** A rejection names the voter's term, also if it waits for a slow write. */
 export const WithNewerTermInHeldRejections = electorWith({
   voter: (state, leader) =>

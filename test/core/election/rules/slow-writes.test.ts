@@ -17,6 +17,7 @@ import {
   voteRefusal,
   voteRequest,
 } from '../electors.js';
+import { WithoutMaxWait } from '../mutants/without-rounds.js';
 
 const FIVE = { name: 'test', voters: ['a', 'b', 'c', 'd', 'e'] };
 /** The end of the first round of a campaign that begins at 500. */
@@ -106,17 +107,22 @@ describe('a candidate that gets no response', () => {
     expect(candidacyMs(slowCandidate(200))).toBeCloseTo(LEASE_MS - 200);
   });
 
-  test.each([300, 800, 5_000])('waits for two more writes like its own of %i ms, and ends that round', (writeMs) => {
+  test.each([300, 800, 4_000])('waits for two more writes like its own of %i ms, and ends that round', (writeMs) => {
     const lastedMs = candidacyMs(slowCandidate(writeMs));
     expect(lastedMs).toBeGreaterThanOrEqual(2 * writeMs);
     expect(lastedMs).toBeLessThan(2 * writeMs + LEASE_MS);
+  });
+
+  test('waits for eight election timeouts at most, however long its write has stalled', () => {
+    expect(candidacyMs(slowCandidate(60_000))).toBeLessThan(8_000 + LEASE_MS);
+    expect(candidacyMs(slowCandidate(60_000, { make: (start) => new WithoutMaxWait(start) }))).toBeGreaterThan(120_000);
   });
 
   test('waits longer in each further candidacy, until it has followed a leader', () => {
     const subject = slowCandidate(0);
     const rounds = () => Math.round(candidacyMs(subject) / LEASE_MS);
     const next = () => winPreVote(subject) && rounds();
-    expect([rounds(), next(), next()]).toEqual([1, Math.ceil(3_000 / LEASE_MS), Math.ceil(15_000 / LEASE_MS)]);
+    expect([rounds(), next(), next()]).toEqual([1, Math.ceil(3_000 / LEASE_MS), Math.ceil(8_000 / LEASE_MS)]);
     subject.hears(heartbeat({ term: subject.elector.term + 1 }));
     subject.wakesUntil(subject.instant.nowMs + 600);
     expect(next()).toBe(1);
