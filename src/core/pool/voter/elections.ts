@@ -117,9 +117,10 @@ export class Elections {
     if (hasLedShard && known.group !== undefined) this.#totals.noteRelease(session.session, known.group.group, nowMs);
     this.release(session, known);
     session.elections.delete(election);
-    known.sessions.delete(session.session);
+    // Members repeat a leave while a voter is down. Each repeat would put them first in line again (rule P7).
+    const hasLeft = known.sessions.delete(session.session);
     // A member that hands over a shard is the only one below its share, and would get the same shard straight back.
-    if (!hasLedShard) known.invited.delete(session.session);
+    if (hasLeft && !hasLedShard) known.invited.delete(session.session);
     this.#dropIfUnwanted(known);
   }
 

@@ -53,6 +53,22 @@ describe('rule P7: a voter invites one member at a time to a free election', () 
     ]);
   });
 
+  test('a repeated leave does not make its sender first in line again', () => {
+    const subject = new VoterSubject().at(500);
+    const groups = [{ group: election('g'), shards: 1 }];
+    const invited = new Set<number>();
+    for (const session of [1, 2]) subject.hears(frame(session, 1));
+    for (let number = 2; number < 40; number++) {
+      const effects = subject.wakesUntil(500 + 50 * number);
+      for (const session of [1, 2]) {
+        const leave = { ...claim('leaves'), election: election('g.0') };
+        effects.push(...subject.hears({ ...frame(session, number, [leave], session), groups }));
+      }
+      for (const { invitation } of effects) if (invitation) invited.add(invitation.session);
+    }
+    expect(invited).toEqual(new Set([1, 2]));
+  });
+
   test('nobody before the end of the wait after its start', () => {
     const subject = new VoterSubject().at(100);
     subject.hears(frame(1, 1));
