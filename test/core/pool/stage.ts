@@ -92,6 +92,7 @@ export class Stage {
   readonly #busyUntilMs = new Map<string, number>();
   readonly #costs = new Map<string, MessageCost>();
   readonly #cuts = new Set<string>();
+  readonly #delaysMs = new Map<string, number>();
   /** All messages ever sent, by link. */
   readonly #sent = new Map<string, (() => void)[]>();
   readonly #people: { readonly change: ListChange; result: ChangedList | undefined }[] = [];
@@ -264,6 +265,11 @@ export class Stage {
   /** Delivers an old message once more. The first message has index 0. */
   repeat(from: string, to: string, index: number): this {
     this.#sent.get(`${from}>${to}`)?.[index]?.();
+    return this;
+  }
+
+  delay(from: string, to: string, delayMs: number): this {
+    this.#delaysMs.set(`${from}>${to}`, delayMs);
     return this;
   }
 
@@ -492,7 +498,7 @@ export class Stage {
     this.#sent.set(link, sent);
     if (this.#cuts.has(link)) return;
     const held = this.#held.get(link);
-    if (held === undefined) this.#timeline.in(1, arrive);
+    if (held === undefined) this.#timeline.in(this.#delaysMs.get(link) ?? 1, arrive);
     else held.push(arrive);
   }
 

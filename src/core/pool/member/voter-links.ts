@@ -21,6 +21,8 @@ export interface VoterLink {
   /** Until when the voter is certain to honour its grant, by both clocks (rule P5, lease). */
   endMs: number;
   endWallMs: number;
+  /** Whether that time had passed when its latest response arrived. */
+  isLate: boolean;
   /** From its latest response. */
   pace: Pace | undefined;
 }
@@ -149,6 +151,7 @@ export class VoterLinks {
       link.endMs = nowMs + pace.leaseMs;
       link.endWallMs = wallMs + pace.leaseMs;
     }
+    link.isLate = link.endMs <= at.nowMs;
     return isNewEpoch ? 'newEpoch' : 'renewed';
   }
 
@@ -199,7 +202,7 @@ export class VoterLinks {
     this.#links = seats.map(({ voter, journal }) => {
       const known = this.link(voter);
       if (known !== undefined && this.isSameJournal(known, journal)) return known;
-      return { voter, journal, epoch: 0, answered: 0, endMs: never, endWallMs: never, pace: undefined };
+      return { voter, journal, epoch: 0, answered: 0, endMs: never, endWallMs: never, isLate: false, pace: undefined };
     });
   }
 

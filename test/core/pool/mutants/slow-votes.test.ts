@@ -1,7 +1,7 @@
 // Rule P6: after a late vote, a member's candidacies wait for the voters' writes.
 import { describe, expect, test } from 'vitest';
 import { Stage } from '../stage.js';
-import { WithoutWaitForSlowVotes } from './without.js';
+import { WithLateCandidates, WithoutWaitForSlowVotes } from './without.js';
 
 const VOTERS = ['v1', 'v2', 'v3'];
 
@@ -60,4 +60,22 @@ test('after a long stall of all disks, a split vote ends with an ordinary candid
   stage.run(1_500).releaseDisk('v1').releaseDisk('v2');
   stage.release('m1', 'v1').release('m2', 'v2').run(5).release('m1', 'v2').release('m2', 'v1');
   expect(msUntilLed(stage)).toBeLessThan(1_500);
+});
+
+describe('a member that gets every message 8 s late', () => {
+  /** For how much of ten seconds it holds a voter's grant. */
+  function heldMs(options) {
+    const stage = new Stage(options).startVoters().run(600).startMembers('m1').run(600);
+    for (const voter of VOTERS) stage.delay(voter, 'm1', 8_000);
+    stage.run(20_000);
+    return Array.from({ length: 1_000 }, () => stage.run(10).standsBy('v1')).filter((id) => id === 'm1').length * 10;
+  }
+
+  test('leaves the voters free', () => {
+    expect(heldMs({})).toBe(0);
+  });
+
+  test('mutant: occupies them, if it follows their invitations', () => {
+    expect(heldMs({ makeMember: (start) => new WithLateCandidates(start) })).toBeGreaterThan(5_000);
+  });
 });

@@ -449,6 +449,13 @@ export class WithoutWaitForSlowVotes extends MemberRules {
   protected override onLateVote(): void {}
 }
 
+/** Without rule P7: a member campaigns however late the voters' responses reach it. */
+export class WithLateCandidates extends MemberRules {
+  protected override acceptsInvitationFrom(): boolean {
+    return true;
+  }
+}
+
 /** Without rule P6: a member says only once that it has given an election up. */
 export class WithGivingUpSaidOnce extends MemberRules {
   protected override mustSend(participation: Participation): boolean {
