@@ -1,5 +1,6 @@
 import { GroupLedger } from '../../../../src/core/pool/balance/group-ledger.js';
 import { Fitness } from '../../../../src/core/pool/fitness.js';
+import { Elections } from '../../../../src/core/pool/voter/elections.js';
 import { GroupCommit, type GroupCommitDeps } from '../../../../src/storage/wal/group-commit.js';
 
 // Parts of a voter or member. Each leaves one duty undone, and is otherwise the real thing.
@@ -31,4 +32,13 @@ export class FitWithoutBackoff extends Fitness {
 /** Each process of a crash loop inherits the shards of the one before. */
 export class LedgerThatIgnoresCrashLoops extends GroupLedger {
   override noteExpiry(): void {}
+}
+
+/** Without rule P7: each repeat of a leave makes its sender eligible for the next invitation. */
+export class ElectionsThatCountRepeatedLeaves extends Elections {
+  override leave(session, election, nowMs): void {
+    const known = this.get(election);
+    if (known?.sessions.has(session.session) === false) known.invited.delete(session.session);
+    super.leave(session, election, nowMs);
+  }
 }

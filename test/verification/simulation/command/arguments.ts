@@ -47,6 +47,7 @@ const FLAGS = {
   balance: { type: 'boolean' },
   unwell: { type: 'boolean' },
   'slow-writes': { type: 'boolean' },
+  recovery: { type: 'boolean' },
   help: { type: 'boolean' },
 } as const;
 
@@ -63,7 +64,7 @@ const SCENARIO_FLAGS = [
   'balance',
 ] as const;
 
-const PHASE_FLAGS = ['unwell', 'slow-writes'] as const;
+const PHASE_FLAGS = ['unwell', 'slow-writes', 'recovery'] as const;
 
 /** @throws UsageError which says what is wrong. */
 export function parseCommand(args: readonly string[]): Command {

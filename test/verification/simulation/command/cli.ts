@@ -28,6 +28,8 @@ ${COMMAND} --ci                 runs a fixed range of seeds, and a range derived
                  for nodes, --pools, --jetstream, --replicas and --hosts
 --slow-writes    adds a failover while a majority writes slowly, and another when writes are fast again;
                  for nodes, --pools, --replicas and --hosts
+--recovery       adds outages of up to minutes, after which a minority stays down and the others must elect in time;
+                 for nodes, --pools, --replicas and --hosts
 --workers N      the number of processes; default: one per core
 
 Exit codes: 0 passed, 1 safety violation, 2 liveness violation, 3 crash, 4 usage error,

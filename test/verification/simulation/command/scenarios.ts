@@ -71,6 +71,10 @@ const slowNodes = async () => (await import('../unwell/nodes.js')).SLOW_NODES;
 const slowPools = async () => (await import('../unwell/pools.js')).SLOW_POOLS;
 const slowReplicas = async () => (await import('../unwell/replicas.js')).SLOW_REPLICAS;
 const slowHosts = async () => (await import('../unwell/hosts.js')).SLOW_HOSTS;
+const recoveringNodes = async () => (await import('../unwell/nodes.js')).RECOVERING_NODES;
+const recoveringPools = async () => (await import('../unwell/pools.js')).RECOVERING_POOLS;
+const recoveringReplicas = async () => (await import('../unwell/replicas.js')).RECOVERING_REPLICAS;
+const recoveringHosts = async () => (await import('../unwell/hosts.js')).RECOVERING_HOSTS;
 
 export const SCENARIOS = {
   nodes: entry('', nodes, 50),
@@ -135,6 +139,26 @@ export const SCENARIOS = {
   },
   'slow-writes-hosts': {
     ...entry('--slow-writes --hosts', slowHosts, 10),
+    ciSeeds: [{ from: 1, count: 40 }],
+    comparedSeeds: 1,
+  },
+  'recovery-nodes': {
+    ...entry('--recovery', recoveringNodes, 25),
+    ciSeeds: [{ from: 1, count: 200 }],
+    comparedSeeds: 1,
+  },
+  'recovery-pools': {
+    ...entry('--recovery --pools', recoveringPools, 10),
+    ciSeeds: [{ from: 1, count: 100 }],
+    comparedSeeds: 1,
+  },
+  'recovery-replicas': {
+    ...entry('--recovery --replicas', recoveringReplicas, 10),
+    ciSeeds: [{ from: 1, count: 40 }],
+    comparedSeeds: 1,
+  },
+  'recovery-hosts': {
+    ...entry('--recovery --hosts', recoveringHosts, 10),
     ciSeeds: [{ from: 1, count: 40 }],
     comparedSeeds: 1,
   },

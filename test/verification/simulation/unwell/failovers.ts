@@ -39,8 +39,8 @@ export interface Elections {
   readonly maxTimeoutMs: number;
   /** Each election, with its current leader if it has one. */
   leaders(): ReadonlyMap<string, Leadership | undefined>;
-  /** Whether every election can have a leader without this machine. If not, the machine restarts at once. */
-  isDispensable(id: string): boolean;
+  /** Whether every election can have a leader without these machines. If not, a lost leader restarts at once. */
+  isDispensable(...ids: string[]): boolean;
   /** Whether every voter counts in quorums. Default: as soon as it runs. */
   areVotersReady?(): boolean;
 }
@@ -80,7 +80,7 @@ export class Failovers {
     await world.until(() => world.isHealed && areVotersReady(), withinMs);
     // A process that has just started votes after an election timeout at the latest.
     const lastsMs = 1.5 * maxTimeoutMs;
-    return await this.#awaitLeaders({ invariant: SETTLES, description: 'nothing is wrong', withinMs, lastsMs });
+    return await this.awaitLeaders({ invariant: SETTLES, description: 'nothing is wrong', withinMs, lastsMs });
   }
 
   /** @param known the leaders of a moment ago, for an election that has none now. */
@@ -95,11 +95,11 @@ export class Failovers {
     this.#world.strike(faultOf(isHarmless ? 'kill' : loss, id, forMs));
     const description = `${id} is lost (${loss}), and ${requirement.description}`;
     const lost = new Map(leaders.filter(([, leader]) => leader.id === id));
-    await this.#awaitLeaders({ ...requirement, description }, lost);
+    await this.awaitLeaders({ ...requirement, description }, lost);
   }
 
   /** @param lost the leaderships that do not count, although their leases may still hold. */
-  async #awaitLeaders({ invariant, description, withinMs, lastsMs }: Requirement, lost: Leaders = new Map()) {
+  async awaitLeaders({ invariant, description, withinMs, lastsMs }: Requirement, lost: Leaders = new Map()) {
     const world = this.#world;
     const beganMs = world.nowMs;
     const stable = new Map<string, Leadership>();

@@ -13,6 +13,7 @@ import { type Ailment, drawAilment } from './ailments.js';
 import { CallWatch } from './call-watch.js';
 import { leadershipOf } from './failovers.js';
 import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
+import { playRecoveryPhase, recoveryScenario } from './recovery.js';
 import { playSlowWritesPhase, slowWritesScenario, stallMs } from './slow-writes.js';
 
 // All times are in election timeouts.
@@ -171,23 +172,32 @@ export const UNWELL_HOSTS: typeof HOST_SCENARIO = {
 
 class SlowHostWorld extends UnwellHostWorld {
   protected override playPhase(playback: Playback): Promise<void> {
+    this.startClients();
+    return playSlowWritesPhase(this, playback, this.elections());
+  }
+
+  /** Without clients, the groups are asleep when they lose their leader. */
+  protected startClients(): void {
+    const busy = this.plan.seed % 3 === 0 ? [] : this.serving;
+    for (const machine of busy) this.#runClient(machine).catch((cause) => this.abort(cause));
+  }
+
+  protected elections() {
     const { founders, timings } = this.plan;
     const leadership = (name: string) => {
       const election = this.serving.map((machine) => electionOf(machine, name)).find((each) => each?.isLeader());
       return election && leadershipOf(election);
     };
-    // Without clients, the groups are asleep when they lose their leader.
-    const busy = this.plan.seed % 3 === 0 ? [] : this.serving;
-    for (const machine of busy) this.#runClient(machine).catch((cause) => this.abort(cause));
-    return playSlowWritesPhase(this, playback, {
+    return {
       voters: founders,
       candidates: founders.length,
       minTimeoutMs: timings.electionTimeoutMinMs,
       maxTimeoutMs: timings.electionTimeoutMaxMs,
       maxWriteMs: stallMs(timings.electionTimeoutMinMs),
       leaders: () => new Map([CATALOGUE, ...this.names].map((name) => [name, leadership(name)])),
-      isDispensable: () => true,
-    });
+      // A group may have only three voters.
+      isDispensable: (...lost: string[]) => lost.length === 1,
+    };
   }
 
   /** Makes one call at a time, until its process ends. The calls may fail, but their history must be linearizable. */
@@ -207,6 +217,22 @@ export const SLOW_HOSTS = slowWritesScenario({
   drawPlan: (seed: number) => ({ ...drawPlan(seed), ...(seed % 2 === 0 && { timings: DEFAULT_TIMINGS }) }),
   start(plan, observers, untilStep) {
     const world = new SlowHostWorld(plan, observers);
+    return { world, done: world.play(untilStep) };
+  },
+});
+
+class RecoveringHostWorld extends SlowHostWorld {
+  protected override playPhase(playback: Playback): Promise<void> {
+    this.startClients();
+    return playRecoveryPhase(this, playback, { ...this.elections(), withinTimeouts: 20 });
+  }
+}
+
+export const RECOVERING_HOSTS = recoveryScenario({
+  ...HOST_SCENARIO,
+  drawPlan: SLOW_HOSTS.drawPlan,
+  start(plan, observers, untilStep) {
+    const world = new RecoveringHostWorld(plan, observers);
     return { world, done: world.play(untilStep) };
   },
 });

@@ -9,6 +9,7 @@ import { networkFor } from '../pools/draw-plan.js';
 import { NODE_SCENARIO } from '../unequal-timings/nodes.js';
 import { drawAilment } from './ailments.js';
 import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
+import { playRecoveryPhase, recoveryScenario } from './recovery.js';
 import { playSlowWritesPhase, slowWritesScenario } from './slow-writes.js';
 
 /** An unwell leader can keep its lease for a while, and the election begins only when it has lost it. */
@@ -52,19 +53,36 @@ export const UNWELL_NODES = {
   start: nodeScenario(undefined, playPhase).start,
 };
 
-async function playSlowWrites(world: World, playback: Playback): Promise<void> {
+function electionsOf(world: World) {
   const { plan } = world;
-  if (!quorumsOverlap(plan) || !clocksKeepTime(plan)) return;
   const voters = plan.machines.filter(({ observer }) => !observer);
   const candidates = voters.filter(({ priority }) => priority !== 0);
-  await playSlowWritesPhase(world, playback, {
+  return {
     voters: voters.map(({ id }) => id),
+    others: plan.machines.filter(({ observer }) => observer).map(({ id }) => id),
     candidates: candidates.length,
     minTimeoutMs: plan.timings.electionTimeoutMinMs,
     maxTimeoutMs: plan.timings.electionTimeoutMaxMs,
     leaders: () => new Map([['the cluster', world.leader && { id: world.leader.id, token: world.leader.term }]]),
-    isDispensable: () => voters.length > quorumSize(voters.length) && candidates.length > 1,
-  });
+    isDispensable: (...lost: string[]) =>
+      voters.filter(({ id }) => !lost.includes(id)).length >= quorumSize(voters.length) &&
+      candidates.some(({ id }) => !lost.includes(id)),
+  };
+}
+
+async function playSlowWrites(world: World, playback: Playback): Promise<void> {
+  if (!quorumsOverlap(world.plan) || !clocksKeepTime(world.plan)) return;
+  await playSlowWritesPhase(world, playback, electionsOf(world));
 }
 
 export const SLOW_NODES = slowWritesScenario({ ...UNWELL_NODES, start: nodeScenario(undefined, playSlowWrites).start });
+
+async function playRecovery(world: World, playback: Playback): Promise<void> {
+  if (!quorumsOverlap(world.plan) || !clocksKeepTime(world.plan)) return;
+  await playRecoveryPhase(world, playback, { ...electionsOf(world), withinTimeouts: 20 });
+}
+
+export const RECOVERING_NODES = recoveryScenario({
+  ...UNWELL_NODES,
+  start: nodeScenario(undefined, playRecovery).start,
+});

@@ -1,17 +1,19 @@
 import { quorumSize } from '../../../../src/base/quorum.js';
 import { placeInOrder } from '../../../../src/core/pool/ids.js';
 import type { Playback } from '../../../../src/testing/engine/runner.js';
-import type { PoolPlan } from '../../../../src/testing/pools/plan.js';
+import { calmPoolPlan, type PoolPlan } from '../../../../src/testing/pools/plan.js';
 import type { PoolWorld } from '../../../../src/testing/pools/world.js';
 import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
 import { drawPoolPlan } from '../pools/draw-plan.js';
 import { poolScenario } from '../pools/scenario.js';
 import { type Ailment, DISKLESS_AILMENTS, drawAilment } from './ailments.js';
 import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
+import { playRecoveryPhase, recoveryScenario } from './recovery.js';
 import { playSlowWritesPhase, slowWritesScenario } from './slow-writes.js';
 
 /** In multiples of `promiseMs`. A member that keeps falling ill gets its share back until its backoff outlasts its good spells. */
 const WITHIN_PROMISES = 100;
+const MANY_SHARDS = 48;
 
 /** Most of these worlds have shards. They keep their voters, since a change or a first start can need all of them. */
 export function drawUnwellPoolPlan(seed: number): PoolPlan {
@@ -99,7 +101,7 @@ export const UNWELL_POOLS = {
   drawPlan: drawUnwellPoolPlan,
 };
 
-function playSlowWrites(world: PoolWorld, playback: Playback): Promise<void> {
+function electionsOf(world: PoolWorld) {
   const { members, voters, shards = 0, promiseMs } = world.plan;
   const wanted = [...new Set(members.flatMap(({ elections }) => elections))];
   const elections = [...wanted, ...Array.from({ length: shards }, (_, shard) => `shard.${shard}`)];
@@ -107,15 +109,41 @@ function playSlowWrites(world: PoolWorld, playback: Playback): Promise<void> {
     const leader = [...world.members.values()].find((member) => member.isLeader(election));
     return leader && { id: leader.id, token: leader.program.fencingToken(election) };
   };
-  return playSlowWritesPhase(world, playback, {
+  return {
     voters: voters.map(({ id }) => id),
+    others: members.map(({ id }) => id),
     candidates: members.length,
     minTimeoutMs: promiseMs,
     maxTimeoutMs: promiseMs,
     leaders: () => new Map(elections.map((election) => [election, leadershipOf(election)])),
-    isDispensable: (lost) =>
-      wanted.every((election) => members.some(({ id, elections }) => id !== lost && elections.includes(election))),
-  });
+    isDispensable: (...lost: string[]) =>
+      voters.filter(({ id }) => !lost.includes(id)).length >= quorumSize(voters.length) &&
+      members.some(({ id }) => !lost.includes(id)) &&
+      wanted.every((name) => members.some(({ id, elections }) => !lost.includes(id) && elections.includes(name))),
+  };
 }
 
-export const SLOW_POOLS = slowWritesScenario({ ...poolScenario(playSlowWrites), drawPlan: drawUnwellPoolPlan });
+export const SLOW_POOLS = slowWritesScenario({
+  ...poolScenario((world, playback) => playSlowWritesPhase(world, playback, electionsOf(world))),
+  drawPlan: drawUnwellPoolPlan,
+});
+
+export const hasManyShards = (seed: number): boolean => seed % 20 === 0;
+
+/** Every twentieth plan has many shards, whose invitations get out of step under delays, and little else that costs time. */
+function drawRecoveryPlan(seed: number): PoolPlan {
+  const plan = drawUnwellPoolPlan(seed);
+  if (!hasManyShards(seed)) return plan;
+  const { members, network, disk } = calmPoolPlan({ members: 4 });
+  return { ...plan, members, network: { ...network, delayMs: [0.5, 2] }, disk, shards: MANY_SHARDS, schedule: [] };
+}
+
+function playRecovery(world: PoolWorld, playback: Playback): Promise<void> {
+  // A candidate that becomes congested just as a stall ends may wait for votes twice, for 16 times `promiseMs` each.
+  const phase = { ...electionsOf(world), withinTimeouts: 40, outages: { crash: 25 } };
+  if (!hasManyShards(world.plan.seed)) return playRecoveryPhase(world, playback, phase);
+  const isDispensable = (...lost: string[]) => lost.every((id) => world.voters.has(id)) && phase.isDispensable(...lost);
+  return playRecoveryPhase(world, playback, { ...phase, isDispensable, outages: { delays: 1_000 } });
+}
+
+export const RECOVERING_POOLS = recoveryScenario({ ...poolScenario(playRecovery), drawPlan: drawRecoveryPlan });

@@ -11,6 +11,7 @@ import { type Ailment, drawAilment } from './ailments.js';
 import { CallWatch } from './call-watch.js';
 import { leadershipOf } from './failovers.js';
 import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
+import { playRecoveryPhase, recoveryScenario } from './recovery.js';
 import { playSlowWritesPhase, slowWritesScenario, stallMs } from './slow-writes.js';
 
 const { electionTimeoutMinMs: TIMEOUT_MS, electionTimeoutMaxMs: MAX_TIMEOUT_MS } = parseTimings({});
@@ -102,16 +103,21 @@ export const UNWELL_REPLICAS = {
 
 class SlowMapWorld extends UnwellMapWorld {
   protected override playPhase(playback: Playback): Promise<void> {
-    return playSlowWritesPhase(this, playback, {
+    return playSlowWritesPhase(this, playback, this.elections());
+  }
+
+  protected elections() {
+    const { length } = this.machines;
+    return {
       voters: this.machines.map(({ id }) => id),
-      candidates: this.machines.length,
+      candidates: length,
       minTimeoutMs: TIMEOUT_MS,
       maxTimeoutMs: MAX_TIMEOUT_MS,
       maxWriteMs: stallMs(TIMEOUT_MS),
       leaders: () => new Map([['the cluster', this.leader && leadershipOf(this.leader.election)]]),
-      isDispensable: () => true,
+      isDispensable: (...lost: string[]) => length - lost.length >= quorumSize(length),
       areVotersReady: () => this.machines.every(({ isVoter }) => isVoter),
-    });
+    };
   }
 }
 
@@ -119,4 +125,15 @@ export const SLOW_REPLICAS = slowWritesScenario({
   ...replicaScenario((plan, observers) => new SlowMapWorld(plan, observers)),
   // Half of the drawn plans have syncs of up to 300 ms, so their writes would never be fast.
   drawPlan: (seed: number) => ({ ...drawPlan(seed), maxSyncMs: 8 }),
+});
+
+class RecoveringMapWorld extends SlowMapWorld {
+  protected override playPhase(playback: Playback): Promise<void> {
+    return playRecoveryPhase(this, playback, { ...this.elections(), withinTimeouts: 20 });
+  }
+}
+
+export const RECOVERING_REPLICAS = recoveryScenario({
+  ...replicaScenario((plan, observers) => new RecoveringMapWorld(plan, observers)),
+  drawPlan: SLOW_REPLICAS.drawPlan,
 });

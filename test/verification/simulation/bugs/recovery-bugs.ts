@@ -1,0 +1,41 @@
+import { hasManyShards } from '../unwell/pools.js';
+import { RECOVERY } from '../unwell/recovery.js';
+import type { SoughtBug } from './bugs.js';
+
+const breaks = [RECOVERY.name] as const;
+
+function unboundedWaits(withinSeeds: number): SoughtBug {
+  return {
+    name: 'waits grow with the last stall',
+    rule: '5',
+    replaces: { module: 'src/core/election/elector', className: 'Elector' },
+    by: { module: 'test/core/election/mutants/without-rounds', className: 'WithoutMaxWait' },
+    breaks,
+    withinSeeds,
+  };
+}
+
+/** The mutants that only `--recovery` catches. Replicas have none, since a stalled disk ends their candidacy (rule 25). */
+export const RECOVERY_BUGS = {
+  'recovery-nodes': [unboundedWaits(100)],
+  'recovery-pools': [
+    {
+      name: 'a repeated leave renews an invitation',
+      rule: 'P7',
+      replaces: { module: 'src/core/pool/voter/elections', className: 'Elections' },
+      by: { module: 'test/verification/simulation/bugs/pool-parts', className: 'ElectionsThatCountRepeatedLeaves' },
+      breaks,
+      withinSeeds: 100,
+      isSoughtIn: hasManyShards,
+    },
+    {
+      name: 'a congested member campaigns',
+      rule: 'P7',
+      replaces: { module: 'src/core/pool/member/member-rules', className: 'MemberRules' },
+      by: { module: 'test/core/pool/mutants/without', className: 'WithLateCandidates' },
+      breaks,
+      withinSeeds: 500,
+    },
+  ],
+  'recovery-hosts': [unboundedWaits(500)],
+} satisfies Record<string, readonly SoughtBug[]>;

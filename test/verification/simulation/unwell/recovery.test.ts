@@ -1,0 +1,36 @@
+// The phase with long outages can fail. `npm run simulate -- --recovery` runs more seeds, and with `--bugs` its mutants.
+import { afterEach, expect, test, vi } from 'vitest';
+import { CandidateRole } from '../../../../src/core/election/candidate-role.js';
+import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
+import { runScenario } from '../../../../src/testing/engine/runner.js';
+import { RECOVERING_HOSTS } from './hosts.js';
+import { RECOVERING_NODES } from './nodes.js';
+import { RECOVERING_POOLS } from './pools.js';
+import { RECOVERY } from './recovery.js';
+import { RECOVERING_REPLICAS } from './replicas.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+const breachOf = async (scenario, seed: number, ...hearers) => (await runScenario(scenario, seed, { hearers })).breach;
+
+test.each([
+  ['nodes', RECOVERING_NODES, 48],
+  ['hosts', RECOVERING_HOSTS, 54],
+])('mutant: %s miss the bound if their waits have no limit', async (_, scenario, seed) => {
+  expect(await breachOf(scenario, seed)).toBeUndefined();
+  vi.spyOn(CandidateRole.prototype, 'maxWaitMs').mockReturnValue(Number.POSITIVE_INFINITY);
+  expect(await breachOf(scenario, seed)).toMatchObject({ invariant: RECOVERY.name });
+});
+
+test('mutant: a pool misses the bound if a congested member campaigns', async () => {
+  expect(await breachOf(RECOVERING_POOLS, 97)).toBeUndefined();
+  vi.spyOn(MemberRules.prototype, 'acceptsInvitationFrom').mockReturnValue(true);
+  expect(await breachOf(RECOVERING_POOLS, 97)).toMatchObject({ invariant: RECOVERY.name });
+});
+
+test('canary: replicas that stop campaigning in an outage miss the bound', async () => {
+  const hear = ({ text }) =>
+    text.startsWith('an outage') && vi.spyOn(CandidateRole.prototype, 'campaign').mockReturnValue();
+  expect(await breachOf(RECOVERING_REPLICAS, 1)).toBeUndefined();
+  expect(await breachOf(RECOVERING_REPLICAS, 1, { hears: ['note'], hear })).toMatchObject({ invariant: RECOVERY.name });
+});
