@@ -25,7 +25,8 @@ export const RECOVERY_BUGS = {
       replaces: { module: 'src/core/pool/voter/elections', className: 'Elections' },
       by: { module: 'test/verification/simulation/bugs/pool-parts', className: 'ElectionsThatCountRepeatedLeaves' },
       breaks,
-      withinSeeds: 100,
+      withinSeeds: 200,
+      likelySeed: 1640,
       isSoughtIn: hasManyShards,
     },
     {

@@ -72,7 +72,9 @@ function electionsOf(world: World) {
 
 async function playSlowWrites(world: World, playback: Playback): Promise<void> {
   if (!quorumsOverlap(world.plan) || !clocksKeepTime(world.plan)) return;
-  await playSlowWritesPhase(world, playback, electionsOf(world));
+  // The documented limit, on a clock that may run fast.
+  const maxWriteMs = 0.9 * 8 * shortestMs(world.plan, 'electionTimeoutMaxMs');
+  await playSlowWritesPhase(world, playback, { ...electionsOf(world), maxWriteMs });
 }
 
 export const SLOW_NODES = slowWritesScenario({ ...UNWELL_NODES, start: nodeScenario(undefined, playSlowWrites).start });

@@ -108,7 +108,7 @@ function drawSlowDisks(random: PlanRandom, phase: SlowWritesPhase, fastWriteMs: 
   // Half of the draws cover the whole range logarithmically. In the others, two writes outlast every election timeout.
   const slowestMs = random.chance(0.5)
     ? lowMs * (highMs / lowMs) ** random.upTo(1)
-    : random.between(maxTimeoutMs / 2, highMs);
+    : random.between(Math.min(maxTimeoutMs / 2, highMs), highMs);
   const [inequality, jitter] = [random.pick([0, 0.2, 0.7]), random.pick([0, 0.1, 0.4, 0.8])];
   return slow.map((id) => {
     const maxMs = slowestMs * (1 - random.upTo(inequality));
