@@ -1,7 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { MapStore } from '../../replica/map/map-store.js';
-import { forManyCalls } from '../../runtime/timeouts.js';
+import { systemClock } from '../../runtime/clock.js';
+import { forManyCalls, nextTurn } from '../../runtime/timeouts.js';
 import { HttpListener, type ListenAddress } from '../../transport/http/listener.js';
 import { answerJson } from '../../transport/http/server.js';
 import { BodyBuffer, UnsentBytes } from './client-bytes.js';
@@ -89,7 +90,9 @@ export class KvServer implements AsyncDisposable {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const permission = this.#access.check(request);
-    // A pipelined response has no socket while an earlier one on its connection is still open.
+    // A pipelined response has no socket while an earlier one on its connection is still open. Over TLS, one that the
+    // client has already read releases the socket only at the end of the turn.
+    if (response.socket === null) await nextTurn(systemClock);
     if (response.socket === null) throw new KvError('BUSY', 'a connection takes one request at a time');
     const { limits, turns } = this.#capacity;
     const buffer = new BodyBuffer(this.#bodyBudget);

@@ -5,6 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { Agent, type RequestOptions, request } from 'node:https';
 import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
@@ -99,6 +100,16 @@ test('--client-ca admits only its certificates, from any host but from no web pa
   expect(machine.size).toBe(0);
   expect(await status({ method: 'PUT', ...ours, headers: { host: 'kv.example', via: 'gateway' } })).toBe(200);
   expect(warn.mock.calls).toEqual([[expect.stringMatching(/certificate was rejected \([A-Z_]+\)/)]]);
+});
+
+test('a request is served although the previous response has not yet released the connection', async () => {
+  const { port } = await serveHttps(HTTPS);
+  const socket = connectTls({ ...ADDRESS, port: Number(port), ca: ours.ca, servername: 'localhost' });
+  onTestFinished(() => void socket.destroy());
+  // A client in this process reads too late for that race. Behind a quick refusal, a pipelined request arrives just as early.
+  const get = (path: string, header = '') => `GET ${path} HTTP/1.1\r\nhost: localhost\r\n${header}\r\n`;
+  socket.write(get('/none') + get('/kv/k', 'connection: close\r\n'));
+  expect((await text(socket)).match(/(?<="error":")\w+/g)).toEqual(['NO_SUCH_ROUTE', 'NO_SUCH_KEY']);
 });
 
 test('mutant: if the handshake asks for no certificate, anybody writes', async () => {
