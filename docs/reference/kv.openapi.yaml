@@ -157,7 +157,7 @@ paths:
         and earlier ones with `NO_SUCH_ROUTE`. Send its calls one by one then.
       requestBody:
         required: true
-        description: Up to 256 KiB, whatever the Content-Type.
+        description: Up to 800 KiB, whatever the Content-Type.
         content:
           application/json:
             schema:

@@ -10,7 +10,10 @@ type TimerFunctions = Pick<typeof timers, 'setTimeout' | 'clearTimeout' | 'setIm
 const { setTimeout, clearTimeout, setImmediate, clearImmediate } = timers;
 const REAL: TimerFunctions = { setTimeout, clearTimeout, setImmediate, clearImmediate };
 
-type KvClock = Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'>;
+interface KvClock extends Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'> {
+  /** As `setTimer`, but does not keep the process alive. */
+  setBackgroundTimer(delayMs: number, callback: () => void): Timer;
+}
 
 /** Runs in real time. A test that advances its fake timers, for example to provoke a timeout, fires these timers early. */
 export const kvClock: KvClock = {
@@ -18,6 +21,10 @@ export const kvClock: KvClock = {
   setTimer(delayMs: number, callback: () => void): Timer {
     if (globalThis.setTimeout === setTimeout) return timerOf(REAL, delayMs, callback);
     return firstOf(callback, (fire) => [timerOf(REAL, delayMs, fire), timerOf(globalThis, delayMs, fire)]);
+  },
+  setBackgroundTimer(delayMs: number, callback: () => void): Timer {
+    const timer = setTimeout(callback, delayMs).unref();
+    return { cancel: () => clearTimeout(timer) };
   },
   afterPendingInput(callback: () => void): Timer {
     if (globalThis.setImmediate === setImmediate) return immediateOf(REAL, callback);

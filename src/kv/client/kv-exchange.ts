@@ -1,5 +1,5 @@
 import { fieldsOf, type JsonObject, parseJsonObject, tryParseJson } from '../../base/json.js';
-import type { StopSignal } from '../../runtime/timeouts.js';
+import { Cancellation, type StopSignal } from '../../runtime/timeouts.js';
 import { KvFailure, responseFailure, silenceFailure } from '../protocol/kv-protocol.js';
 import { kvClock } from './kv-clock.js';
 import { connectionFailure, type KvHttpRequest, type KvHttpResponse, type KvTransport } from './kv-transport.js';
@@ -14,6 +14,8 @@ type LineSearch = 'indexOf' | 'lastIndexOf';
 export interface KvAttempt {
   readonly silenceMs: number;
   readonly stop: StopSignal;
+  /** Whether the request may outlive every call, and so must not keep the process alive. */
+  readonly isBackground?: boolean | undefined;
 }
 
 export interface KvOperation<Result> extends KvHttpRequest {
@@ -26,14 +28,16 @@ export class KvExchange {
   readonly endpoint: string;
   /** How long the node may be silent. Only waiting counts, so a slow consumer does not make a node look frozen. */
   silenceMs: number;
-  readonly #stop = new AbortController();
+  readonly #isBackground: boolean;
+  readonly #stop = new Cancellation();
   #response: KvHttpResponse | undefined;
   #rejectWait: ((failure: KvFailure) => void) | undefined;
   #unread: Uint8Array | undefined;
 
-  constructor(endpoint: string, silenceMs: number) {
+  constructor(endpoint: string, { silenceMs, isBackground = false }: Omit<KvAttempt, 'stop'>) {
     this.endpoint = endpoint;
     this.silenceMs = silenceMs;
+    this.#isBackground = isBackground;
   }
 
   get status(): number {
@@ -56,7 +60,8 @@ export class KvExchange {
   }
 
   async send(request: KvHttpRequest, transport: KvTransport): Promise<void> {
-    this.#response = await this.#wait(transport.send(this.endpoint, request, this.#stop.signal));
+    const options = { stop: this.#stop, isBackground: this.#isBackground };
+    this.#response = await this.#wait(transport.send(this.endpoint, request, options));
   }
 
   /** Keeps a byte order mark, which `Response.text()` would drop from a value. */
@@ -115,10 +120,10 @@ export class KvExchange {
 
   /** Does not rely on the signal, which a mock of `fetch` or an abandoned read may ignore. */
   #wait<Result>(pending: Promise<Result>): Promise<Result> {
-    const limit = kvClock.setTimer(this.silenceMs, () => this.abort());
+    const limit = kvClock[this.#isBackground ? 'setBackgroundTimer' : 'setTimer'](this.silenceMs, () => this.abort());
     return new Promise<Result>((resolve, reject) => {
       this.#rejectWait = reject;
-      if (this.#stop.signal.aborted) this.abort();
+      if (this.#stop.aborted) this.abort();
       pending.then(resolve, (error) => reject(connectionFailure(error)));
     }).finally(limit.cancel);
   }

@@ -4,14 +4,15 @@ import type { Duplex } from 'node:stream';
 import { type SecureContext, TLSSocket } from 'node:tls';
 import { causeText, directCause, fullCauseText, isError } from '../../base/errors.js';
 import { isRecord } from '../../base/json.js';
-import { onAbort } from '../../runtime/timeouts.js';
+import { type Cancellation, onAbort } from '../../runtime/timeouts.js';
+import { NameResolver } from '../../transport/name-resolver.js';
 import { endpointOf } from '../../transport/peers/addresses.js';
 import { KvFailure } from '../protocol/kv-protocol.js';
 import type { KvTls } from './kv-tls.js';
 
 export interface KvHttpRequest {
   /** Absent for a read. */
-  readonly method?: 'PUT' | 'PATCH' | 'DELETE' | 'POST' | undefined;
+  readonly method?: 'PATCH' | 'POST' | undefined;
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly body?: string | undefined;
@@ -24,25 +25,37 @@ export interface KvHttpResponse {
   readonly read: () => Promise<Uint8Array | undefined>;
 }
 
+interface SendOptions {
+  readonly stop: Cancellation;
+  /** Only `node:http` can keep such a request from holding the process. */
+  readonly isBackground: boolean;
+}
+
+/** Firewalls in front of a gateway refuse requests without a user agent, or with a body of no type. */
+const HEADERS = { 'user-agent': 'graft-election', 'accept-encoding': 'identity' };
+const BODY_HEADERS = { ...HEADERS, 'content-type': 'application/json' };
 /** An idle connection does not keep the process alive. It is closed before a node would close it, after 30 s. */
 const KEEP_ALIVE = { keepAlive: true, timeout: 20_000 };
 const MAX_ABANDONED_READS = 8;
 
 /**
- * Sends the requests of one client. It prefers `fetch`, so that a program's proxy, global dispatcher, instrumentation and
- * mocks apply. `fetch` takes no certificates and blocks some ports, so those requests use `node:http`, as does a direct client.
+ * Sends the requests of one client, with `node:http`. A client that is not direct uses `fetch`, so that a program's proxy, global
+ * dispatcher, instrumentation and mocks apply. It cannot do so with certificates, or on the ports that `fetch` blocks.
  */
 export class KvTransport {
   readonly isDirect: boolean;
   readonly #authorization: { readonly authorization?: string };
   readonly #tls: KvTls | undefined;
   readonly #blockedEndpoints = new Set<string>();
-  readonly #http = guardIdleSockets(new HttpAgent(KEEP_ALIVE));
+  readonly #resolver = new NameResolver();
+  readonly #http = guardIdleSockets(new HttpAgent({ ...KEEP_ALIVE, lookup: this.#resolver.lookup }));
   /** A resumed session would keep the certificate from before a renewal. */
-  readonly #https = guardIdleSockets(new HttpsAgent({ ...KEEP_ALIVE, maxCachedSessions: 0 }));
+  readonly #https = guardIdleSockets(
+    new HttpsAgent({ ...KEEP_ALIVE, lookup: this.#resolver.lookup, maxCachedSessions: 0 }),
+  );
   #abandonedReads = 0;
 
-  constructor(token?: string, tls?: KvTls, { direct = false }: { readonly direct?: boolean | undefined } = {}) {
+  constructor(token?: string, tls?: KvTls, { direct = true }: { readonly direct?: boolean | undefined } = {}) {
     this.isDirect = direct;
     this.#authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
     this.#tls = tls;
@@ -53,25 +66,29 @@ export class KvTransport {
   }
 
   /** Rejects with an error for {@link connectionFailure}. Following a redirect could repeat a write, so none is followed. */
-  async send(endpoint: string, request: KvHttpRequest, signal: AbortSignal): Promise<KvHttpResponse> {
+  async send(endpoint: string, request: KvHttpRequest, options: SendOptions): Promise<KvHttpResponse> {
     if (!this.isDirect && this.#tls === undefined && !this.#blockedEndpoints.has(endpoint)) {
       try {
-        return await this.#fetch(endpoint, request, signal);
+        return await this.#fetch(endpoint, request, options);
       } catch (error) {
         const cause = directCause(error);
         if (!isError(cause) || cause.message !== 'bad port') throw error;
         this.#blockedEndpoints.add(endpoint);
       }
     }
-    return await this.#request(endpoint, request, signal);
+    return await this.#request(endpoint, request, options);
   }
 
   close(): void {
     this.#http.destroy();
     this.#https.destroy();
+    this.#resolver.cancel();
   }
 
-  async #fetch(endpoint: string, request: KvHttpRequest, signal: AbortSignal): Promise<KvHttpResponse> {
+  async #fetch(endpoint: string, request: KvHttpRequest, { stop }: SendOptions): Promise<KvHttpResponse> {
+    const controller = new AbortController();
+    const { signal } = controller;
+    onAbort(stop, () => controller.abort());
     const { method = 'GET', path, body = null } = request;
     const headers = { ...request.headers, ...this.#authorization };
     const response = await fetch(endpoint + path, { method, headers, body, redirect: 'manual', signal });
@@ -83,16 +100,21 @@ export class KvTransport {
     };
   }
 
-  async #request(endpoint: string, request: KvHttpRequest, signal: AbortSignal): Promise<KvHttpResponse> {
+  async #request(
+    endpoint: string,
+    request: KvHttpRequest,
+    { stop, isBackground }: SendOptions,
+  ): Promise<KvHttpResponse> {
     const secureContext = await this.#contextFor(endpoint);
-    signal.throwIfAborted();
+    stop.throwIfAborted();
     const outgoing = httpRequest(endpoint + request.path, {
       method: request.method,
-      headers: { ...request.headers, ...this.#authorization, 'accept-encoding': 'identity' },
+      headers: { ...(request.body === undefined ? HEADERS : BODY_HEADERS), ...request.headers, ...this.#authorization },
       agent: endpoint.startsWith('https:') ? this.#https : this.#http,
       ...(secureContext && { secureContext, rejectUnauthorized: true }),
     });
-    const stopListening = onAbort(signal, () => this.#cancel(outgoing));
+    if (isBackground) outgoing.once('socket', (socket) => socket.unref());
+    const stopListening = onAbort(stop, () => this.#cancel(outgoing));
     return await responseTo(outgoing.once('close', stopListening).end(request.body));
   }
 
@@ -104,7 +126,7 @@ export class KvTransport {
     try {
       return await this.#tls.context({ mayReload: !hasIdleSocket });
     } catch (error) {
-      throw new KvFailure('final', 'DRIVER_FAILED', causeText(error), { isDefinite: true });
+      throw new KvFailure('final', 'DRIVER_FAILED', causeText(error), { isUnsent: true });
     }
   }
 
@@ -190,13 +212,13 @@ export function connectionFailure(error: unknown): KvFailure {
   // A name with several addresses has an error for each.
   const causes: readonly unknown[] = isRecord(cause) && Array.isArray(cause['errors']) ? cause['errors'] : [cause];
   const text = causeText(causes[0]);
-  if (causes.every(isConnectError)) return new KvFailure('unreachable', 'DRIVER_FAILED', text, { isDefinite: true });
+  if (causes.every(isConnectError)) return new KvFailure('unreachable', 'DRIVER_FAILED', text, { isUnsent: true });
   // An error of OpenSSL during a write has only the code EPROTO.
   const reason = /:SSL routines:\w*:([^:]+)/.exec(text)?.[1];
   const code = reason ? `ERR_SSL_${reason.toUpperCase().replaceAll(' ', '_')}` : String(Object(cause).code);
   const [, advice] = HANDSHAKE_ERRORS.find(([pattern]) => pattern.test(code)) ?? [];
   if (advice !== undefined)
-    return new KvFailure('refused', 'DRIVER_FAILED', `${advice} (${reason ?? text})`, { isDefinite: true });
+    return new KvFailure('refused', 'DRIVER_FAILED', `${advice} (${reason ?? text})`, { isUnsent: true });
   if (/^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)/.test(code))
     return new KvFailure('refused', 'DRIVER_FAILED', 'the server does not speak TLS: use http://, or its TLS port');
   if (text.includes('Expected HTTP/')) {
@@ -218,6 +240,7 @@ function isConnectError(error: unknown): boolean {
   return (
     syscall === 'connect' ||
     syscall === 'getaddrinfo' ||
+    code === 'EAI_AGAIN' ||
     code === 'UND_ERR_CONNECT_TIMEOUT' ||
     /disconnected before secure TLS connection/.test(message)
   );

@@ -17,7 +17,8 @@ import { type KeyVersion, MAP_LIMITS, type MapChanges, type MapEntry } from '../
 export const MAX_KEY_BYTES = 1_024;
 /** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */
 export const MAX_VALUE_BYTES = 128 * 1_024;
-export const MAX_TRANSACTION_BYTES = 256 * 1_024;
+/** The body of `POST /txn`. It has room for a conditional write of any valid key and value, however JSON escapes them. */
+export const MAX_TRANSACTION_BYTES = 800 * 1_024;
 export const MAX_BATCH_CALLS = 128;
 /** In characters. Escaping a longer value costs more than a request, and it would delay the results behind it. */
 export const MAX_BATCH_VALUE_LENGTH = 16_384;
@@ -51,14 +52,17 @@ type FailureKind = 'final' | 'refused' | 'unreachable' | 'transient' | 'unbatche
 export class KvFailure extends Error {
   readonly kind: FailureKind;
   readonly code: GraftErrorCode;
-  /** Whether the failure proves that a write was not applied, and never will be. */
+  /** Whether the failure proves that a write was not applied, and never will be, unless a gateway has repeated it. */
   readonly isDefinite: boolean;
+  /** Whether no server has read the request, not even a gateway. */
+  readonly isUnsent: boolean;
 
-  constructor(kind: FailureKind, code: GraftErrorCode, message: string, { isDefinite = false } = {}) {
+  constructor(kind: FailureKind, code: GraftErrorCode, message: string, { isDefinite = false, isUnsent = false } = {}) {
     super(printable(message));
     this.kind = kind;
     this.code = code;
-    this.isDefinite = isDefinite;
+    this.isDefinite = isDefinite || isUnsent;
+    this.isUnsent = isUnsent;
   }
 }
 

@@ -38,6 +38,13 @@ test('only a write that may be applied exits with 10, also when it is interrupte
     expect((await kvAt(await gateway(port, fault, /^POST/), 'put k v', { signal: exit.signal })).code).toBe(10);
 });
 
+test('the commands use fetch, and so its proxy', async () => {
+  using fetched = vi.spyOn(globalThis, 'fetch');
+  const { server } = await serve();
+  expect((await kvAt(server, 'put k v')).code).toBe(0);
+  expect(fetched).toHaveBeenCalledWith(`${server.url}/txn`, expect.anything());
+});
+
 test('watch prints changes until it is interrupted', async () => {
   const { server, apply, state, machine } = await serve();
   apply({ key: 'k', value: 'v' });

@@ -1,8 +1,9 @@
-// Concurrent calls of a KvClient share requests. Older nodes and a real nginx are in processes.long.test.ts.
+// Concurrent calls of a KvClient share requests. Nodes of 1.2 and a real nginx are in processes.long.test.ts.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { text } from 'node:stream/consumers';
 import { describe, expect, test, vi } from 'vitest';
 import { KvBatches } from '../../../src/kv/client/kv-batches.js';
+import { KvTransport } from '../../../src/kv/client/kv-transport.js';
 import { serve, until } from '../server/served-map.js';
 import { clientOf, type Fault, frozen, gateway, movableClock, rejects, relay } from './gateway.js';
 import { recordBatches, untilBatching } from './sent-batches.js';
@@ -127,14 +128,29 @@ test('reads and renewals pass a burst that hangs, of which close() leaves only t
 
 test("a batch runs in the client's async context, and each caller continues in its own", async () => {
   const [{ kv }, tenant, seen] = [await batching(), new AsyncLocalStorage(), []];
-  const send = fetch;
-  using _spy = vi.spyOn(globalThis, 'fetch').mockImplementation((url, init) => {
+  const { send } = KvTransport.prototype;
+  using _spy = vi.spyOn(KvTransport.prototype, 'send').mockImplementation(function (...args) {
     seen.push(tenant.getStore());
-    return send(url, init);
+    return send.apply(this, args);
   });
   const after = await Promise.all(times(2, (key) => tenant.run(key, () => kv.get(key).then(() => tenant.getStore()))));
   tenant.disable();
   expect([seen, after]).toEqual([[undefined], ['k0', 'k1']]);
+});
+
+test("with direct: false, each call reaches a wrapper of fetch in its caller's async context", async () => {
+  const [kv, caller, send] = [clientOf([(await serve()).server], { direct: false }), new AsyncLocalStorage(), fetch];
+  const strangers: string[] = [];
+  using spy = vi.spyOn(globalThis, 'fetch').mockImplementation((url, init) => {
+    const keys = `${url} ${init.body}`.match(/(?<=\/kv\/|")k\d+/g) ?? [];
+    strangers.push(...keys.filter((key) => key !== caller.getStore()));
+    return send(url, init);
+  });
+  // More than are in flight at a time, so that some are admitted by the end of another call.
+  await Promise.all(times(100, (key) => caller.run(key, () => kv.update(key, () => 'v'))));
+  caller.disable();
+  expect(strangers).toEqual([]);
+  expect(spy.mock.calls.length).toBeGreaterThanOrEqual(200);
 });
 
 describe('a batch that fails', () => {
@@ -169,19 +185,20 @@ describe('a batch that fails', () => {
     expect((await afterApplying(rejects(400, 'BAD_REQUEST'))).at(-1)).toBe(4);
   });
 
-  test.each(
-    Object.entries({ 'an older node': rejects(400, 'BAD_REQUEST'), BUSY: rejects(429, 'BUSY'), 413: page(413) }),
-  )('because of %s fails no call, and batches resume', async (_, fault) => {
-    const { kv, node, state, batches } = await batching();
-    node.fault = (response) => {
-      node.fault = relay;
-      fault(response);
-    };
-    await Promise.all(times(3, (key) => kv.set(key, 'v')));
-    expect(state.index).toBe(3);
-    movableClock()(1_000);
-    await untilBatching(kv, batches);
-  });
+  test.each(Object.entries({ BAD_REQUEST: rejects(400, 'BAD_REQUEST'), BUSY: rejects(429, 'BUSY'), 413: page(413) }))(
+    'because of %s fails no call, and batches resume',
+    async (_, fault) => {
+      const { kv, node, state, batches } = await batching();
+      node.fault = (response) => {
+        node.fault = relay;
+        fault(response);
+      };
+      await Promise.all(times(3, (key) => kv.set(key, 'v')));
+      expect(state.index).toBe(3);
+      movableClock()(1_000);
+      await untilBatching(kv, batches);
+    },
+  );
 
   test.each(Object.entries({ reset, 403: page(403) }))('with %s fails no read', async (_, fault) => {
     const { kv, node } = await batching();

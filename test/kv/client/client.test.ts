@@ -111,7 +111,8 @@ describe('a write', () => {
     [429, 'BUSY'],
     [401, 'WRONG_TOKEN'],
   ])('goes to the next node after %i %s, and so does the next one', async (status, code) => {
-    const { server, port } = await serve();
+    const { server, port, replica } = await serve();
+    replica.election.state = 'LEADER';
     const first = await gateway(port, rejects(status, code), /^POST/);
     const kv = clientOf([first, server]);
     expect([await kv.set('k', 'v'), await kv.set('k', 'w')]).toEqual([1, 2]);

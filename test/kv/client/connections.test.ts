@@ -8,11 +8,11 @@ import { Authority, type Identity } from '../../transport/http/certificates.js';
 import { serve } from '../server/served-map.js';
 import { clientOf, failureOf, gateway, movableClock, rejects, relay } from './gateway.js';
 
-test('an endpoint needs no scheme, and is reached through the global fetch', async () => {
+test('an endpoint needs no scheme, and with direct: false is reached through the global fetch', async () => {
   const spy = vi.spyOn(globalThis, 'fetch');
   onTestFinished(() => spy.mockRestore());
   const url = `127.0.0.1:${(await serve()).port}`;
-  expect(await clientOf([{ url }]).get('k')).toBeUndefined();
+  expect(await clientOf([{ url }], { direct: false }).get('k')).toBeUndefined();
   expect(spy.mock.calls[0][0]).toBe(`http://${url}/kv/k`);
 });
 
@@ -21,7 +21,7 @@ test('an endpoint may have a port that fetch blocks', async () => {
   let node: { url: string } | undefined;
   for (const listen of [10_080, 6_665, 6_666, 6_668, 6_669])
     node ??= await gateway(port, relay, /./, { listen }).catch(() => undefined);
-  const kv = clientOf([node]);
+  const kv = clientOf([node], { direct: false });
   expect([await kv.set('k', 'ä'), await kv.get('k')]).toEqual([1, 'ä']);
 });
 

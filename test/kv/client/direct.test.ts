@@ -1,11 +1,12 @@
-// The option `direct`. Each endpoint is a proxy for one map, and gives the hint that a test sets.
-import { expect, test, vi } from 'vitest';
+// The option `direct`, which is on by default. Each endpoint is a proxy for one map, and gives the hint that a test sets.
+import dns from 'node:dns';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { KvClient } from '../../../src/client/index.js';
 import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
-import { serve } from '../server/served-map.js';
+import { serve, until } from '../server/served-map.js';
 import { clientOf, frozen, gateway, movableClock, relay } from './gateway.js';
 
-async function setUp(hints: (string | undefined)[], direct = true) {
+async function setUp(hints: (string | undefined)[], direct?: boolean, hosts: string[] = []) {
   const { port } = await serve({ machineVersion: 4 });
   const withHint = (at: number) => async (response, forward) => {
     const answer = await forward();
@@ -14,7 +15,8 @@ async function setUp(hints: (string | undefined)[], direct = true) {
     return relay(response, async () => answer);
   };
   const nodes = await Promise.all(hints.map((_, at) => gateway(port, withHint(at))));
-  const [kv, advance] = [clientOf(nodes, { direct, timeoutMs: 60_000 }), movableClock()];
+  const endpoints = nodes.map(({ url }, at) => ({ url: url.replace('127.0.0.1', hosts[at] ?? '127.0.0.1') }));
+  const [kv, advance] = [clientOf(endpoints, { direct, timeoutMs: 60_000 }), movableClock()];
   /** Writes after a pause, and returns the index of the endpoint that has got the write. */
   const write = async (): Promise<number> => {
     advance(1_000);
@@ -26,7 +28,7 @@ async function setUp(hints: (string | undefined)[], direct = true) {
   return { kv, nodes, write, untilUsing };
 }
 
-test('a direct client moves to the leader, and follows it, without fetch', async () => {
+test('a client moves to the leader, and follows it, without fetch', async () => {
   using fetched = vi.spyOn(globalThis, 'fetch');
   const hints = ['0', '0', '1'];
   const { write, untilUsing } = await setUp(hints);
@@ -38,23 +40,49 @@ test('a direct client moves to the leader, and follows it, without fetch', async
 });
 
 test.each([
-  ['without the option', ['0', '1'], false],
-  ['at the leader', ['1', '1'], true],
-  ['at a node that gives no hint', [undefined, '1'], true],
+  ['with direct: false', ['0', '1'], false],
+  ['at the leader', ['1', '1'], undefined],
+  ['at a node that gives no hint', [undefined, '1'], undefined],
 ])('%s, a client contacts no other endpoint', async (_, hints, direct) => {
   const { nodes, write } = await setUp(hints, direct);
   for (let round = 0; round < 5; round++) expect([await write(), nodes[1].requests]).toEqual([0, []]);
 });
 
-test('a frozen endpoint delays no call, and its probe ends with the call', async () => {
+test('a frozen endpoint delays no call', async () => {
   const { nodes, write, untilUsing } = await setUp(['0', '1', '1']);
   nodes[1].fault = frozen;
-  await write();
-  using probes = vi.spyOn(KvEndpoint.prototype, 'probe');
-  expect(await write()).toBe(0);
-  const [{ stop }] = probes.mock.calls[probes.mock.contexts.findIndex(({ url }) => url === nodes[1].url)];
-  expect(stop.aborted).toBe(true);
+  expect([await write(), await write()]).toEqual([0, 0]);
   await untilUsing(2);
+});
+
+/** Holds every DNS lookup. Returns a function for each that completes it. */
+function holdLookups(): (() => void)[] {
+  const held: (() => void)[] = [];
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation((_host, _options, done) => {
+    held.push(() => done(null, [{ address: '127.0.0.1', family: 4 }]));
+  });
+  onTestFinished(() => spy.mockRestore());
+  return held;
+}
+
+test('a client moves to a leader whose lookup takes longer than any call', async () => {
+  const { kv, nodes, write } = await setUp(['0', '1'], undefined, [undefined, 'localhost']);
+  const lookups = holdLookups();
+  await write();
+  // Time stands still, so that no later call starts another search.
+  vi.mocked(performance.now).mockReturnValue(performance.now());
+  await kv.get('k');
+  await until(() => lookups.length > 0);
+  lookups[0]();
+  await until(() => kv.get('k').then(() => nodes[1].requests.includes('GET /kv/k')));
+});
+
+test('all searches share the lookup of a name that hangs, so that it blocks only one thread', async () => {
+  const { write } = await setUp(['0', '1'], undefined, [undefined, 'dead.test']);
+  const lookups = holdLookups();
+  for (let round = 0; round < 5; round++) expect(await write()).toBe(0);
+  expect(lookups).toHaveLength(1);
+  lookups[0]();
 });
 
 test('while no endpoint leads, each is probed at most once a second', async () => {

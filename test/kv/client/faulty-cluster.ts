@@ -57,7 +57,7 @@ export type Failure = readonly [fault: keyof typeof FAULTS, role: 'leader' | 'fo
 export interface Deployment {
   readonly peers: 'HTTP' | 'NATS';
   /** With a gateway, two clients use it, beside those that connect directly. */
-  readonly clients: 'HTTP' | 'direct HTTP' | 'TLS' | 'nginx' | 'HAProxy';
+  readonly clients: 'HTTP' | 'fetch' | 'TLS' | 'nginx' | 'HAProxy';
 }
 
 /** Checks that each failure makes a client repeat a write, that no call fails, and that the history is linearizable. */
@@ -72,7 +72,7 @@ export async function expectExactlyOnce({ peers, clients }: Deployment, failures
   const { copies, interceptNext } = recordWrites();
   const proxy = clients === 'HAProxy' ? await startHaproxy(await freePort(), nodes) : nginx;
   const gateways = proxy ? [proxy, proxy] : [];
-  const isDirect = () => clients === 'direct HTTP';
+  const isDirect = () => clients !== 'fetch';
   const workload = await startWorkload(nodes, { gateways, isDirect, tls, timeoutMs: WAIT.timeout });
   await workload.progress();
 

@@ -80,7 +80,6 @@ describe.each([
       expect(await kv.renew('jobs/7', { ttlMs: 600_000 })).toBe(true);
 
       const writes = [
-        // This fits no transaction, so it is a PUT with the id in its query.
         { write: () => kv.set('n', values['ä +%?#']), result: expect.any(Number) },
         { write: () => kv.set('n', 'x'), result: expect.any(Number) },
         { write: () => kv.update('n', append), result: 'xx' },

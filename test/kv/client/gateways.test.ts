@@ -6,9 +6,9 @@ import { buffer } from 'node:stream/consumers';
 import { inspect } from 'node:util';
 import { getGlobalDispatcher, ProxyAgent, setGlobalDispatcher } from 'undici';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { recordWarnings } from '../../support/warnings.js';
-import { serve, until } from '../server/served-map.js';
-import { clientOf, type Fault, failureOf, gateway, methodOf, movableClock, rejects, relay } from './gateway.js';
+import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
+import { serve } from '../server/served-map.js';
+import { clientOf, type Fault, failureOf, gateway, methodOf, rejects, relay } from './gateway.js';
 
 const LONG = { timeoutMs: 600_000 };
 const ESCAPED = '\u0001'.repeat(50_000);
@@ -24,12 +24,11 @@ describe.each([
   ['turns off', withoutBatches],
 ])('a gateway that %s batches, loses a response, and repeats the request', (_batches, pass) => {
   /** Another client writes between the two copies. Returns the outcome, and the value at the end. */
-  async function outcomeOf(write, { repeats = /PUT|DELETE/, hasTransactions = true } = {}) {
+  async function outcomeOf(write, { repeats = /PUT|DELETE/ } = {}) {
     const { port, open, apply, machine } = await serve();
     apply({ key: 'k', value: 'first' });
     const node = await gateway(port, async (response) => {
       const { method, url, headers } = response.setHeader('server', 'gateway').req;
-      if (methodOf(response.req) === 'POST' && !hasTransactions) return rejects(501, 'UPGRADE_NEEDED')(response);
       const body = await buffer(response.req);
       const forward = () => open(`${method} ${url}`, body, headers);
       const first = await forward();
@@ -44,14 +43,13 @@ describe.each([
 
   const WRITES = {
     set: (kv) => kv.set('k', 'v'),
-    'set of a value that fits no transaction': (kv) => kv.set('k', ESCAPED),
+    'set of a value that JSON enlarges': (kv) => kv.set('k', ESCAPED),
     delete: (kv) => kv.delete('k'),
     update: (kv) => kv.update('k', (now) => `${now}+`),
     'update that deletes': (kv) => kv.update('k', () => undefined),
   };
   test.each(Object.entries(WRITES))('does not make a second %s', async (_, write) => {
-    for (const hasTransactions of [true, false])
-      expect(await outcomeOf(write, { hasTransactions })).toEqual(['OUTCOME_UNKNOWN', 'newer']);
+    expect(await outcomeOf(write)).toEqual(['OUTCOME_UNKNOWN', 'newer']);
   });
 
   test('mutant: with a method that it repeats, an update is applied twice', async () => {
@@ -59,34 +57,47 @@ describe.each([
   });
 });
 
-test('a map without transactions takes writes, and is asked again after a minute', async () => {
-  const node = await gateway((await serve()).port, rejects(501, 'UPGRADE_NEEDED'), /^POST/);
-  const kv = clientOf([node]);
-  expect([await kv.set('k', 'v'), await kv.update('k', () => ESCAPED)]).toEqual([1, ESCAPED]);
-  expect([await kv.delete('k'), await kv.delete('k')]).toEqual([true, false]);
-  movableClock()(61_000);
-  await kv.set('k', 'v');
-  expect(node.requests.filter((line) => line === 'POST /txn')).toHaveLength(2);
+describe('a gateway blocks /txn', () => {
+  const WRITES = [
+    (kv) => kv.set('k', 'v'),
+    (kv) => kv.delete('k'),
+    (kv) => kv.update('k', () => 'v'),
+    (kv) => kv.transaction({ writes: [{ key: 'k', value: 'v' }] }),
+  ];
+  async function setUp(status: number, options = LONG) {
+    const { port, apply } = await serve({ machineVersion: 4 });
+    apply({ key: 'k', value: 'old' });
+    const node = await gateway(port, (response) => response.writeHead(status).end(), /^\w+ \/txn/);
+    return { node, kv: clientOf([node], options) };
+  }
+
+  test.each([
+    [403, LONG],
+    [503, { timeoutMs: 2_000 }],
+  ])('with %i, writes fail unsent and say what to do, until the route is open', async (status, options) => {
+    const { node, kv } = await setUp(status, options);
+    expect(await kv.get('k')).toBe('old');
+    for (const failure of await Promise.all(WRITES.map((write) => failureOf(write(kv)))))
+      expect(failure).toMatch(new RegExp(`^DRIVER_FAILED .*status ${status}.*POST /txn.*every key.*plain HTTP`));
+    expect(node.requests.filter((line) => !line.startsWith('GET') && line !== 'POST /txn')).toEqual([]);
+    expect(await kv.renew('k', { ttlMs: 60_000, version: 1 })).toBe(true);
+    node.fault = relay;
+    expect(await kv.delete('k')).toBe(true);
+  });
+
+  test('mutant: without the probe of /txn, a write is in doubt', async () => {
+    using _probe = vi.spyOn(KvEndpoint.prototype, 'probeTxn').mockResolvedValue();
+    expect(await failureOf((await setUp(403)).kv.set('k', 'v'))).toMatch(/^OUTCOME_UNKNOWN/);
+  });
 });
 
-test.each([true, false])(
-  'without batches, a delete of a key that keeps changing ends, and knows that it existed: %s',
-  async (exists) => {
-    const { port, apply, machine } = await serve();
-    let attempts = 0;
-    const interfere: Fault = (response, forward) => {
-      if (response.req.method === 'POST') apply({ key: 'k', value: ++attempts < 5 || exists ? 'v' : undefined });
-      return withoutBatches(response, forward);
-    };
-    expect([await clientOf([await gateway(port, interfere)]).delete('k'), machine.size]).toEqual([exists, 0]);
-  },
-);
-
-test('a gateway that forwards only /kv still takes writes, with one warning', async () => {
-  const warnings = recordWarnings();
-  const kv = clientOf([await gateway((await serve()).port, notFound, /^\w+ (?!\/kv)/)]);
-  expect([await kv.set('k', 'v'), await kv.delete('k'), await kv.delete('k')]).toEqual([1, true, false]);
-  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('forward all paths') }]);
+test('the longest JSON of a valid key and value fits into every write', async () => {
+  const kv = clientOf([(await serve({ machineVersion: 4 })).server]);
+  const [key, value, ttlMs] = ['\0'.repeat(1_024), '\0'.repeat(128 * 1_024), 315_359_999_999];
+  const version = await kv.set(key, value, { ttlMs });
+  const result = await kv.transaction({ conditions: [{ key, version }], writes: [{ key, value, ttlMs }] });
+  await kv.update(key, () => value.replace('\0', '\u0001'), { ttlMs });
+  expect([result.succeeded, (await kv.get(key)).slice(0, 2)]).toEqual([true, '\u0001\0']);
 });
 
 test.each(['"1-gzip"', 'W/"1-zstd"', '"1-br"'])('the ETag %s is version 1', async (etag) => {
@@ -103,90 +114,40 @@ test('keys pass a gateway that rejects encoded slashes and merges others', async
   expect(await kv.renew('jobs/7', { ttlMs: 60_000 })).toBe(true);
 });
 
-describe('a gateway merges slashes, and forwards only some keys', () => {
-  async function setUp() {
+describe('a gateway merges slashes', () => {
+  async function setUp(blocked: RegExp) {
     const { port, apply, machine } = await serve({ machineVersion: 4 });
-    const node = await gateway(port, notFound, /^\w+ (?!\/kv\/(?:a\/|graft-probe(?:$|\?)))/);
+    const node = await gateway(port, (response) => response.writeHead(403).end(), blocked);
     node.server.prependListener('request', (request) => {
       request.url = request.url.replaceAll('%2F', '/').replace(/\/+/g, '/');
     });
     apply({ key: 'a/b', value: 'other' });
     return { kv: clientOf([node]), machine };
   }
+  const OTHER_PREFIXES = /^\w+ \/kv\/(?!a\/|graft-probe$)/;
 
   test.each([
-    ['set', (kv) => kv.set('a//b', 'v')],
-    ['delete', (kv) => kv.delete('a///b')],
-    ['renew', (kv) => kv.renew('a//b', { ttlMs: 1_000 })],
-  ])('%s fails before it changes another key', async (_, write) => {
-    const { kv, machine } = await setUp();
-    expect(await failureOf(write(kv))).toMatch(/^DRIVER_FAILED .*another key: let it pass %2F/);
+    ['forwards only some keys', OTHER_PREFIXES, /^DRIVER_FAILED .*another key: let a gateway pass %2F/],
+    ['blocks the read of a similar key', /^GET \/kv\/a/, /^DRIVER_FAILED .*status 403/],
+  ])('if it %s, no write changes another key', async (_, blocked, failure) => {
+    const { kv, machine } = await setUp(blocked);
+    await kv.set('a//b', 'v');
+    expect(await kv.delete('a///b')).toBe(false);
+    for (const version of [undefined, 1])
+      expect(await failureOf(kv.renew('a//b', { ttlMs: 1_000, version }))).toMatch(failure);
     expect(machine.get('a/b')).toEqual({ key: 'a/b', value: 'other', version: 1 });
   });
 
-  test('a key with dots, which it leaves alone, is written', async () => {
-    const { kv, machine } = await setUp();
+  test('a key with dots, which it leaves alone, is renewed', async () => {
+    const { kv } = await setUp(OTHER_PREFIXES);
     await kv.set('a/../b/', 'v');
-    expect(machine.get('a/../b/').value).toBe('v');
-  });
-});
-
-test('without ids, 503 for /txn fails a write with advice, and 403 lets it pass', async () => {
-  const page = (status: number) => (response) => response.writeHead(status).end();
-  const node = await gateway((await serve()).port, page(503), /^\w+ \/txn/);
-  const kv = clientOf([node], { timeoutMs: 3_000 });
-  expect(await failureOf(kv.set('k', 'v'))).toMatch(/^DRIVER_FAILED .*status 503.*POST \/txn.*respond with 403/);
-  node.fault = page(403);
-  expect(await kv.set('k', 'v')).toBe(1);
-});
-
-describe('with ids, the check of /txn keeps failing', () => {
-  const unavailable: Fault = (response) => response.writeHead(503).end();
-  async function setUp(fault: Fault, only = /^\w+ \/txn/) {
-    const node = await gateway((await serve({ machineVersion: 4 })).port, fault, only);
-    const kv = clientOf([node], LONG);
-    /** Returns the method of the write. */
-    const write = () =>
-      kv.set('app/k', 'v').then(() => node.requests.findLast((line) => !/^GET/.test(line)).split(' ')[0]);
-    return { node, write };
-  }
-
-  test('writes use PUT, but not the first one after the errors', async () => {
-    using now = vi.spyOn(performance, 'now').mockReturnValue(0);
-    const { node, write } = await setUp(unavailable);
-    expect(await write()).toBe('PUT');
-    node.fault = relay;
-    now.mockReturnValue(1_000);
-    expect(await write()).toBe('POST');
-  });
-
-  test('if its error is slow, later writes do not wait for the next check', async () => {
-    const advance = movableClock();
-    const { node, write } = await setUp((response) => {
-      advance(500);
-      return unavailable(response);
-    });
-    expect(await write()).toBe('PUT');
-    const held = [];
-    node.fault = (...args) => held.push(args);
-    advance(1_000);
-    expect(await write()).toBe('PUT');
-    await until(() => held.length > 0);
-    expect(held[0][0].destroyed).toBe(false);
-    node.fault = relay;
-    relay(...held[0]);
-    await until(async () => (await write()) === 'POST');
-  });
-
-  test('a gateway may limit writes to a prefix', async () => {
-    const { write } = await setUp(unavailable, /^(?!GET \/kv|\w+ \/kv\/app\/)/);
-    expect(await write()).toBe('PUT');
+    expect(await kv.renew('a/../b/', { ttlMs: 1_000 })).toBe(true);
   });
 });
 
 test("a first write takes one request more than a later one, also with the probe's key in the map", async () => {
   const { port, apply } = await serve({ machineVersion: 4 });
-  apply({ key: 'graft-probe', value: 'v' });
+  apply({ key: 'graft-probe', value: 'v'.repeat(20_000) });
   const node = await gateway(port, relay);
   await clientOf([node]).set('k', 'v');
   expect(node.requests).toEqual(['GET /txn', 'POST /txn']);
@@ -199,22 +160,22 @@ test('a proxy that refuses the address is named with its status, and without its
   const [{ server }, before] = [await serve(), getGlobalDispatcher()];
   setGlobalDispatcher(new ProxyAgent(`http://user:secret@127.0.0.1:${proxy.address().port}`));
   onTestFinished(() => setGlobalDispatcher(before));
-  const error = await clientOf([server], { timeoutMs: 2_000 })
+  const error = await clientOf([server], { timeoutMs: 2_000, direct: false })
     .set('k', 'v')
     .catch((thrown) => thrown);
   expect(error).toMatchObject({ code: 'DRIVER_FAILED', message: expect.stringMatching(/proxy.* 403.*NO_PROXY/) });
   expect(inspect(error, { depth: 9 })).not.toContain('secret');
-  expect(await clientOf([server], { direct: true }).set('k', 'v')).toBe(1);
+  expect(await clientOf([server]).set('k', 'v')).toBe(1);
 });
 
-test.each(['k', 'txn'])('an endpoint that ends in /kv keeps its meaning and warns, beside the key %s', async (key) => {
-  const [{ server, apply, machine }, warnings] = [await serve(), recordWarnings()];
-  apply({ key, value: 'v' });
+test("through a node's address that ends in /kv, no write reaches the keys under kv/", async () => {
+  const { server, apply, machine, state } = await serve();
+  apply({ key: 'kv/k', value: 'v' });
   const kv = clientOf([{ url: `${server.url}/kv` }]);
-  expect(await kv.get('k')).toBeUndefined();
-  await kv.update('k', () => 'w');
-  expect(machine.get('kv/k').value).toBe('w');
-  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('ends in /kv') }]);
+  await kv.get('k');
+  expect(await failureOf(kv.set('k', 'w'))).toMatch(/^DRIVER_FAILED .*check the address/);
+  expect(await failureOf(kv.renew('k', { ttlMs: 1_000, version: 1 }))).toMatch(/^DRIVER_FAILED .*without \/kv/);
+  expect([state.index, machine.size]).toEqual([1, 1]);
 });
 
 test('without a gateway, each write is one command, and leaves a map without transactions as it is', async () => {

@@ -1,29 +1,33 @@
-// KvClient with silent nodes and too many calls, in simulated time. A replacement of `fetch` stands for nodes without batches.
+// KvClient with silent nodes and too many calls, in simulated time. A replacement of `fetch` stands for the nodes.
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { kvClock } from '../../../src/kv/client/kv-clock.js';
 import { KvQueue } from '../../../src/kv/client/kv-queue.js';
 import { systemClock } from '../../../src/runtime/clock.js';
-import { CHECKS, clientOf } from './gateway.js';
+import { clientOf as anyClientOf, CHECKS } from './gateway.js';
 
 const NEVER = 1e9;
+const LINES = 'application/x-ndjson';
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const newNode = (port: number) => ({ url: `http://127.0.0.1:${port}`, delayMs: 1, writes: 0, error: undefined });
 let nodes: ReturnType<typeof newNode>[];
 
+const clientOf = (nodes, options = {}) => anyClientOf(nodes, { ...options, direct: false });
 const isWrite = ({ method, body }) => method !== 'GET' && !CHECKS.includes(body);
 
 function responseOf(init, path: string, error: string | undefined) {
   if (error !== undefined) return [503, { error, message: 'as told' }];
-  if (isWrite(init)) return [200, { key: 'k', version: 1 }];
-  if (path === '/changes') return [200, { version: 1, changes: [{ key: 'k', value: 'v' }] }, 'application/x-ndjson'];
-  return path === '/txn' ? [400, { error: 'BAD_REQUEST' }] : [404, { error: 'NO_SUCH_KEY' }];
+  const missing = { error: 'NO_SUCH_KEY', message: 'there is no key "graft-probe"' };
+  if (path === '/changes') return [200, { version: 1, changes: [{ key: 'k', value: 'v' }] }, LINES];
+  if (path === '/txn') return [200, isWrite(init) ? { status: 200, version: 1 } : { status: 404, ...missing }, LINES];
+  return isWrite(init) ? [200, { key: 'k', version: 1 }] : [404, missing];
 }
 
 beforeEach(() => {
   nodes = [7_500, 7_501, 7_502].map(newNode);
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setImmediate', 'performance'] });
   // The client's timers would also fire in real time, so the results would depend on the machine's speed.
-  for (const name of Object.keys(kvClock)) vi.spyOn(kvClock, name).mockImplementation(systemClock[name]);
+  for (const name of Object.keys(kvClock))
+    vi.spyOn(kvClock, name).mockImplementation(systemClock[name] ?? systemClock.setTimer);
   vi.spyOn(globalThis, 'fetch').mockImplementation(async (url, init) => {
     const node = nodes.find((each) => url.startsWith(each.url));
     if (isWrite(init)) node.writes += 1;
@@ -114,20 +118,6 @@ test.each([
     await pass(0);
   }
   expect(completed).toBe(completes ? 320 : 0);
-});
-
-test.each([
-  [1_000, 'PUT'],
-  [15_000, 'POST'],
-])('after its first transaction has timed out in %i ms, a client sets with %s', async (timeoutMs, method) => {
-  const kv = clientOf(nodes, { timeoutMs });
-  const respond = fetch.getMockImplementation();
-  fetch.mockImplementation((url, init) =>
-    init.method === 'POST' && isWrite(init) ? new Promise(() => undefined) : respond(url, init),
-  );
-  expect(await outcomeAfter(timeoutMs, kv.set('k', 'v'))).toBe('OUTCOME_UNKNOWN');
-  await outcomeAfter(20, kv.set('k', 'v'));
-  expect(fetch.mock.lastCall[1].method).toBe(method);
 });
 
 describe('a renewal', () => {

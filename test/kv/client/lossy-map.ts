@@ -4,8 +4,8 @@ import { clientOf, gateway, relay } from './gateway.js';
 import { recordBatches, untilBatching } from './sent-batches.js';
 
 export const WRITES = /^(?!GET)/;
-/** JSON escapes make it too large for a transaction. */
-export const ESCAPED = '\0'.repeat(100_000);
+/** The valid value with the longest JSON. */
+export const ESCAPED = '\0'.repeat(128 * 1_024);
 export const LARGE = 'x'.repeat(128 * 1_024);
 
 /** Keeps the node's own headers, so that nothing shows that there is a proxy. */

@@ -13,7 +13,7 @@ describe.each(variants(['node', 'gateway', 'batch']))('a response is lost, by wa
     ['set', (kv) => kv.set('k', '2'), 2],
     ['set with a lifetime', (kv) => kv.set('k', '2', { ttlMs: 60_000 }), 2],
     ['large set', (kv) => kv.set('k', LARGE), 2],
-    ['set that fits no transaction', (kv) => kv.set('k', ESCAPED), 2],
+    ['set that JSON enlarges', (kv) => kv.set('k', ESCAPED), 2],
     ['delete', (kv) => kv.delete('k'), true],
     ['update', (kv) => kv.update('k', (now) => `${now}+`), '1+'],
     ['renewal', (kv) => kv.renew('k', { ttlMs: 60_000 }), true],

@@ -11,7 +11,7 @@ import { ShellCommand } from '../../docs/shell-command.js';
 import { UserProject } from '../../docs/user-project.js';
 import { Authority } from '../../transport/http/certificates.js';
 import { checkWatchers } from '../../verification/histories/watch-history.js';
-import { serve } from '../server/served-map.js';
+import { serve, until } from '../server/served-map.js';
 import { currentProgram, releasedProgram, startCluster, untilServing, WAIT } from './cluster.js';
 import { clientOf, frozen, gateway, relay } from './gateway.js';
 import { startNginx } from './nginx.js';
@@ -86,6 +86,25 @@ test('a program with idle TLS connections and an abandoned read exits without cl
     console.log(process.getActiveResourcesInfo().filter((name) => /TCP|Timeout/.test(name)));`;
   await using service = new RunningService(await project.program('idle', program), [], project.folder);
   expect([await service.end(), service.output]).toEqual([0, '[]\n']);
+});
+
+test('a program exits without close() while its search for the leader waits for a frozen node', async () => {
+  await using project = await UserProject.create();
+  const { port, replica } = await serve();
+  replica.election.state = 'FOLLOWER';
+  const silent = await gateway(port, frozen);
+  // The call that starts the search ends only once the probe has its connection.
+  const follower = await gateway(
+    port,
+    (...args) => until(() => silent.requests.length > 0).then(() => relay(...args)),
+    /second/,
+  );
+  const program = `import { KvClient } from 'graft-election/client';
+    const kv = new KvClient(${JSON.stringify({ endpoints: [follower.url, silent.url], timeoutMs: 60_000 })});
+    for (const key of ['first', 'second']) await kv.get(key);
+    console.log(process.getActiveResourcesInfo().filter((name) => /TCP|Timeout/.test(name)));`;
+  await using service = new RunningService(await project.program('searching', program), [], project.folder);
+  expect([await service.end(), service.output, silent.requests[0]]).toEqual([0, '[]\n', 'GET /kv/graft-probe']);
 });
 
 test('the client works with a node of release 1.2, and sends it batches', async () => {

@@ -1,5 +1,6 @@
 import { onTestFinished, vi } from 'vitest';
 import type { KvClient } from '../../../src/client/index.js';
+import { KvTransport } from '../../../src/kv/client/kv-transport.js';
 import { CHECKS } from './gateway.js';
 
 export interface SentBatch {
@@ -8,19 +9,21 @@ export interface SentBatch {
   status?: number;
 }
 
-/** Records the batches that pass through `fetch`, except for empty ones and the first probe of a write. */
+/** Records the batches that clients send, except for empty ones and the probe of a write. */
 export function recordBatches(): SentBatch[] {
-  const [send, batches] = [fetch, [] as SentBatch[]];
-  globalThis.fetch = async (url, init) => {
-    if (!init?.body?.startsWith('{"batch":[{') || CHECKS.includes(init.body)) return await send(url, init);
-    const batch: SentBatch = { url, calls: JSON.parse(init.body).batch };
+  const [{ send }, batches] = [KvTransport.prototype, [] as SentBatch[]];
+  KvTransport.prototype.send = async function (endpoint, request, options) {
+    const { path, body } = request;
+    if (!body?.startsWith('{"batch":[{') || CHECKS.includes(body))
+      return await send.call(this, endpoint, request, options);
+    const batch: SentBatch = { url: endpoint + path, calls: JSON.parse(body).batch };
     batches.push(batch);
-    const response = await send(url, init);
+    const response = await send.call(this, endpoint, request, options);
     batch.status = response.status;
     return response;
   };
   onTestFinished(() => {
-    globalThis.fetch = send;
+    KvTransport.prototype.send = send;
   });
   return batches;
 }

@@ -12,7 +12,7 @@ const CALLERS = [0, 1, 2, 3];
 
 interface WorkloadOptions extends Pick<KvClientOptions, 'tls' | 'timeoutMs'> {
   readonly gateways?: readonly { url: string }[];
-  /** Whether the client with this index has the option `direct`. */
+  /** The option `direct` of the client with this index. */
   readonly isDirect?: (at: number) => boolean;
   /** Adds a client and a watcher of an earlier release. */
   readonly OldClient?: typeof KvClient;

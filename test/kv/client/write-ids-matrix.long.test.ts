@@ -28,7 +28,7 @@ const FAILURES = (['kill', 'freeze', 'partition'] as const).flatMap((fault): Fai
 test.each<Deployment>([
   { peers: 'HTTP', clients: 'HTTP' },
   { peers: 'NATS', clients: 'HTTP' },
-  { peers: 'HTTP', clients: 'direct HTTP' },
+  { peers: 'HTTP', clients: 'fetch' },
   { peers: 'HTTP', clients: 'TLS' },
   { peers: 'HTTP', clients: 'nginx' },
   { peers: 'HTTP', clients: 'HAProxy' },

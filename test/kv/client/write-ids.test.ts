@@ -1,13 +1,13 @@
 // Rule 53, write ids: when the client repeats a write, and under which id. lost-responses.test.ts has the ordinary case.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { EndpointChecks } from '../../../src/kv/client/kv-checks.js';
 import { WriteCopies } from '../../../src/kv/client/kv-copies.js';
 import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
+import { KvTransport } from '../../../src/kv/client/kv-transport.js';
 import { MAX_TRANSACTION_BYTES } from '../../../src/kv/protocol/kv-protocol.js';
 import { Receipts } from '../../../src/replica/map/receipts.js';
 import { serve, until } from '../server/served-map.js';
-import { clientOf, failureOf, frozen, gateway, methodOf, rejects, relay } from './gateway.js';
-import { ESCAPED, LARGE, setUp, transparent, WRITES } from './lossy-map.js';
+import { clientOf, failureOf, frozen, methodOf, rejects, relay } from './gateway.js';
+import { ESCAPED, LARGE, setUp } from './lossy-map.js';
 import { recordBatches } from './sent-batches.js';
 
 afterEach(() => {
@@ -33,37 +33,6 @@ test('mutant: if a delete is repeated under its id as a transaction, its result 
   expect(await failureOf(kv.delete('k'))).toMatch(/^OUTCOME_UNKNOWN .*belongs to another write/);
 });
 
-describe('a gateway forwards only /kv, and drops the query', () => {
-  async function afterLostResponse(make) {
-    const { first, loseResponse, machine } = await setUp();
-    loseResponse();
-    const lose = first.fault;
-    first.fault = (response, forward) => {
-      if (WRITES.test(response.req.method)) first.fault = relay;
-      return lose(response, forward);
-    };
-    const notFound = (response) => response.writeHead(404).end();
-    const front = await gateway(first.server.address().port, notFound, /^\w+ (?!\/kv)/);
-    dropQueries(front);
-    return [await failureOf(make(clientOf([front]))), machine.get('k')?.value];
-  }
-
-  test.each([
-    ['set', (kv) => kv.set('k', '2')],
-    ['delete', (kv) => kv.delete('k')],
-    ['update', (kv) => kv.update('k', (now) => `${now}+`)],
-    ['a set that fits no transaction', (kv) => kv.set('k', ESCAPED)],
-    ['an update that fits no transaction', (kv) => kv.update('k', () => ESCAPED)],
-  ])('%s is not repeated', async (_, make) => {
-    expect(await afterLostResponse(make)).toEqual([expect.stringMatching(/^OUTCOME_UNKNOWN/), 'later']);
-  });
-
-  test('mutant: if the write relies on an id in its query, it overwrites the later write', async () => {
-    vi.spyOn(EndpointChecks.prototype, 'passesIdOf').mockResolvedValue(true);
-    expect(await afterLostResponse((kv) => kv.set('k', '2'))).toEqual(['no error', '2']);
-  });
-});
-
 describe('a gateway repeats an applied write by itself, and passes on the refusal of its second copy', () => {
   async function afterRefusal(route, refusal, { isForGood = false } = {}) {
     const { first, second, machine, call } = await setUp(route);
@@ -74,7 +43,9 @@ describe('a gateway repeats an applied write by itself, and passes on the refusa
       for (const each of [first, second]) each.fault = isForGood ? rejects(401, 'WRONG_TOKEN') : pass;
       rejects(...refusal)(response);
     };
-    const failure = await failureOf(call((kv) => kv.update('k', (now) => `${now}+`)));
+    const failure = await failureOf(
+      call((kv) => (route === 'batch' ? kv.set('k', '1+') : kv.update('k', (now) => `${now}+`))),
+    );
     return [failure.split(' the ')[0], machine.get('k').value];
   }
 
@@ -95,8 +66,11 @@ describe('a gateway repeats an applied write by itself, and passes on the refusa
     [503, 'NODE_CLOSED'],
     [503, 'NO_LEADER'],
     [410, 'VERSION_TOO_OLD'],
+    [429, 'BUSY'],
+    [401, 'WRONG_TOKEN'],
   ])('a call that gets no result after %i %s does not claim that nothing was written', async (...refusal) => {
-    expect(await afterRefusal('node', refusal, { isForGood: true })).toEqual(['OUTCOME_UNKNOWN', '1+']);
+    for (const route of ['node', 'batch'])
+      expect(await afterRefusal(route, refusal, { isForGood: true })).toEqual(['OUTCOME_UNKNOWN', '1+']);
   });
 
   test('mutant: if every refusal ends the doubt, the call denies a write that was applied', async () => {
@@ -105,29 +79,14 @@ describe('a gateway repeats an applied write by itself, and passes on the refusa
   });
 });
 
-describe('an invisible proxy drops the query, and loses a response', () => {
-  test.each([
-    ['a set is repeated safely', '2', /^no error/],
-    ['a set that fits no transaction is not repeated', ESCAPED, /^OUTCOME_UNKNOWN/],
-  ])('%s', async (_, value, outcome) => {
-    const { first, kv, loseResponse, machine } = await setUp('node');
-    dropQueries(first);
-    loseResponse();
-    expect([await failureOf(kv.set('k', value)), machine.get('k').value]).toEqual([
-      expect.stringMatching(outcome),
-      'later',
-    ]);
-  });
-});
-
-test('an id in the query is not repeated through another endpoint that drops it', async () => {
-  const { first, second, kv, loseResponse, machine, apply, writesTo } = await setUp('node');
-  dropQueries(second);
-  loseResponse(() => {
-    first.fault = relay;
-    apply({ key: 'k', value: 'later' });
-  });
-  expect([await kv.set('k', ESCAPED), machine.get('k').value, writesTo(second)]).toEqual([2, 'later', []]);
+test.each([
+  ['a small value', '2'],
+  ['a value that JSON enlarges', ESCAPED],
+])('%s is repeated safely through a proxy that drops the query', async (_, value) => {
+  const { first, second, kv, loseResponse, machine } = await setUp('node');
+  for (const endpoint of [first, second]) dropQueries(endpoint);
+  loseResponse();
+  expect([await kv.set('k', value), machine.get('k').value]).toEqual([2, 'later']);
 });
 
 test('a lone write is one batch with its id in the body, also after a call was aborted', async () => {
@@ -142,62 +101,6 @@ test('a lone write is one batch with its id in the body, also after a call was a
     'id,transaction',
     'id,write',
   ]);
-});
-
-test.each([403, 503])('an invisible proxy that refuses POST with %i still takes sets and deletes', async (status) => {
-  const { first } = await setUp('node');
-  const kv = clientOf([first], { timeoutMs: 30_000 });
-  first.fault = (response, forward) =>
-    response.req.method === 'POST' ? response.writeHead(status).end() : transparent(response, forward);
-  expect([await kv.set('k', '2'), await kv.delete('k')]).toEqual([2, true]);
-});
-
-test('one failure of the check of /txn does not turn writes into PUTs', async () => {
-  const { first, writesTo } = await setUp('node');
-  const kv = clientOf([first]);
-  first.fault = (response, forward) => {
-    if (response.req.method !== 'POST') return transparent(response, forward);
-    first.fault = transparent;
-    return response.writeHead(503).end();
-  };
-  await kv.set('k', '2');
-  expect(writesTo(first)).toEqual(['POST /txn']);
-});
-
-test.each([
-  ['ids are off', 3],
-  ['the proxy drops the query', 4],
-])('failures of that check lead to no PUT if %s, since the proxy may repeat it', async (_, machineVersion) => {
-  const { first, writesTo } = await setUp('node', machineVersion);
-  if (machineVersion === 4) dropQueries(first);
-  let checks = 0;
-  first.fault = (response, forward) =>
-    response.req.method === 'POST' && ++checks <= 2 ? response.writeHead(503).end() : transparent(response, forward);
-  await clientOf([first]).update('k', (now) => `${now}+`);
-  expect(writesTo(first)).toEqual(['POST /txn']);
-});
-
-test('without ids, a write that is aborted in flight does not turn later ones into PUTs, which a proxy may repeat', async () => {
-  const { first, writesTo } = await setUp('node', 3);
-  const kv = clientOf([first]);
-  await kv.set('k', '2');
-  const stop = new AbortController();
-  first.fault = (response, forward) =>
-    methodOf(response.req) === 'GET' ? transparent(response, forward) : stop.abort();
-  await expect(kv.set('k', '3', { signal: stop.signal })).rejects.toThrow('aborted');
-  first.fault = transparent;
-  await kv.update('k', (now) => `${now}+`);
-  expect(new Set(writesTo(first))).toEqual(new Set(['POST /txn']));
-});
-
-test('the largest set that has an id as a transaction also has one in a batch', async () => {
-  const { kv, loseResponse } = await setUp('node');
-  const room =
-    MAX_TRANSACTION_BYTES - 64 - JSON.stringify({ conditions: [], writes: [{ key: 'k', value: '' }] }).length;
-  const batches = recordBatches();
-  loseResponse();
-  expect(await kv.set('k', '\0'.repeat(Math.floor(room / 6)))).toBe(2);
-  expect(batches.flatMap(({ calls }) => calls.flatMap(Object.keys))).toEqual(['id', 'write', 'id', 'write']);
 });
 
 describe('the cluster refuses an id after a recovery', () => {
@@ -239,10 +142,12 @@ describe('the cluster refuses an id after a recovery', () => {
 
   test('a write that could not connect before the recovery succeeds', async () => {
     const world = await setUp();
+    // Otherwise the next request would be a search for the leader.
+    world.replica.election.state = 'LEADER';
     await world.kv.set('k', '2');
-    vi.spyOn(globalThis, 'fetch').mockImplementationOnce(() => {
+    vi.spyOn(KvTransport.prototype, 'send').mockImplementationOnce(async () => {
       recover(world);
-      throw new TypeError('fetch failed', { cause: Object.assign(new Error('refused'), { syscall: 'connect' }) });
+      throw Object.assign(new Error('refused'), { syscall: 'connect' });
     });
     expect(await failureOf(world.kv.set('k', '3'))).toBe('no error');
   });
@@ -253,12 +158,17 @@ test('a write that a full map refuses keeps its error', async () => {
   expect(await failureOf(clientOf([server]).set('k', LARGE))).toMatch(/^MAP_FULL/);
 });
 
-test('a transaction that just fits a request with its id is repeated', async () => {
+test('a transaction of the largest size is repeated, and a larger one is not sent', async () => {
   const { kv, loseResponse } = await setUp('node');
-  const writes = ['a', 'k'].map((key) => ({ key, value: 'x'.repeat(131_000) }));
-  writes[0].key += 'a'.repeat(MAX_TRANSACTION_BYTES - 64 - JSON.stringify({ conditions: [], writes }).length);
+  const writes = [
+    { key: 'k', value: ESCAPED },
+    { key: 'a', value: '' },
+  ];
+  writes[1].value = 'x'.repeat(MAX_TRANSACTION_BYTES - 128 - JSON.stringify({ conditions: [], writes }).length);
   loseResponse();
   expect(await kv.transaction({ writes })).toEqual({ succeeded: true, version: 2 });
+  writes[1].value += 'x';
+  expect(await failureOf(kv.transaction({ writes }))).toMatch(/^COMMAND_TOO_LARGE the transaction has/);
 });
 
 test('while ids are off, nothing is repeated, and the error says how to turn them on', async () => {
@@ -273,13 +183,6 @@ test('the client keeps writing when its cluster is replaced by one without ids',
   await kv.set('k', '2');
   for (const endpoint of [first, second]) endpoint.port = port;
   expect([await kv.set('k', '3'), await kv.set('k', '4')]).toEqual([1, 2]);
-});
-
-test('a transaction of the largest size has no id, and is accepted', async () => {
-  const { kv } = await setUp();
-  const writes = ['a', 'b'].map((key) => ({ key, value: 'x'.repeat(131_000) }));
-  writes[0].key += 'a'.repeat(MAX_TRANSACTION_BYTES - JSON.stringify({ conditions: [], writes }).length);
-  expect(await kv.transaction({ writes })).toEqual({ succeeded: true, version: 2 });
 });
 
 test('a client has as many writers as it has writes in flight', async () => {

@@ -144,7 +144,7 @@ describe('a transaction', () => {
     const many = Array.from({ length: 129 }, (_, at) => set(`${at}`));
     expect([await post(many), await post(many.slice(1))]).toEqual(['400 BAD_REQUEST', '200']);
     expect(await post([set('k', 'x'.repeat(128 * 1_024 + 1))])).toBe('413 COMMAND_TOO_LARGE');
-    expect(await ask('POST /txn', '', { 'content-length': 256 * 1_024 + 1 })).toBe('413 COMMAND_TOO_LARGE');
+    expect(await ask('POST /txn', '', { 'content-length': 800 * 1_024 + 1 })).toBe('413 COMMAND_TOO_LARGE');
     expect(await post([set('k')], { 'if-match': '"1"' })).toBe('400 BAD_REQUEST');
   });
 });

@@ -2,11 +2,11 @@
 // GRAFT_GATEWAY_SEEDS=1-3000 runs other seeds, and GRAFT_GATEWAY_SEEDS=17 replays one.
 import { inspect } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { EndpointChecks } from '../../../../src/kv/client/kv-checks.js';
 import { WriteCopies } from '../../../../src/kv/client/kv-copies.js';
+import { KvEndpoint } from '../../../../src/kv/client/kv-endpoint.js';
 import { currentProgram, releasedProgram, startCluster, untilWriteIds } from '../cluster.js';
 import { Upstreams } from './generated-gateway.js';
-import { type Check, refusesTxn, type World } from './promises.js';
+import { type Check, mayCrash, refusesTxn, type World } from './promises.js';
 import { drawWorld, runSeed, type Setting } from './scenario.js';
 import { releasedClient } from './simulated-client.js';
 
@@ -31,11 +31,11 @@ async function setUp(): Promise<Setting> {
   return { reference: await releasedClient(), clusters };
 }
 
-test('behind generated gateways, the client keeps its promises', async () => {
+test.each([true, false])('behind generated gateways, a client with direct: %s keeps its promises', async (direct) => {
   const setting = await setUp();
   const results = new Set<string>();
   for (let seed = FIRST; seed <= LAST; seed++) {
-    const { world, violations, outcomes, log } = await runSeed(seed, setting);
+    const { world, violations, outcomes, log } = await runSeed(seed, setting, { direct });
     const report = [`GRAFT_GATEWAY_SEEDS=${seed}`, inspect(world, { depth: 4 }), ...log].join('\n');
     expect.soft(violations, report).toEqual([]);
     for (const { error = 'success' } of outcomes) results.add(error);
@@ -62,43 +62,33 @@ const FAULTS: readonly Fault[] = [
     needs: (world) => world.hasIds && world.gateway.repeats.includes('POST') && hasBursts(world),
   },
   {
-    name: 'mutant: if an error of /txn counts as its refusal, writes stay PUTs after an outage',
+    name: 'mutant: if BUSY proves that nothing was written, a write that a gateway has repeated is denied',
     cause() {
-      const [{ passesTxn }, refused] = [EndpointChecks.prototype, new WeakSet()];
-      vi.spyOn(EndpointChecks.prototype, 'passesTxn').mockImplementation(async function (...args) {
-        if (refused.has(this)) return false;
-        return await passesTxn.apply(this, args).catch(() => !refused.add(this));
+      const { endsDoubt } = WriteCopies.prototype;
+      vi.spyOn(WriteCopies.prototype, 'endsDoubt').mockImplementation(function (failure) {
+        return failure.code === 'BUSY' || endsDoubt.call(this, failure);
       });
     },
-    check: 'lasting harm',
-    needs: (world) => world.hasIds && !refusesTxn(world) && hasBursts(world),
+    check: 'denied write',
+    needs: (world) =>
+      world.hasIds &&
+      !refusesTxn(world) &&
+      mayCrash(world) &&
+      world.gateway.bursts.some(
+        ({ faults, forwarded }) => faults.includes('BUSY') && faults.length > 1 && forwarded > 0,
+      ),
   },
   {
-    name: 'mutant: without the check of /txn, writes fail behind a proxy that refuses POST',
-    cause: () => vi.spyOn(EndpointChecks.prototype, 'passesTxn').mockResolvedValue(true),
-    check: 'lasting harm',
-    needs: ({ gateway: { refuses, refusalStatus, droppedHeaders, bursts } }) =>
-      refuses === 'POST' && refusalStatus !== 503 && !droppedHeaders.includes('graft-batch') && bursts.length === 0,
+    name: 'mutant: without the probe of /txn, writes are in doubt behind a proxy that refuses POST',
+    cause: () => vi.spyOn(KvEndpoint.prototype, 'probeTxn').mockResolvedValue(),
+    check: 'failed call',
+    needs: (world) => refusesTxn(world) && !hasBursts(world),
   },
   {
-    name: 'mutant: without the check of a path, a write changes another key',
-    cause: () => vi.spyOn(EndpointChecks.prototype, 'passesKeyOf').mockResolvedValue(true),
+    name: 'mutant: without the probe of its path, a renewal changes another key',
+    cause: () => vi.spyOn(KvEndpoint.prototype, 'probePath').mockResolvedValue(),
     check: 'other key',
-    needs: (world) => world.gateway.normalizes !== undefined && refusesTxn(world),
-  },
-  {
-    name: 'mutant: if a write without an id becomes a PUT after errors of /txn, it is applied twice',
-    cause() {
-      const { passesTxn } = EndpointChecks.prototype;
-      vi.spyOn(EndpointChecks.prototype, 'passesTxn').mockImplementation(function (...args) {
-        return passesTxn.apply(this, args).catch(() => false);
-      });
-    },
-    check: 'applied twice',
-    needs: (world) => {
-      const { repeats, name } = world.gateway;
-      return !world.hasIds && !name && repeats.includes('PUT') && !repeats.includes('POST') && hasBursts(world);
-    },
+    needs: ({ gateway }) => gateway.normalizes !== undefined,
   },
 ];
 

@@ -18,7 +18,7 @@ export type Dice = ReturnType<typeof dice>;
 
 /** A number is the status of an error page. `late` is a 504 for a request that the node gets afterwards. */
 const FAULTS = [429, 502, 503, 504, 'lost', 'reset', 'late', 'BUSY', 'NO_LEADER', 'NODE_CLOSED'] as const;
-const NODE_STATUS = { BUSY: 429, NO_LEADER: 503, NODE_CLOSED: 503 };
+export const NODE_STATUS = { BUSY: 429, NO_LEADER: 503, NODE_CLOSED: 503 };
 export const LATE_MS = 3_000;
 /** Longer than the timeout of a call. */
 export const OUTAGE_MS = 20_000;
@@ -50,6 +50,8 @@ export function drawTraits({ chance, between, pick }: Dice) {
     /** Otherwise each endpoint leads to one node. */
     balances: chance(0.5),
     bursts: Array.from({ length: pick(0, 1, 1, 2, 3) }, () => drawBurst(latencyMs * pick(0, 0, between(0, 40)))),
+    /** Whether it takes no connection for {@link OUTAGE_MS} after it has passed on the refusal of a repeated write. */
+    crashes: chance(0.3),
   };
 }
 export type Traits = ReturnType<typeof drawTraits>;
@@ -93,6 +95,7 @@ export class GeneratedGateway {
   readonly log: string[] = [];
   /** The methods of the requests that could have changed a key. */
   readonly writeMethods = new Set<string>();
+  downUntilMs = 0;
   readonly #traits: Traits;
   readonly #dice: Dice;
   readonly #clock: SteppedClock;
@@ -121,6 +124,10 @@ export class GeneratedGateway {
       this.log[at] += ` -> ${text}`;
     };
     await this.#travel();
+    if (this.#clock.nowMs() < this.downUntilMs) {
+      note('no connection');
+      throw Object.assign(new Error('connect ECONNREFUSED'), { syscall: 'connect' });
+    }
     const reply = await this.#handle(Number(hostname.at(-1)), { ...sent, method }, pathname, search, note);
     await this.#travel();
     note(`${reply?.status ?? 'reset'} at ${Math.round(this.#clock.nowMs())} ms`);
@@ -160,6 +167,8 @@ export class GeneratedGateway {
       if (burst === undefined) return await forward(0);
       const fault = pick(...burst.faults);
       note(`fault: ${fault}`);
+      if (fault in NODE_STATUS && tries > 1 && sent.method === 'POST' && traits.crashes)
+        this.downUntilMs = nowMs + OUTAGE_MS;
       if (fault in NODE_STATUS) return refusal(fault);
       if (fault === 'late') void forward(between(0, LATE_MS));
       else if (chance(burst.forwarded)) await forward(0);

@@ -1,7 +1,7 @@
 // What docs/reference/kv.md promises behind a gateway, and the checks of it. A promise depends only on the gateway, the cluster
 // and the call. It never depends on the requests that the client has chosen, or a wrong choice would excuse itself.
 import { checkMapHistory, type MapOperation } from '../../../verification/histories/map-history.js';
-import { OUTAGE_MS, type Traits } from './generated-gateway.js';
+import { NODE_STATUS, OUTAGE_MS, type Traits } from './generated-gateway.js';
 
 export type Check =
   | 'applied twice'
@@ -18,7 +18,6 @@ export interface Violation {
 
 export interface World {
   readonly hasIds: boolean;
-  readonly direct: boolean;
   readonly endpoints: number;
   readonly gateway: Traits;
 }
@@ -28,7 +27,7 @@ export interface Call {
   readonly key: string;
   /** No other call has it. A value begins with it. */
   readonly tag: string;
-  /** JSON escapes make an `escaped` value too large for a transaction. */
+  /** JSON makes an `escaped` value six times as long, which is more than nodes of 1.2 take. */
   readonly size: 'small' | 'large' | 'escaped';
   readonly abortsAfterMs?: number;
 }
@@ -50,54 +49,44 @@ export interface Change {
 export const isInDoubt = (error: string | undefined) => error === 'OUTCOME_UNKNOWN' || error === 'aborted';
 export const refusesTxn = ({ gateway }: World) => ['POST', '/txn'].includes(gateway.refuses);
 const idsArrive = ({ hasIds, gateway }: World) => hasIds && !gateway.droppedHeaders.includes('graft-fence');
-const idsArriveInQueries = (world: World) => idsArrive(world) && !world.gateway.dropsQuery;
-
-/** Whether the write has no other form than PUT or DELETE. A 503 for /txn may be an outage, so it allows only those with ids. */
-function needsPath(world: World, { kind, size }: Call): boolean {
-  if (!['set', 'delete', 'update'].includes(kind)) return false;
-  return size === 'escaped' || (refusesTxn(world) && world.gateway.refusalStatus !== 503);
-}
+export const mayCrash = ({ gateway: { crashes, repeats, bursts } }: World) =>
+  crashes && repeats.includes('POST') && bursts.some(({ faults }) => faults.some((fault) => fault in NODE_STATUS));
 
 /** The table "Retries of a gateway". */
-function mayBeRepeated(world: World, call: Call): boolean {
-  const { repeats } = world.gateway;
-  if (needsPath(world, call)) return repeats.includes('PUT') && !idsArriveInQueries(world);
-  return repeats.includes('POST') && !idsArrive(world);
-}
-
-/** The client cannot tell this from an outage, in which a write without an id must not become a PUT. */
-export function cannotAvoidTxn(world: World): boolean {
-  return refusesTxn(world) && world.gateway.refusalStatus === 503 && !idsArriveInQueries(world);
-}
+const mayBeRepeated = (world: World) => world.gateway.repeats.includes('POST') && !idsArrive(world);
 
 /** Whether the call must outlast the faults. */
 function mustSucceed(world: World, { kind, size, key, abortsAfterMs }: Call): boolean {
-  const { refuses, maxBodyBytes, dropsQuery, droppedHeaders, normalizes, bursts } = world.gateway;
+  const { refuses, maxBodyBytes, dropsQuery, normalizes, bursts } = world.gateway;
   if (bursts.some(({ startMs, endMs }) => endMs - startMs > OUTAGE_MS / 2)) return false;
-  if (abortsAfterMs !== undefined || refusesTxn(world) || dropsQuery) return false;
+  if (abortsAfterMs !== undefined || mayCrash(world)) return false;
+  // A read of such a key is a listing, which has a query.
+  const hasOddKey = /\/\.*\//.test(key);
+  if ((kind === 'get' || kind === 'update') && hasOddKey && dropsQuery) return false;
   if (kind === 'get') return true;
-  if (!idsArrive(world) || size === 'escaped' || (size === 'large' && maxBodyBytes < Infinity)) return false;
-  if (kind === 'renew') return refuses !== 'PATCH' && (normalizes === undefined || !/\/\.*\//.test(key));
-  return kind !== 'delete' || !droppedHeaders.includes('graft-batch');
+  if (!idsArrive(world)) return false;
+  if (kind === 'renew') return refuses !== 'PATCH' && !dropsQuery && (normalizes === undefined || !hasOddKey);
+  return !refusesTxn(world) && (size === 'small' || maxBodyBytes === Infinity);
 }
 
 /** Compares what the clients were told with what the cluster has applied. */
 export function checkWrites(world: World, outcomes: readonly Outcome[], changes: readonly Change[]): Violation[] {
   const violations: Violation[] = [];
   const report = (check: Check, text: string) => violations.push({ check, text });
-  const isUnprotected = ({ call }: Outcome): boolean => call.kind !== 'get' && mayBeRepeated(world, call);
-  /** Behind a gateway that repeats writes, `BUSY` does not prove that nothing was written. */
-  const mayDeny = (outcome: Outcome): boolean => outcome.error === 'BUSY' && world.gateway.repeats.length > 0;
+  const isUnprotected = ({ call }: Outcome): boolean => call.kind !== 'get' && mayBeRepeated(world);
 
   for (const outcome of outcomes) {
     const { call, error } = outcome;
     const name = `${call.kind} ${call.tag} of ${call.key}`;
     if (error === 'endless' || (error !== undefined && mustSucceed(world, call)))
       report('failed call', `${name} failed with ${error}`);
+    const isWrite = call.kind !== 'get' && call.kind !== 'renew';
+    if (isWrite && refusesTxn(world) && (error === undefined || error === 'OUTCOME_UNKNOWN'))
+      report('failed call', `${name} was sent, although /txn is blocked`);
     if (isUnprotected(outcome)) continue;
     const times = changes.filter(({ tag }) => tag?.split('#')[0] === call.tag).length;
     if (times > 1) report('applied twice', `${name} was applied ${times} times`);
-    if (times > 0 && error !== undefined && !isInDoubt(error) && !mayDeny(outcome))
+    if (times > 0 && error !== undefined && !isInDoubt(error))
       report('denied write', `${name} failed with ${error}, but was applied`);
   }
 
@@ -105,9 +94,7 @@ export function checkWrites(world: World, outcomes: readonly Outcome[], changes:
     const calls = outcomes.filter(({ call }) => call.key === key);
     if (calls.length === 0) report('other key', `no call has named ${key}`);
     const deletes = calls.filter(({ call }) => call.kind === 'delete');
-    const possible = deletes.filter(
-      (each) => each.operation?.answer?.succeeded ?? (isInDoubt(each.error) || mayDeny(each)),
-    );
+    const possible = deletes.filter((each) => each.operation?.answer?.succeeded ?? isInDoubt(each.error));
     const removals = changes.filter((change) => change.key === key && change.tag === undefined).length;
     if (calls.length > 0 && removals > possible.length && !deletes.some(isUnprotected))
       report(
@@ -116,11 +103,7 @@ export function checkWrites(world: World, outcomes: readonly Outcome[], changes:
       );
   }
 
-  // A PUT has its condition in a header, and its lifetime in the query.
-  const { dropsConditions, dropsQuery } = world.gateway;
-  const isAltered = ({ call }: Outcome): boolean =>
-    call.kind === 'update' && (dropsConditions || dropsQuery) && needsPath(world, call);
-  const excused = outcomes.filter((each) => isUnprotected(each) || mayDeny(each) || isAltered(each));
+  const excused = outcomes.filter(isUnprotected);
   const history = outcomes
     .filter(({ call }) => !excused.some((each) => each.call.key === call.key))
     .flatMap(({ operation }) => operation ?? []);

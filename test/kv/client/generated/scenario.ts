@@ -6,10 +6,10 @@ import { type Dice, dice, drawTraits, GeneratedGateway, LATE_MS, type Upstreams 
 import {
   type Call,
   type Change,
-  cannotAvoidTxn,
   checkWrites,
   isInDoubt,
   type Outcome,
+  refusesTxn,
   type Violation,
   type World,
 } from './promises.js';
@@ -34,17 +34,16 @@ export interface Setting {
 export function drawWorld(seed: number): World {
   const random = dice(seed);
   const { chance, pick } = random;
-  return { hasIds: chance(0.65), direct: chance(0.4), endpoints: pick(1, 1, 2, 3), gateway: drawTraits(random) };
+  return { hasIds: chance(0.65), endpoints: pick(1, 1, 2, 3), gateway: drawTraits(random) };
 }
 
-export async function runSeed(seed: number, { reference, clusters }: Setting) {
+export async function runSeed(seed: number, { reference, clusters }: Setting, { direct = true } = {}) {
   const world = drawWorld(seed);
   const upstreams = world.hasIds ? clusters.withIds : clusters.withoutIds;
   const [clock, store] = [new SteppedClock(), new Store(upstreams)];
   const gateway = new GeneratedGateway(world.gateway, { dice: dice(seed + 1e9), clock, upstreams });
   const endpoints = Array.from({ length: world.endpoints }, (_, node) => gateway.endpoint(node));
-  const create = (code: ClientCode) =>
-    new code.KvClient({ endpoints, ...(code === CURRENT && world.direct && { direct: true }) });
+  const create = (code: ClientCode) => new code.KvClient({ endpoints, ...(!direct && { direct }) });
   const since = await store.reset(BYSTANDERS);
   const restore = simulate([CURRENT, reference], { clock, random: dice(seed + 2e9).next, send: gateway.send });
   const clients = [create(CURRENT), create(CURRENT), create(CURRENT), create(reference)];
@@ -52,7 +51,8 @@ export async function runSeed(seed: number, { reference, clusters }: Setting) {
     const random = dice(seed + 3e9);
     const workloads = clients.slice(0, 2).map((kv, at) => runWorkload(kv, drawCallers(random, world, `c${at}`), clock));
     const outcomes = (await clock.run(Promise.all(workloads))).flat();
-    const calmMs = Math.max(clock.nowMs(), ...world.gateway.bursts.map(({ endMs }) => endMs)) + LATE_MS;
+    const calmMs =
+      Math.max(clock.nowMs(), gateway.downUntilMs, ...world.gateway.bursts.map(({ endMs }) => endMs)) + LATE_MS;
     await clock.run(clock.sleep(calmMs - clock.nowMs()));
     const violations = checkWrites(world, outcomes, await store.changesSince(since));
     for (const { key, expiresAtMs } of await store.entries())
@@ -170,12 +170,11 @@ const ROUTINE: Record<string, [string, (kv: KvClient, key: string) => Promise<bo
   renew: ['r/renew', (kv, key) => kv.renew(key, { ttlMs: TTL_MS })],
 };
 
-/** After slow errors, a first write may still be a PUT that does not wait for the check of /txn. Only its result counts. */
 async function runRoutine(kv: KvClient, { writeMethods }: GeneratedGateway): Promise<Record<string, boolean>> {
   const results = {};
+  writeMethods.clear();
   for (const [name, [key, step]] of Object.entries(ROUTINE)) {
     results[name] = await step(kv, key).catch(() => false);
-    if (name === 'set') writeMethods.clear();
   }
   return results;
 }
@@ -185,8 +184,10 @@ function compareRoutines(world: World, [first, second, fresh, reference]): Viola
     .filter((report) => !isDeepStrictEqual(report, fresh))
     .map((report) => `after the faults: ${JSON.stringify(report)}; a new client: ${JSON.stringify(fresh)}`);
   for (const name of Object.keys(ROUTINE))
-    if (reference.results[name] && !fresh.results[name] && !cannotAvoidTxn(world))
+    if (reference.results[name] && !fresh.results[name] && (name === 'renew' || !refusesTxn(world)))
       texts.push(`${name} succeeds only with the client of 1.2`);
+  if (fresh.methods.some((method) => method !== 'POST' && method !== 'PATCH'))
+    texts.push(`writes use ${fresh.methods}`);
   return texts.map((text) => ({ check: 'lasting harm', text }));
 }
 

@@ -64,6 +64,7 @@ export function simulate(clients: readonly ClientCode[], { clock, random, send }
   replace(Math, 'random', random);
   for (const { kvClock, KvTransport } of clients) {
     for (const name of ['setTimer', 'afterPendingInput']) replace(kvClock, name, clock[name].bind(clock));
+    replace(kvClock, 'setBackgroundTimer', clock.setTimer.bind(clock));
     replace(KvTransport.prototype, 'send', send);
   }
   return () => {
