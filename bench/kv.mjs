@@ -3,13 +3,13 @@ import { builtEtcd } from './go/build.mjs';
 import { startClient } from './kv/clients.mjs';
 import { measureCrowd, measureWatchers } from './kv/crowds.mjs';
 import { measureLocks } from './kv/locks.mjs';
-import { measureFromNode, measureKill } from './kv/node-case.mjs';
+import { LEADER_FAULTS, measureFromNode, measureLeaderFault, NODE_VARIANTS } from './kv/node-case.mjs';
 import { inOtherBuild, measureRates, rateRows } from './kv/rates.mjs';
 import { BareServers, Etcd, FloorServers, KvOverHttp, KvOverNats } from './kv/systems.mjs';
 import { etcd3Version, recordVersions } from './versions.mjs';
 
 const GO_CASES = ['rates', 'watchers', 'crowd'];
-export const KV_CASES = ['node', 'kill', ...GO_CASES, 'locks'];
+export const KV_CASES = ['node', ...Object.keys(NODE_VARIANTS), ...Object.keys(LEADER_FAULTS), ...GO_CASES, 'locks'];
 const OURS = ['over NATS', 'over HTTP'];
 /** For each number of outstanding requests, the least ratio of our rate to etcd's, on the better transport and the other. */
 const AIMS = {
@@ -21,11 +21,14 @@ const AIMS = {
 export const kv = {
   name: 'kv',
   about:
-    '3 nodes beside etcd, values of 256 bytes: writes and reads from Node.js and from Go, a kill, crowds, watchers, locks',
+    '3 nodes beside etcd, values of 256 bytes: writes and reads from Node.js and from Go, a failed leader, crowds, watchers, locks',
   async run({ cases = KV_CASES, ...options }) {
     const results = [];
     if (cases.includes('node')) results.push(await measureFromNode(options));
-    if (cases.includes('kill')) results.push(await measureKill(options));
+    for (const name of cases) {
+      if (name in NODE_VARIANTS) results.push(await measureFromNode(options, NODE_VARIANTS[name]));
+      if (name in LEADER_FAULTS) results.push(await measureLeaderFault(options, LEADER_FAULTS[name]));
+    }
     if (cases.some((name) => GO_CASES.includes(name))) results.push(await measureFromGo({ ...options, cases }));
     if (cases.includes('locks')) results.push(await measureLocks(options));
     const rows = results.flatMap((result) => result.rows);

@@ -29,7 +29,8 @@ For the benchmark "pairs":
   --case NAME       only this case; may be repeated: elections, idle-start, idle, commits
 
 For the benchmark "kv":
-  --case NAME       only this case; may be repeated: node, kill, rates, watchers, crowd, locks
+  --case NAME       only this case; may be repeated: node, node-https, node-names, node-small, node-large, node-fetch,
+                    kill, freeze, rates, watchers, crowd, locks
 
 For the benchmark "routine":
   --case NAME       only this case; may be repeated: election, pool, map, sqlite, tenants, kv, run

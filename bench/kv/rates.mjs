@@ -4,6 +4,8 @@ import { warmUp } from './warm-up.mjs';
 
 const OUTSTANDING = [1, 16, 256];
 const FULL = { keys: 1_000, warmUpTurnMs: 500, maxWarmUpRounds: 24, turns: 5, turnMs: 750 };
+/** For the variants of a case, which together would otherwise take a quarter of an hour. */
+export const BRIEF = { keys: 100, warmUpTurnMs: 150, maxWarmUpRounds: 9, turns: 3, turnMs: 300 };
 const TINY = { keys: 6, warmUpTurnMs: 0, maxWarmUpRounds: 1, turns: 1, turnMs: 20 };
 
 export const inOtherBuild = (name) => `${name}, the other build`;
@@ -14,11 +16,11 @@ const rateOf = ({ count, seconds }) => count / seconds;
  * @param load takes the name of a system and an order for its client.
  * @returns a summary of each system for each number of outstanding requests, and notes on failures and the warm-up.
  */
-export async function measureRates(names, load, { operation, tiny, progress }) {
-  const { keys, warmUpTurnMs, maxWarmUpRounds, turns, turnMs } = tiny ? TINY : FULL;
+export async function measureRates(names, load, { operation, tiny, progress, sizes = FULL, valueBytes = 256 }) {
+  const { keys, warmUpTurnMs, maxWarmUpRounds, turns, turnMs } = tiny ? TINY : sizes;
   const notes = [];
   const turn = async (name, outstanding, ms) => {
-    const result = await load(name, { operation, outstanding, ms, keys, valueBytes: 256, countsFailures: true });
+    const result = await load(name, { operation, outstanding, ms, keys, valueBytes, countsFailures: true });
     const { failed, failure } = result;
     if (failed > 0)
       notes.push(`${failed} ${operation} FAILED at ${outstanding} outstanding, ${name}: ${failure.trim()}`);
