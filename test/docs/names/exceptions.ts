@@ -7,7 +7,7 @@ const BY_ORIGIN = {
     commonjs esnext node16 nodenext onlyBuiltDependencies prepare`,
   'operating systems and supervisors': `--init -i CAP_DAC_OVERRIDE CAP_FOWNER ENOTEMPTY F_FULLFSYNC ReadWritePaths TMPDIR maxslewrate mv
     nohup`,
-  HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT Via proxy_pass',
+  HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT',
   TLS: 'CERT_HAS_EXPIRED clientAuth serverAuth socket.authorizationError tlsClientError',
   gRPC: 'ServerCredentials.createSsl() forceShutdown tryShutdown',
   NATS: `allow_responses credsAuthenticator() domain handshake_first max_subscriptions response_type sync_interval tls_first
