@@ -44,6 +44,10 @@ test.each([true, false])('behind generated gateways, a client with direct: %s ke
     expect([...results]).toEqual(expect.arrayContaining(['success', 'OUTCOME_UNKNOWN', 'DRIVER_FAILED', 'aborted']));
 });
 
+test('a large write whose response is lost does not keep a small one from being repeated', async () => {
+  expect((await runSeed(389, await setUp())).violations).toEqual([]);
+});
+
 interface Fault {
   readonly name: string;
   /** Changes the current client. */

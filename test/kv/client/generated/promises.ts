@@ -66,6 +66,8 @@ function mustSucceed(world: World, { kind, size, key, abortsAfterMs }: Call): bo
   if (kind === 'get') return true;
   if (!idsArrive(world)) return false;
   if (kind === 'renew') return refuses !== 'PATCH' && !dropsQuery && (normalizes === undefined || !hasOddKey);
+  // Silence alone does not make the client repeat so large a request, which may still be crossing a slow link.
+  if (size === 'escaped' && bursts.some(({ faults }) => faults.includes('lost'))) return false;
   return !refusesTxn(world) && (size === 'small' || maxBodyBytes === Infinity);
 }
 
