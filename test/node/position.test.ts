@@ -78,13 +78,8 @@ describe('currentState', () => {
     ['is too long', () => new Uint8Array(32_769)],
     ['is no bytes', () => 'position 7'],
     ['is null', () => null],
-    ['is a promise', async () => Uint8Array.of(1)],
-    [
-      'is a promise that rejects',
-      async () => {
-        throw new Error('later');
-      },
-    ],
+    ['is a promise', () => Promise.resolve(Uint8Array.of(1))],
+    ['is a promise that rejects', () => Promise.reject(new Error('later'))],
   ];
 
   test.each(unusable)('that %s: nothing is asked, it is reported, and the node follows on', async (_what, position) => {
@@ -154,14 +149,8 @@ describe('grantVote', () => {
       },
       'broke',
     ],
-    ['answers a promise of true', async () => true, 'a promise'],
-    [
-      'answers a promise that rejects',
-      async () => {
-        throw new Error('later');
-      },
-      'a promise',
-    ],
+    ['answers a promise of true', () => Promise.resolve(true), 'a promise'],
+    ['answers a promise that rejects', () => Promise.reject(new Error('later')), 'a promise'],
     ['answers 1', () => 1, 'it answered 1'],
     ['answers nothing', () => undefined, 'undefined'],
   ];

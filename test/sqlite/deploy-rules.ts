@@ -98,6 +98,7 @@ export const DEPLOY_RULES: readonly Rule[] = [
       const [migrations, errors] = [[TODOS, 'CREATE UNIQUE INDEX titles ON todos (title)'], []];
       const deploy = (listOf) =>
         ReplicaHost.start({
+          deleteDatabase: () => {},
           id: 'a',
           cluster: { name: 'shop', voters: ['a'] },
           rpc: new MockRpcDriver(new MemoryNetwork()),

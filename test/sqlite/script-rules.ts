@@ -129,6 +129,7 @@ const NEW_DATABASE_RULES: readonly Rule[] = [
       async check({ create, folder }) {
         const deploy = (machineOf) =>
           ReplicaHost.start({
+            deleteDatabase: () => {},
             ...{
               id: 'a',
               cluster: { name: 'sql', ...ALONE },
@@ -242,6 +243,7 @@ export const SCRIPT_RULES: readonly Rule[] = [
         migrations: [TABLES, BROKEN, CORRECT, 'BEGIN TRAN; COMMIT;'],
       };
       await using host = await ReplicaHost.start({
+        deleteDatabase: () => {},
         ...{
           id: 'a',
           cluster: { name: 'sql', ...ALONE },

@@ -246,6 +246,7 @@ test(`a file of ${IMPORT_MB} MB with a full-text index is imported into a cluste
     initialClusterState: 'new',
     directory: join(folder, 'host'),
     timeoutMs: 30_000,
+    deleteDatabase: () => {},
     start: (options) => Replica.start({ ...options, machine: machine('tenant') }),
   });
   await host.restore('tenant', await backupOf('a/state.db'));

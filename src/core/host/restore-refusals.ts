@@ -5,13 +5,12 @@ import type { HostFacts } from './host-io.js';
 import { knownVoters, placementRefusal } from './refusals.js';
 import { availableHosts, hasReachableQuorum, silentAmong } from './target.js';
 
-// The checks before groups with `copies` are restored, replaced or removed.
+// The checks before groups are restored, replaced or removed.
 
 /** Rule G27: a majority that is only cut off does not learn that its group is gone, and goes on acknowledging writes. */
 export function discardRefusal(facts: HostFacts, name: string, action: 'removed' | 'replaced'): GraftError | undefined {
   const listing = facts.catalogue.listings.get(name);
-  if (listing?.copies === undefined) return undefined;
-  return silenceRefusal(facts, name, action, knownVoters(facts, listing));
+  return listing && silenceRefusal(facts, name, action, knownVoters(facts, listing));
 }
 
 /** Rule G27: a restore also waits for the hosts to which the old group was moving, since they may have become its voters. */

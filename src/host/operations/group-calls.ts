@@ -10,6 +10,7 @@ import {
   stalledRefill,
   upgradeRefusal,
 } from '../../core/host/refusals.js';
+import { discardRefusal } from '../../core/host/restore-refusals.js';
 import { footprintOf, HostRoom } from '../../core/host/room.js';
 import { choiceOf } from '../../core/host/target.js';
 import { within } from '../../runtime/timeouts.js';
@@ -28,7 +29,6 @@ import { type GroupCopy, notReady } from '../local/group-copy.js';
 import { notHere } from '../local/local-groups.js';
 import { type MoveOptions, type OpenOptions, parsePlacement, type RemoveOptions } from '../options.js';
 import type { RemovalConfirmations } from './removal-confirmations.js';
-import { silentMajorityRefusal } from './removal-confirmations.js';
 
 type GroupCallParts<Group> = HostParts<Group> & { readonly removals: RemovalConfirmations<Group> };
 
@@ -204,7 +204,7 @@ export class GroupCalls<Group> {
     if (force === true || listing === undefined) return undefined;
     // For a group on all hosts, the catalogue's own quorum is as recent a sign of life as a beat.
     if (listing.voters !== undefined) await confirmReachability(this.#host, { signal });
-    return await lastingRefusal(this.#host, () => silentMajorityRefusal(facts, name, action), { signal });
+    return await lastingRefusal(this.#host, () => discardRefusal(facts, name, action), { signal });
   }
 
   /** See `ReplicaHost.remove`. */

@@ -45,7 +45,7 @@ const dashboardListener = (name: string): Listener => ({
 /** Runs until the other services are done, since those of a pool need it. */
 const VOTER: Service = {
   command: 'voters',
-  args: (natsUrl) => ['--id', 'v', '--voters', 'v', '--dir', 'voter', '--server', natsUrl],
+  args: (natsUrl) => [...'--id v --voters v --dir voter --initial-cluster-state new --server'.split(' '), natsUrl],
   listeners: [statusListener('voters', '--http', '/ready')],
 };
 
@@ -71,7 +71,10 @@ const SERVICES: readonly Service[] = [
   },
   {
     command: 'kv',
-    args: (natsUrl) => [...'--cluster kv --voters a --id a --dir kv --server'.split(' '), natsUrl],
+    args: (natsUrl) => [
+      ...'--cluster kv --voters a --id a --dir kv --initial-cluster-state new --server'.split(' '),
+      natsUrl,
+    ],
     listeners: [
       { name: 'graft kv --serve', flags: (address) => ['--serve', address], readyPath: '/kv' },
       statusListener('kv', '--http', '/alive'),

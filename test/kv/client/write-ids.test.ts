@@ -174,7 +174,7 @@ test('a transaction of the largest size is repeated, and a larger one is not sen
 test('while ids are off, nothing is repeated, and the error says how to turn them on', async () => {
   const { loseResponse, kv, second, writesTo } = await setUp('node', 3);
   loseResponse();
-  expect(await failureOf(kv.set('k', '2'))).toMatch(/^OUTCOME_UNKNOWN .*--write-ids/);
+  expect(await failureOf(kv.set('k', '2'))).toMatch(/^OUTCOME_UNKNOWN .*once all nodes are upgraded/);
   expect(writesTo(second)).toEqual([]);
 });
 

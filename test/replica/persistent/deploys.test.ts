@@ -208,7 +208,7 @@ test("a host's group that has migrated and rested sends a snapshot to a new copy
     machines.set(options.id, release(count, fileIn(files)));
     return Replica.start({ ...options, machine: machines.get(options.id) });
   };
-  const hosts = new Hosts(['a', 'b', 'c'], { start });
+  const hosts = new Hosts(['a', 'b', 'c'], { start, deleteDatabase: () => {} });
   const startAndWrite = async (command) => {
     await hosts.settle(Promise.all(hosts.voters.map((id) => hosts.start(id))));
     await hosts.settle((await hosts.settle(hosts.host('a').open('tenant'))).propose(command));
