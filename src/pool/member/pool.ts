@@ -122,6 +122,7 @@ export class Pool implements AsyncDisposable {
       drainTimeoutMs,
       timers: this.#member.timers,
       store: this.#member.scheduleStore,
+      trackerFor: (name) => this.#profile.running.trackerFor(parseElectionName(name, "the schedule's name")),
       lead: (name, work, options) => this.lead(name, work, options),
       handoverFor: (name) =>
         new FailureHandover(async (hasRecovered) => {
@@ -322,7 +323,7 @@ export class Pool implements AsyncDisposable {
     if (this.#closing !== undefined) {
       throw new GraftError('POOL_CLOSED', `schedule() was called on pool ${this.name}, which is closed or closing`);
     }
-    await this.#schedules.run({ name, pattern, job: this.#profile.running.track(name, job), options });
+    await this.#schedules.run({ name, pattern, job, options });
   }
 
   /**

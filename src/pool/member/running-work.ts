@@ -1,10 +1,10 @@
 import { GraftError } from '../../base/errors.js';
-import { type ElectionName, isElectionName } from '../../core/pool/ids.js';
+import type { ElectionName } from '../../core/pool/ids.js';
 import { MAX_UNFINISHED, UNFINISHED_WORK, type WorkFailure } from '../../core/pool/profile.js';
 import { givenElection } from '../../core/pool/shard-names.js';
 import type { Clock } from '../../runtime/clock.js';
 import { type Deferred, deferred } from '../../runtime/deferred.js';
-import type { ScheduledJob } from '../../runtime/schedule/options.js';
+import type { TrackJob } from '../../runtime/schedule/job-attempt.js';
 import { onAbort, untilAborted, within } from '../../runtime/timeouts.js';
 
 /** The default of `graft drain --timeout` too. */
@@ -77,13 +77,11 @@ export class RunningWork {
   }
 
   /** Registers each run of a job too, since the scheduler stops waiting for one that ignores its timeout. */
-  track(schedule: string, job: ScheduledJob): ScheduledJob {
-    // The scheduler rejects invalid arguments.
-    if (typeof job !== 'function' || !isElectionName(schedule)) return job;
-    return async (run) => {
-      const returned = this.add(schedule, run.lost, 'job');
+  trackerFor(schedule: ElectionName): TrackJob {
+    return async (call, lost) => {
+      const returned = this.add(schedule, lost, 'job');
       try {
-        await job(run);
+        await call();
       } finally {
         returned();
       }

@@ -6,8 +6,12 @@ import { ChildSignal, onAbort } from '../timeouts.js';
 import type { Leadership } from '../work/leader-task.js';
 import { RunInterrupted, type ScheduledJob, type ScheduledRun } from './options.js';
 
+/** Lets the owner watch a call of the job. A wrapper of the job would not do: reading `lost` counts as using it. */
+export type TrackJob = (call: () => unknown, lost: AbortSignal) => Promise<void>;
+
 export interface JobAttemptOptions {
   readonly job: ScheduledJob;
+  readonly track: TrackJob | undefined;
   readonly clock: Timers;
   readonly timeoutMs: number | undefined;
   /** How long a job that has timed out may take to return. */
@@ -32,7 +36,7 @@ export interface AttemptEnd {
 export async function attemptJob(
   status: RunStatus,
   leadership: Required<Leadership>,
-  { job, clock, timeoutMs, drainTimeoutMs, finishMs }: JobAttemptOptions,
+  { job, track, clock, timeoutMs, drainTimeoutMs, finishMs }: JobAttemptOptions,
 ): Promise<AttemptEnd> {
   const controls = new RunControls(leadership);
   const { stop, lost } = controls;
@@ -58,7 +62,8 @@ export async function attemptJob(
         lost.abort(reason);
       };
       if (timeoutMs !== undefined) timers.push(clock.setTimer(timeoutMs, bindContext(expire)));
-      Promise.resolve(job(controls.runFor(status))).then(resolve, reject);
+      const call = (): unknown => job(controls.runFor(status));
+      Promise.resolve(track === undefined ? call() : track(call, lost.signal)).then(resolve, reject);
     });
     if (timeout !== undefined) throw timeout;
     if (controls.wasAskedToStop) throw new RunInterrupted('the job returned after it was asked to stop');
@@ -86,7 +91,7 @@ class RunControls {
   readonly lost: ChildSignal;
   isHung = false;
   readonly #leadership: Leadership;
-  #hasTakenSignal = false;
+  readonly #takenSignals = new Set<AbortSignal>();
   #wasDenied = false;
 
   constructor(leadership: Required<Leadership>) {
@@ -100,12 +105,12 @@ class RunControls {
    * one that blocks the event loop loses the lease in every attempt, and would do all its work `maxAttempts` times.
    */
   get wasAskedToStop(): boolean {
-    return this.#wasDenied || (this.#hasTakenSignal && this.stop.signal.aborted);
+    return this.#wasDenied || [...this.#takenSignals].some(({ aborted }) => aborted);
   }
 
   runFor({ atMs, attempt }: RunStatus): ScheduledRun {
     const take = ({ signal }: ChildSignal): AbortSignal => {
-      this.#hasTakenSignal = true;
+      this.#takenSignals.add(signal);
       return signal;
     };
     const isLeader = (): boolean => {

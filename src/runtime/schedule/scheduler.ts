@@ -31,7 +31,7 @@ import type { Clock, Timers } from '../clock.js';
 import { ChildSignal, sleepUnlessAborted, timePassed, untilAborted } from '../timeouts.js';
 import type { Leadership, SetFailing } from '../work/leader-task.js';
 import { type FailureHandover, Tenure } from './failure-handover.js';
-import { type AttemptEnd, attemptJob } from './job-attempt.js';
+import { type AttemptEnd, attemptJob, type TrackJob } from './job-attempt.js';
 import { closingWrite, type OpenRun } from './open-run.js';
 import type { ScheduledJob, ScheduleStore } from './options.js';
 import { RunRequests } from './run-requests.js';
@@ -53,6 +53,7 @@ const REREAD_FOR_MS = 3_600_000;
 /** One call of `schedule()`. */
 export interface RegisteredSchedule extends ScheduleLogOptions {
   readonly job: ScheduledJob;
+  readonly track: TrackJob | undefined;
   readonly store: ScheduleStore;
   readonly clock: Clock;
   readonly timers: Timers;

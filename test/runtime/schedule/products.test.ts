@@ -31,6 +31,23 @@ test('a pool on voters runs each second once, through a handover and a paused le
   expectConsecutive(seconds);
 });
 
+test('a pool counts the success of a job that takes no signal, although it has blocked beyond the lease', async () => {
+  const sim = new PoolSim();
+  await sim.startVoters();
+  const [store, { pool, clock }] = [new MemoryStore(), await sim.join('a')];
+  const job = async () => {
+    const returned = timePassed(clock, 1);
+    clock.pause();
+    sim.clock.setTimer(3_000, () => clock.resume());
+    await returned;
+    // Like any I/O, this lets the member notice that it has lost the lease.
+    await timePassed(clock, 50);
+  };
+  void pool.schedule('report', every(60), job, { store, maxAttempts: 2 });
+  await sim.clock.advance(100_000);
+  expect(store.record?.last).toMatchObject({ attempt: 1, state: 'finished' });
+});
+
 test.each(['close', 'transfer'] as const)(
   'a replica records in its own map the run that ends during its %s, so that it is not repeated',
   async (how) => {

@@ -53,6 +53,12 @@ describe('a planned handover', () => {
     expect(await lastRunOfSuccessor(stage)).toMatchObject({ attempt: 1, state: 'finished' });
   });
 
+  test('lets a job that uses only lost finish until that aborts', async () => {
+    const { stage, first } = await running({ job: ({ lost }, it) => it.workUnless(lost, 7_000) });
+    await first.handOver();
+    expect(await lastRunOfSuccessor(stage)).toMatchObject({ attempt: 1, state: 'finished' });
+  });
+
   test('then aborts signal, and lost half as long later', async () => {
     const abortedMs = [];
     const job = (run, it) => {
