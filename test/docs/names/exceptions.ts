@@ -33,7 +33,7 @@ const BY_ORIGIN = {
     OWN_CONNECTION_DEFAULTS Patience RELAXED_TIMINGS Refusal Replica.takeSnapshot SharedParts Sometimes StateMachine.defersVersion SteppedDown
     Trace adviseTimings allSometimes b059ac5f crowd describePlan describeSchedule drawPlan isClusterName isNodeId onEncoded rehearse
     systemClock warmUp`,
-  'mistakes that are refused': 'demoted grantVotes onStateChange',
+  'mistakes that are refused': '--write-ids demoted grantVotes onStateChange',
   'ours, in input or output that has no public type':
     'CRON_TZ GraftPoolSchedule GraftWarning TZ current err periods reigns rejects ttl yes',
 };
