@@ -11,6 +11,7 @@ export const VALID_LINES: Readonly<Record<string, string>> = {
   trigger: '--cluster=c',
   tune: '--cluster=c',
   log: '$NEW',
+  init: '$NEW',
   kv: '--cluster=c --voters=a,b,c --id=a --dir=$NEW --serve=0',
   'kv get': 'k --endpoints=$URL',
   'kv put': 'k v --endpoints=$URL',

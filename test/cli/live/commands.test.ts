@@ -62,6 +62,7 @@ describe('graft', () => {
       'trigger',
       'tune',
       'log',
+      'init',
       'kv',
       'members',
       'groups',

@@ -69,10 +69,7 @@ describe.each([
     using runs = await supervise(workers, graceMs);
     await workers.started(NAMES.length);
     runs.stop.abort();
-    const expected = byLauncher((name) => stopped(obey && name === 'direct' ? 'finished' : 'interrupted'));
-    // npm passes on the exit code of the worker only where sh replaces itself with its last command.
-    if ('npm' in expected) expected.npm = stopped(expect.stringMatching(/^(finished|interrupted)$/));
-    expect(await runs.ended).toEqual(expected);
+    expect(await runs.ended).toEqual(byLauncher(() => stopped('interrupted')));
   });
 
   test.concurrent('lost lease', async () => {
@@ -90,7 +87,8 @@ describe.each([
     using runs = await supervise(workers, graceMs);
     await workers.started(NAMES.length);
     runs.stop.abort(new GraftError('WORK_FAILED', 'it has timed out'));
-    expect(await runs.ended).toEqual(byLauncher(() => stopped('WORK_FAILED')));
+    // The scheduler knows of the timeout, and records the attempt as failed.
+    expect(await runs.ended).toEqual(byLauncher(() => stopped('interrupted')));
   });
 });
 

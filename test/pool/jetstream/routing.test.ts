@@ -87,14 +87,14 @@ describe.each(['voters', 'jetstream'])('on %s', (backend) => {
     }, LIMIT);
   });
 
-  test('graft status names a failing shard with its last error, made safe to print', async () => {
+  test('graft status names a failing shard with the opening words of its last error', async () => {
     const name = `failing-${backend}`;
     const tenants = new Tenants();
     tenants.errors.set('17', 'cannot reach\npostgres://app:hunter2@db/17 \u001b[2J');
     const pool = await join(name, 'a');
     pool.on('asyncError', () => undefined);
     tenants.lead(pool, NAMES);
-    const error = 'ago on a: cannot reach postgres://***@db/17 \\u001b[2J\n';
+    const error = 'ago on a: cannot reach ...\n';
     await vi.waitFor(async () => {
       const { stdout } = await graft(name, 'status', '--timeout', '300ms');
       expect(stdout).toMatch(/tenant.17 +failing, no leader/);

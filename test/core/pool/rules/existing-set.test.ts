@@ -106,7 +106,7 @@ describe('worlds in which all volumes go missing and come back', () => {
   }
 
   test('keep every invariant, if at least one voter is in that state', { timeout: 600_000 }, () => {
-    const length = Number(process.env['GRAFT_SEEDS'] ?? rounds({ quick: 3, all: 30 }));
+    const length = Number(process.env['GRAFT_SEEDS'] ?? rounds({ quick: 10, all: 30 }));
     const reports = Array.from({ length }, (_, index) => new UnmountedWorld({ seed: index + 1 }).run());
     expect(reports.flatMap(({ seed, violation }) => (violation ? [`seed ${seed}: ${violation}`] : []))).toEqual([]);
     expect(reports.flatMap(({ seen }) => [...seen.keys()])).toContain('CLUSTER_NOT_FOUND');
