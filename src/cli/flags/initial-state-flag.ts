@@ -9,7 +9,7 @@ export const INITIAL_STATE_FLAG = {
   [NAME]: {
     value: 'STATE',
     env: 'GRAFT_INITIAL_CLUSTER_STATE',
-    help: 'existing founds only after graft init; new, for tests, whenever all directories are empty',
+    help: 'new founds without graft init, for tests',
     default: 'existing',
   },
 } as const satisfies Flags;
