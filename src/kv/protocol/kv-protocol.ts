@@ -54,7 +54,7 @@ export class KvFailure extends Error {
   readonly code: GraftErrorCode;
   /** Whether the failure proves that a write was not applied, and never will be, unless a gateway has repeated it. */
   readonly isDefinite: boolean;
-  /** Whether no server has read the request, not even a gateway. */
+  /** Whether the request has reached no node, not even in an earlier attempt of a gateway. */
   readonly isUnsent: boolean;
 
   constructor(kind: FailureKind, code: GraftErrorCode, message: string, { isDefinite = false, isUnsent = false } = {}) {
@@ -118,6 +118,12 @@ export function responseFailure(status: number, { error, message }: JsonObject =
     if (rejection !== undefined) return new KvFailure(...rejection, text, { isDefinite: true });
     if (error === 'OUTCOME_UNKNOWN') return new KvFailure('transient', 'NO_ANSWER', text);
     if (error === 'INTERNAL') return new KvFailure('refused', error, text);
+  }
+  // A node runs no call before it has the whole body. Another endpoint may have a higher limit.
+  if (status === 413) {
+    const advice = `raise its limit to ${MAX_TRANSACTION_BYTES / 1_024} KiB, or write less at once`;
+    const problem = `a gateway has refused the body as too large (status 413): ${advice}`;
+    return new KvFailure('refused', 'COMMAND_TOO_LARGE', problem, { isUnsent: true });
   }
   // A gateway that discovers its upstreams may have no route while they are down, and then responds with 404.
   const kind = status >= 500 || [404, 408, 429].includes(status) ? 'transient' : 'refused';

@@ -91,6 +91,19 @@ describe('a gateway blocks /txn', () => {
   });
 });
 
+test("a write beyond a gateway's body limit is refused with advice, or goes on to another endpoint", async () => {
+  const { port, server } = await serve({ machineVersion: 4 });
+  const node = await gateway(port, (response, forward) =>
+    Number(response.req.headers['content-length']) > 1_000 ? response.writeHead(413).end() : relay(response, forward),
+  );
+  const value = 'v'.repeat(1_000);
+  const kv = clientOf([node], LONG);
+  expect(await failureOf(kv.set('k', value))).toMatch(/^COMMAND_TOO_LARGE .*status 413.*800 KiB/);
+  expect(await kv.get('k')).toBeUndefined();
+  await clientOf([node, server], LONG).set('k', value);
+  expect(await kv.get('k')).toBe(value);
+});
+
 test('the longest JSON of a valid key and value fits into every write', async () => {
   const kv = clientOf([(await serve({ machineVersion: 4 })).server]);
   const [key, value, ttlMs] = ['\0'.repeat(1_024), '\0'.repeat(128 * 1_024), 315_359_999_999];
