@@ -12,6 +12,8 @@ export interface QueuedKvCall {
   readonly signal: AbortSignal | undefined;
   /** Aborts when the call is given up for any reason. */
   readonly stop: StopSignal;
+  /** Set by the queue while the call has a slot. A call is in one queue at a time. */
+  admittedAtMs?: number | undefined;
 }
 
 interface KvQueueOptions {
@@ -26,8 +28,8 @@ export class KvQueue {
   readonly #maxInFlight: number;
   readonly #maxStalled: number;
   readonly #waiting: { readonly call: QueuedKvCall; readonly admit: () => void }[] = [];
-  /** Each with the time at which it was admitted. */
-  readonly #inFlight = new Map<QueuedKvCall, number>();
+  /** Only a count: the dead tables of a `Map` would drag every finished call into V8's old generation. */
+  #inFlight = 0;
   /** Writes that wait for a silent node. They may still succeed, but must not keep other calls from the other nodes. */
   readonly #stalled = new Set<QueuedKvCall>();
   /** The age of the last call that its caller has aborted in flight. Callers tend to share one timeout. */
@@ -44,11 +46,11 @@ export class KvQueue {
   /** Resolves when the call may be sent, or rejects with the reason of `stop`. */
   async enter(call: QueuedKvCall): Promise<void> {
     call.stop.throwIfAborted();
-    if (this.#inFlight.size < this.#maxInFlight) return void this.#inFlight.set(call, performance.now());
+    if (this.#inFlight < this.#maxInFlight) return this.#admit(call);
     await new Promise<void>((resolve, reject) => {
       const admit = (): void => {
         stopListening();
-        this.#inFlight.set(call, performance.now());
+        this.#admit(call);
         resolve();
       };
       const waiter = { call, admit };
@@ -62,19 +64,22 @@ export class KvQueue {
 
   /** Gives the slot of a call to the next one, although the call goes on. */
   markStalled(call: QueuedKvCall): void {
-    if (this.#stalled.size >= this.#maxStalled || !this.#inFlight.delete(call)) return;
+    if (this.#stalled.size >= this.#maxStalled || call.admittedAtMs === undefined) return;
     this.#stalled.add(call);
-    this.#admitNext(0);
+    this.#passSlotOn(call, 0);
   }
 
   leave(call: QueuedKvCall): void {
     if (call.stop.aborted) this.#givenUpAtMs = performance.now();
     this.#stalled.delete(call);
-    const admittedAtMs = this.#inFlight.get(call);
-    if (admittedAtMs === undefined) return;
-    this.#inFlight.delete(call);
+    if (call.admittedAtMs === undefined) return;
     if (call.signal?.aborted) this.#abortedAtAgeMs = performance.now() - call.startMs;
-    this.#admitNext(performance.now() - admittedAtMs);
+    this.#passSlotOn(call, performance.now() - call.admittedAtMs);
+  }
+
+  #admit(call: QueuedKvCall): void {
+    call.admittedAtMs = performance.now();
+    this.#inFlight += 1;
   }
 
   /**
@@ -82,7 +87,9 @@ export class KvQueue {
    * would send every call just before its deadline, and complete none. The order is strict for as long as all calls meet
    * their deadlines, since later calls would otherwise make the end of a large burst fail.
    */
-  #admitNext(latencyMs: number): void {
+  #passSlotOn(call: QueuedKvCall, latencyMs: number): void {
+    call.admittedAtMs = undefined;
+    this.#inFlight -= 1;
     const oldest = this.#waiting[0]?.call;
     if (oldest === undefined) return;
     const ageMs = performance.now() - oldest.startMs;
