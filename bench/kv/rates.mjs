@@ -4,8 +4,8 @@ import { warmUp } from './warm-up.mjs';
 
 const OUTSTANDING = [1, 16, 256];
 const FULL = { keys: 1_000, warmUpTurnMs: 500, maxWarmUpRounds: 24, turns: 5, turnMs: 750 };
-/** For the variants of a case, which together would otherwise take a quarter of an hour. */
-export const BRIEF = { keys: 100, warmUpTurnMs: 150, maxWarmUpRounds: 9, turns: 3, turnMs: 300 };
+/** Shorter turns, for the variants of a case. With a shorter warm-up too, they would measure the JIT compiler. */
+export const BRIEF = { ...FULL, keys: 100, turns: 3, turnMs: 300 };
 const TINY = { keys: 6, warmUpTurnMs: 0, maxWarmUpRounds: 1, turns: 1, turnMs: 20 };
 
 export const inOtherBuild = (name) => `${name}, the other build`;
