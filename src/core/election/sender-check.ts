@@ -64,10 +64,11 @@ export class SenderCheck {
    * if an unlisted leader has reached it: a removed voter without pre-vote raises its term whenever it follows nobody,
    * and would depose one leader after another.
    */
-  acceptsHeartbeatResponse({ term, voter, incarnation }: HeartbeatResponse, at: Instant): boolean {
+  acceptsHeartbeatResponse({ term, voter, round, incarnation }: HeartbeatResponse, at: Instant): boolean {
     if (this.accepts(voter, incarnation, at)) return true;
     const { voterState, unlistedLeaderTerm } = this.#state;
-    return term > voterState.term && term <= unlistedLeaderTerm;
+    // The response to a stale heartbeat has an incarnation, and never grants a lease.
+    return incarnation !== 0 && round === 0 && term > voterState.term && term <= unlistedLeaderTerm;
   }
 
   /** @param grantVote among replicas, whether the candidate lists this one as a voter and has all of its log. */
