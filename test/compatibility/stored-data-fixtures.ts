@@ -80,11 +80,14 @@ export function afterRestore(entries) {
   return entries.map((entry) => ({ ...entry, version: expect.toSatisfy((version) => version > lastVersion(entries)) }));
 }
 
-/** The first command after a start may move the stored deadlines by up to a minute (rule 49, expiry). */
+/**
+ * The first command after a start may move the stored deadlines by up to a minute (rule 49, expiry). If the leader changes
+ * afterwards, as when a group is balanced, they move again by the delay with which the new one applied that command.
+ */
 export function afterStart(entries) {
   return entries.map((entry) => {
     if (entry.expiresAtMs === undefined) return entry;
-    const isInRange = (ms: number): boolean => ms >= entry.expiresAtMs && ms <= entry.expiresAtMs + 60_000;
+    const isInRange = (ms: number): boolean => ms >= entry.expiresAtMs && ms <= entry.expiresAtMs + 60_000 + 5_000;
     return { ...entry, expiresAtMs: expect.toSatisfy(isInRange) };
   });
 }

@@ -102,6 +102,7 @@ describe.concurrent('Hosts of 0.4', { timeout: 180_000 }, () => {
       expect(await graftHere(['snapshot', 'verify', files.path('.')])).toMatchObject({ code: 0 });
       await using server = await NatsServer.start();
       await using hosts = new Running();
+      expect(await graftHere(['init', ...IDS.map((id) => files.path(id))])).toMatchObject({ code: 0 });
       for (const id of IDS) hosts.add(await startHost(server, files, id, IDS));
       const { isStale = false, ...result } = await hosts.all[0].restoreAll(files.path('.'));
       expect({ ...result, isStale }).toMatchObject({

@@ -70,7 +70,9 @@ describe.each([
     for (const url of urls) {
       const kv = clientOf([{ url }], OPTIONS);
       const watcher = kv.watch();
-      const values = { 'jobs/7': 'x'.repeat(2_000), '/a//../b': '', 'ä +%?#': '"'.repeat(128 * 1_024) };
+      // The nodes without ids run 1.2, which takes only 256 KiB of JSON.
+      const quotes = '"'.repeat((hasIds ? 128 : 127) * 1_024);
+      const values = { 'jobs/7': 'x'.repeat(2_000), '/a//../b': '', 'ä +%?#': quotes };
       for (const [key, value] of Object.entries(values)) {
         const version = await kv.set(key, value);
         expect(await kv.getEntry(key)).toEqual({ key, value, version });
@@ -92,7 +94,7 @@ describe.each([
         else expect(await failureOf(write())).toMatch(/^OUTCOME_UNKNOWN/);
         expect(link.fault, 'a response was lost').toBe(relay);
       }
-      for (const length of [128 * 1_024, 1, 2, undefined])
+      for (const length of [quotes.length, 1, 2, undefined])
         expect((await watcher.next()).value.changes[0].value?.length).toBe(length);
       await untilBatching(kv, batches);
       const version = await Promise.all([kv.set('a', 'v'), kv.set('b', 'v')]).then(([first]) => first);

@@ -30,7 +30,15 @@ async function startCluster(ids: string[], { descriptors = 1_024, flags = [] as 
   const endpoints = ports.map((port) => `http://127.0.0.1:${port}`);
   const start = async (at: number) => {
     const args = `kv -c flags --voters ${ids} --peers ${peers} --id ${ids[at]} --serve ${ports[at]}`.split(' ');
-    const command = [process.execPath, MAIN, ...args, ...flags, '--dir', join(folder, ids[at])];
+    const command = [
+      process.execPath,
+      MAIN,
+      ...args,
+      ...flags,
+      '--initial-cluster-state=new',
+      '--dir',
+      join(folder, ids[at]),
+    ];
     nodes[at] = new Subprocess('sh', ['-c', `ulimit -n ${descriptors} && exec "$@"`, 'sh', ...command]);
     await vi.waitFor(async () => expect((await fetch(`${endpoints[at]}/kv/none`)).status).toBe(404), LIMIT);
   };
