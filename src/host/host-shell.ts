@@ -442,8 +442,10 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       const { drainTimeoutMs, timeoutMs } = settings.catalogue;
       await within(clock, drainTimeoutMs + timeoutMs, groups.handOver());
       await groups.finishProposals();
-      const passedOn = groups.passOn(settings.catalogue.settings.timings.heartbeatIntervalMs);
+      const overdue = new AbortController();
+      const passedOn = groups.passOn(settings.catalogue.settings.timings.heartbeatIntervalMs, overdue.signal);
       await within(clock, Math.min(settlingMs(settings), MAX_PASS_ON_MS), passedOn);
+      overdue.abort();
     }
     // The other hosts lose one epoch, instead of getting a notice for each group.
     const closingLinks = this.#links.close();

@@ -5,7 +5,7 @@ import { SUSPICIOUS_STARTS } from '../../core/host/condition.js';
 import type { CopyLabel } from '../../core/host/host-io.js';
 import type { FinalState } from '../../core/host/stop-confirmations.js';
 import { Permits } from '../../runtime/concurrency.js';
-import { timePassed } from '../../runtime/timeouts.js';
+import { sleepUnlessAborted } from '../../runtime/timeouts.js';
 import type { CopyEffect } from '../catalogue/reconciler.js';
 import { CopyStore, type CopyStoreListener } from './copy-store.js';
 import { type CopyContext, GroupCopy } from './group-copy.js';
@@ -181,10 +181,11 @@ export class LocalGroups<Group> implements CopyStoreListener {
    * does, would leave no leader for the last writes when all hosts close together, and announcing that would wake every group.
    * @param heartbeatIntervalMs a new leader needs one round of heartbeats to learn which voters have left for good.
    */
-  async passOn(heartbeatIntervalMs: number): Promise<void> {
+  async passOn(heartbeatIntervalMs: number, signal: AbortSignal): Promise<void> {
     const { clock, isReachable } = this.#context;
     while ([...this.copies.values()].some(({ replica }) => replica?.needsHandOver(isReachable))) {
-      await timePassed(clock, heartbeatIntervalMs);
+      await sleepUnlessAborted(clock, heartbeatIntervalMs, signal);
+      if (signal.aborted) return;
       await this.handOver();
     }
   }
