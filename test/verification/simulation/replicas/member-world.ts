@@ -58,6 +58,8 @@ export class MemberWorld extends MapWorld {
   });
   /** From then on the cluster may leave format 1, and cannot be rolled back. */
   #mayHaveChanged = false;
+  /** Once all founders are upgraded, the map's version rises, and a rollback has to be to code that supports it (replica seed 183). */
+  #mayBeRaised = false;
   /** The operation that waits for the next promotion. */
   #ambush: Operation | undefined;
   #isHealed = false;
@@ -112,12 +114,16 @@ export class MemberWorld extends MapWorld {
 
   override onFeatureUsed(): void {
     if (this.plan.story === 'upgrade') this.note('a transaction succeeds after an upgrade');
-    const old = this.machines.find(({ id }) => this.#setupOf(id).isOld && !this.#lists.mayBeRemoved.has(id));
+    const old = this.machines.find(({ id }) => this.#hasFirstVersion(id) && !this.#lists.mayBeRemoved.has(id));
     if (old) this.violate('features wait for all', `a transaction succeeds while ${old.id} has version 1 of the map`);
   }
 
   protected override startMap(options: ReplicationOptions): Promise<StringMap> {
-    return this.#setupOf(options.id).isOld ? startFirstVersionMap(options) : super.startMap(options);
+    return this.#hasFirstVersion(options.id) ? startFirstVersionMap(options) : super.startMap(options);
+  }
+
+  #hasFirstVersion(id: string): boolean {
+    return this.#setupOf(id).isOld && !this.#mayBeRaised;
   }
 
   protected override emit(event: ReplicaEvent): void {
@@ -253,9 +259,11 @@ export class MemberWorld extends MapWorld {
     if (setup.isOld === isOld || (isOld && this.#mayHaveChanged)) return;
     if (isOld) this.note('a member is rolled back');
     setup.isOld = isOld;
+    const areAllUpgraded = this.plan.founders.every((id) => !this.#setupOf(id).isOld);
+    this.#mayBeRaised ||= areAllUpgraded;
     // Founders that are all upgraded before they have agreed found the cluster in format 2 (replica seed 4863).
     const isFounded = this.#lists.current.length > 0;
-    if (!isFounded && this.plan.founders.every((id) => !this.#setupOf(id).isOld)) this.#mayHaveChanged = true;
+    if (!isFounded && areAllUpgraded) this.#mayHaveChanged = true;
     machine.crash('kill');
     machine.start();
   }

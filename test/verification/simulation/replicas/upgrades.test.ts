@@ -14,6 +14,10 @@ test('no transaction succeeds before all members are upgraded', async () => {
   expect((await runScenario(MAP_SCENARIO, SEED)).breach).toBeUndefined();
 });
 
+test('a member is rolled back to format 1 just after the version of the map has risen', async () => {
+  expect((await runScenario(MAP_SCENARIO, 183)).breach).toBeUndefined();
+});
+
 test('mutant: one does if the leader raises the version alone', async () => {
   vi.spyOn(MachineVersions.prototype, 'commonVersion').mockReturnValue(TRANSACTIONS_VERSION);
   expect((await runScenario(MAP_SCENARIO, SEED)).breach?.invariant).toBe('features wait for all');
