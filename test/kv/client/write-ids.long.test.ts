@@ -38,8 +38,8 @@ test('a map without write ids gets them from the upgrade, also after a snapshot,
   expect(await failureOf(lost)).toMatch(/^OUTCOME_UNKNOWN /);
   await vi.waitUntil(
     async () => {
-      // JSON makes six bytes of each of these, so few writes fill the log.
-      await set('filler', '\u0001'.repeat(128 * 1_024));
+      // JSON makes six bytes of each of these, so few writes fill the log. Release 1.2 takes 256 KiB of JSON.
+      await set('filler', '\u0001'.repeat(40 * 1_024));
       return (await readdir(node.directory)).some((name) => name.endsWith('.snapshot'));
     },
     { timeout: 3 * WAIT.timeout, interval: 1 },
