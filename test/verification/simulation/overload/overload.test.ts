@@ -221,8 +221,9 @@ test.each([
   ['a transfer', (replica) => replica.election.stepDown()],
 ])('%s does not overtake a burst of cheap commands that follows one slow command', async (_what, handOver) => {
   const cluster = await finiteReplicas({ syncMs: 2 }, 'leader', { forward: false });
-  const { tally, cpu, replica } = cluster.world.leader;
-  vi.spyOn(tally, 'apply').mockImplementationOnce(() => cpu.spend(50));
+  const { replica } = cluster.world.leader;
+  for (const { tally, cpu } of cluster.world.replicas)
+    vi.spyOn(tally, 'apply').mockImplementationOnce(() => cpu.spend(50));
   await cluster.clock.settled(burst(cluster, 1));
   await cluster.clock.advance(1_000);
   const results = burst(cluster, 1_000);
