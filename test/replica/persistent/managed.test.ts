@@ -124,7 +124,7 @@ test("cleaning a host's log keeps the entries that an absent host needs of a lar
     machines.set(`${options.id} ${name}`, ledgerOfSize(name === 'large' ? 1e9 : 1, fileIn(files)));
     return Replica.start({ ...options, machine: machines.get(`${options.id} ${name}`) });
   };
-  const hosts = new Hosts(['a', 'b', 'c'], { start });
+  const hosts = new Hosts(['a', 'b', 'c'], { start, deleteDatabase: () => {} });
   for (const [seed, id] of hosts.voters.entries()) {
     const cleaning = { snapshotBytes: 4_096, afterBytes: 4_096 };
     hosts.disks.set(id, new SimulatedHostStorage({ owner: { cluster: 'shop', id }, rng: seededRng(seed), cleaning }));
