@@ -28,6 +28,12 @@ test('mutant: a pool misses the bound if a congested member campaigns', async ()
   expect(await breachOf(RECOVERING_POOLS, 97)).toMatchObject({ invariant: RECOVERY.name });
 });
 
+test('mutant: a pool misses the bound if late votes can extend a candidacy for ever', async () => {
+  expect(await breachOf(RECOVERING_POOLS, 4549)).toBeUndefined();
+  vi.spyOn(MemberRules.prototype, 'maxCandidacyMs').mockReturnValue(Number.POSITIVE_INFINITY);
+  expect(await breachOf(RECOVERING_POOLS, 4549)).toMatchObject({ invariant: RECOVERY.name });
+});
+
 test('canary: replicas that stop campaigning in an outage miss the bound', async () => {
   const hear = ({ text }) =>
     text.startsWith('an outage') && vi.spyOn(CandidateRole.prototype, 'campaign').mockReturnValue();
