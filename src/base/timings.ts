@@ -29,7 +29,7 @@ export interface Timings {
 
 /**
  * A timing preset. `relaxed` suits work that can wait a few seconds for a new leader, on event loops that may block for
- * as long. See {@link RELAXED_TIMINGS}.
+ * as long. See docs/operations/timings.md.
  */
 export type TimingsName = 'default' | 'relaxed';
 
