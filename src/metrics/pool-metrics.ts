@@ -85,7 +85,7 @@ const MEMBER_READINGS: readonly Reading<MembershipStatus>[] = [
   },
   {
     name: 'graft_pool_voters',
-    help: 'The number of voters that this member knows; 0 on JetStream, and until a voter has answered.',
+    help: 'The number of voters that this member knows; 0 in a pool without voters, and until a voter has answered.',
     labels: ['pool', 'member'],
     read: ({ pool, name, voters }) => [[{ pool, member: name }, voters.length]],
   },

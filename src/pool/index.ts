@@ -1,7 +1,7 @@
 /**
  * Leader election and sharding for services with any number of instances and no disks or fixed names
- * (`graft-election/pool`). The instances are members; a few voters, or a JetStream bucket, elect their leaders. The
- * rules are in docs/internals/pools.md.
+ * (`graft-election/pool`). The instances are members; PostgreSQL, a JetStream bucket or a few voters elect their
+ * leaders. The rules are in docs/internals/pools.md.
  *
  * @packageDocumentation
  */

@@ -1,8 +1,9 @@
+import type { BucketWords } from '../base/bucket-words.js';
 import type { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 
 export interface BucketEntry {
-  /** The number of the value's write, which increases across the whole bucket; `0` if there is no such key. */
+  /** The number of the value's write, which increases with each write to its key; `0` if there is no such key. */
   readonly revision: number;
   /** The value; `undefined` if the key does not exist, or was deleted. */
   readonly value: Uint8Array | undefined;
@@ -52,7 +53,7 @@ export interface BucketContext {
 
 /** An open bucket. None of the methods throws or rejects. A request that cannot be sent is lost. */
 export interface OpenBucket {
-  /** The name of the bucket, and its JetStream domain if it has one. The same for all users of one bucket. */
+  /** The same for all users of one bucket. On JetStream, it includes the domain. Default: the name of the bucket. */
   readonly location?: string;
   /** Set to the reason while the bucket's settings are unsafe. Requests are dropped meanwhile. */
   readonly misfit?: string | undefined;
@@ -73,4 +74,39 @@ export interface BucketDriver {
    * `signal` aborts, it rejects and leaves nothing open.
    */
   openBucket(context: BucketContext, signal?: AbortSignal): Promise<OpenBucket>;
+}
+
+export interface BucketServers {
+  /** Sorted by name. Empty if they are not known. */
+  readonly servers: readonly BucketServer[];
+  /** A problem for an operator to solve. */
+  readonly trouble: string | undefined;
+  /** Whether the request for them got no response. */
+  readonly isSilent?: boolean;
+}
+
+export interface BucketServer {
+  /** Its name or, if it has none, its address. */
+  readonly server: string;
+  /** Whether it accepts the writes. */
+  readonly leads: boolean;
+  readonly answers: boolean;
+}
+
+/** An operator's view of a bucket, which changes no key. A request that fails resolves with `undefined`. */
+export interface ObservedBucket extends Pick<OpenBucket, 'tell' | 'close'> {
+  readonly words: BucketWords;
+  /** How long the response to a notice can take although nothing is wrong, since the driver polls. */
+  readonly responseMs: number;
+  /** Lists the keys below `prefix`, which ends in a dot, without it. */
+  keys(prefix: string): Promise<readonly string[] | undefined>;
+  /** Reads a key, with the server's time of its last write. */
+  get(key: string): Promise<{ readonly value?: Uint8Array | undefined; readonly writtenMs?: number } | undefined>;
+  /** Queries which servers hold the bucket. */
+  describe(): Promise<BucketServers>;
+}
+
+export interface ObservableBucketDriver extends BucketDriver {
+  /** Opens a bucket without creating it. */
+  observeBucket(context: BucketContext, signal?: AbortSignal): Promise<ObservedBucket>;
 }

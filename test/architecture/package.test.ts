@@ -23,6 +23,7 @@ test('the clients of NATS, HTTP, gRPC and Prometheus, SQLite and croner are opti
     'better-sqlite3',
     'croner',
     'nats',
+    'pg',
     'prom-client',
     'undici',
   ];

@@ -32,6 +32,7 @@ const IMPORTS_OF_CLIENTS: ReadonlyMap<string, readonly string[]> = new Map([
   ['src/transport/nats/own-connection/import-client.ts', ['nats', '@nats-io/transport-node']],
   ['src/transport/http/import-undici.ts', ['undici']],
   ['src/transport/grpc/import-grpc.ts', ['@grpc/grpc-js']],
+  ['src/transport/postgres/import-pg.ts', ['pg']],
   ['src/runtime/schedule/cron.ts', ['croner']],
 ]);
 

@@ -53,11 +53,12 @@ export const poolStatusCommand: Command = {
   summary: 'shows the elections of a pool, their leaders, and the voters',
   usage: '--pool NAME [options]',
   details: [
-    "Queries the voters or, with --jetstream, the members. The service's own permissions are enough. `promise left`",
-    'is how long a majority of the voters would still honour their lease grant if the leader fell silent now.',
+    "Queries the voters or, with --postgres or --jetstream, the members. The service's own permissions are enough.",
+    '`promise left` is how long the lease grant would still be honoured if the leader fell silent now.',
   ],
   examples: [
     'graft status --pool orders',
+    'graft status --pool orders --postgres postgres://app@db/orders',
     'graft status --pool orders --jetstream',
     'graft status --pool orders --election tenant.17    # its leader and its last error',
     'graft status --pool orders --json | jq ".elections[].leader"',

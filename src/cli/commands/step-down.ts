@@ -11,7 +11,7 @@ import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
-import { JETSTREAM_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
+import { BUCKET_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
 import { durationText } from '../text/time-text.js';
 
 export const stepDownCommand: Command = {
@@ -69,7 +69,7 @@ export const poolStepDownCommand: Command = {
       title: 'The handover',
       flags: {
         ...POOL_FLAGS,
-        ...JETSTREAM_FLAGS,
+        ...BUCKET_FLAGS,
         member: { value: 'NAME', help: 'the member that hands over', default: 'the leader of the election' },
         election: { value: 'NAME', help: 'the election', default: 'all that the member leads' },
         timeout: {

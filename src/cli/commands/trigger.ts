@@ -8,7 +8,7 @@ import { TRIGGER_TIMEOUT_MS, type TriggerCall, unconfirmedTrigger } from '../../
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
-import { JETSTREAM_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
+import { BUCKET_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
 import { durationText } from '../text/time-text.js';
 
 const TIMEOUT_HELP = 'how long to keep trying';
@@ -49,7 +49,7 @@ export const poolTriggerCommand: Command = {
       title: 'The pool',
       flags: {
         ...POOL_FLAGS,
-        ...JETSTREAM_FLAGS,
+        ...BUCKET_FLAGS,
         timeout: { value: 'TIME', help: TIMEOUT_HELP, default: durationText(TRIGGER_TIMEOUT_MS) },
       },
     },

@@ -44,7 +44,7 @@ export class PoolObservation {
       schedules: (overview.schedules ?? []).map(scheduleViewOf),
       omittedSchedules: overview.omittedSchedules ?? 0,
       problems: problemRows(overview),
-      isOnJetstream: overview.servers !== undefined,
+      hasVoters: overview.servers === undefined,
       keepers: backendRows(overview),
       elections: electionRows(overview),
       changes: this.#changes,
@@ -53,7 +53,7 @@ export class PoolObservation {
 
   take(overview: PoolOverview, atMs: number): void {
     if (overview.isUnreachable === true) {
-      this.recordOutage('neither JetStream nor a member answers', atMs);
+      this.recordOutage('neither a server nor a member answers', atMs);
       return;
     }
     if (this.#obstacle !== undefined) this.#note([{ atMs, kind: 'troubleOver', text: 'reachable again' }]);
@@ -110,7 +110,7 @@ function poolCounts(overview: PoolOverview): string {
   ].join(' · ');
 }
 
-/** Returns a row for each voter, or for each JetStream server that replicates the bucket. */
+/** Returns a row for each voter, or for each server that holds the bucket. */
 function backendRows({ voters, notInStep, servers, missing }: PoolOverview): readonly PoolRow[] {
   if (servers !== undefined) {
     return servers.map(({ server: name, answers, leads }) => {

@@ -4,9 +4,11 @@ import { queryByGivenName } from '../../pool/client/given-names.js';
 import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/pool-client.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
 import type { PoolName } from '../../pool/index.js';
-import { DEFAULT_BUCKET } from '../../pool/member/options.js';
+import { DEFAULT_BUCKET, DEFAULT_PROMISE_MS } from '../../pool/member/options.js';
 import { NatsRpcDriver } from '../../transport/nats/index.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
+import { POSTGRES_BUCKET, PostgresBucketDriver } from '../../transport/postgres/postgres-bucket-driver.js';
+import { DEFAULT_SCHEMA, parsePostgresSchema, parsePostgresSource } from '../../transport/postgres/postgres-options.js';
 import type { CommandCall } from '../command.js';
 import { durationText } from '../text/time-text.js';
 import type { Flags, FlagValues } from './flags.js';
@@ -16,21 +18,51 @@ export const POOL_FLAGS = {
   pool: { value: 'NAME', help: 'name of the pool, the same in every instance of the service' },
 } as const satisfies Flags;
 
-export const JETSTREAM_FLAGS = {
+const JETSTREAM_FLAGS = {
   jetstream: { help: 'use a JetStream bucket instead of voters' },
   bucket: { value: 'NAME', help: 'name of the bucket', default: DEFAULT_BUCKET },
   'js-domain': { value: 'NAME', help: "JetStream domain of the bucket, such as a hub's" },
   'js-api-prefix': { value: 'PREFIX', help: 'prefix of a JetStream API imported from another account' },
 } as const satisfies Flags;
 
-/** @throws UsageError if a flag that needs `--jetstream` is given without it. */
-export function readJetstreamFlag(flags: FlagValues): boolean {
-  if (flags.switch('jetstream')) return true;
-  flags.refuse([...Object.keys(JETSTREAM_FLAGS), 'promise'], 'is for pools on JetStream: give --jetstream too');
-  return false;
+const POSTGRES_FLAGS = {
+  postgres: { value: 'URL', help: 'use PostgreSQL instead of voters', env: 'GRAFT_POSTGRES_URL' },
+  'postgres-schema': {
+    value: 'NAME',
+    help: 'schema of its tables',
+    default: DEFAULT_SCHEMA,
+    env: 'GRAFT_POSTGRES_SCHEMA',
+  },
+} as const satisfies Flags;
+
+/** The flags that choose a backend other than voters. */
+export const BUCKET_FLAGS = { ...POSTGRES_FLAGS, ...JETSTREAM_FLAGS } as const satisfies Flags;
+
+/** @throws UsageError for a flag that belongs to another backend. */
+export function readBackendFlags(flags: FlagValues): 'postgres' | 'jetstream' | 'voters' {
+  if (flags.text('postgres') !== undefined) {
+    flags.refuse(
+      Object.keys({ ...JETSTREAM_FLAGS, ...NATS_FLAGS, ...TLS_FLAGS }),
+      `has no meaning with ${flags.source('postgres')}: leave out or unset one of them. The login and TLS of PostgreSQL are set in its URL`,
+    );
+    return 'postgres';
+  }
+  flags.refuse(['postgres-schema'], 'is for pools on PostgreSQL: give --postgres too');
+  if (flags.switch('jetstream')) return 'jetstream';
+  flags.refuse(Object.keys(JETSTREAM_FLAGS), 'is for pools on JetStream: give --jetstream too');
+  flags.refuse(['promise'], 'is for pools without voters: give --postgres or --jetstream too');
+  return 'voters';
 }
 
-/** Pools use NATS only. */
+/** @throws GraftError `INVALID_OPTION`, which names the flag or the variable. */
+export function readPostgresFlags(flags: FlagValues): { readonly config: object; readonly schema: string } {
+  return {
+    config: parsePostgresSource(flags.text('postgres'), flags.source('postgres')),
+    schema: parsePostgresSchema(flags.text('postgres-schema'), flags.source('postgres-schema')),
+  };
+}
+
+/** The flags of the connection to voters or JetStream. */
 export const POOL_TRANSPORT_FLAGS = [
   { title: 'NATS (named as in the nats CLI)', flags: NATS_FLAGS },
   { title: 'TLS', flags: TLS_FLAGS },
@@ -56,12 +88,21 @@ export async function createQueryDriver({ flags, env }: CommandCall): Promise<Na
   return new NatsRpcDriver(await natsSource(flags, env, 'graft'));
 }
 
-/** Opens a client for a pool on voters or, with `--jetstream`, on a bucket. */
+/** Opens a client for a pool on voters, or on the backend that `--postgres` or `--jetstream` selects. */
 export async function openPoolClient(call: CommandCall, pool: PoolName): Promise<PoolClient> {
   const { flags, env, signal } = call;
-  if (!readJetstreamFlag(flags)) return VoterClient.open(await createQueryDriver(call), pool, signal);
-  const apiPrefix = await jetstreamApiPrefix(flags, env);
+  const backend = readBackendFlags(flags);
+  if (backend === 'voters') return VoterClient.open(await createQueryDriver(call), pool, signal);
   const timeouts = { openTimeoutMs: 5_000, closeTimeoutMs: 1_000 };
+  if (backend === 'postgres') {
+    const driver = new PostgresBucketDriver({
+      ...readPostgresFlags(flags),
+      ...timeouts,
+      promiseMs: DEFAULT_PROMISE_MS,
+    });
+    return BucketClient.open(driver, { pool, bucket: POSTGRES_BUCKET }, signal);
+  }
+  const apiPrefix = await jetstreamApiPrefix(flags, env);
   const driver = new JetstreamBucketDriver(await natsSource(flags, env, 'graft'), timeouts, apiPrefix);
   return BucketClient.open(driver, { pool, bucket: flags.text('bucket') ?? DEFAULT_BUCKET }, signal);
 }
@@ -74,7 +115,7 @@ export const TIMEOUT_FLAG = {
 
 /** The flags of a command that queries one pool. */
 export const POOL_CLIENT_FLAGS = [
-  { title: 'The pool', flags: { ...POOL_FLAGS, ...JETSTREAM_FLAGS, ...TIMEOUT_FLAG } },
+  { title: 'The pool', flags: { ...POOL_FLAGS, ...BUCKET_FLAGS, ...TIMEOUT_FLAG } },
   ...POOL_TRANSPORT_FLAGS,
 ] as const;
 

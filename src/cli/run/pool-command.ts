@@ -7,19 +7,20 @@ import type { Command, CommandCall } from '../command.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
 import { NODE_FLAGS } from '../flags/node-flags.js';
 import {
+  BUCKET_FLAGS,
   createBucketDriver,
   createPoolDriver,
-  JETSTREAM_FLAGS,
   POOL_FLAGS,
   POOL_TRANSPORT_FLAGS,
-  readJetstreamFlag,
+  readBackendFlags,
+  readPostgresFlags,
 } from '../flags/pool-flags.js';
 import { serveMetrics } from '../http/status-server.js';
 import { durationText } from '../text/time-text.js';
 import { findProgram } from './find-program.js';
 import type { Margins } from './guard/watchdog.js';
 import { ProgramRun } from './program-run.js';
-import { defaultMargins, marginsOnJetstream, PROGRAM_FLAGS } from './run-flags.js';
+import { defaultMargins, marginsWithoutVoters, PROGRAM_FLAGS } from './run-flags.js';
 import { RunLog } from './run-log.js';
 import { readScheduleFlags, SCHEDULE_DETAILS, SCHEDULE_FLAGS } from './schedule-flags.js';
 import type { Participant } from './supervisor.js';
@@ -38,7 +39,7 @@ const MEMBER_FLAGS = {
 const PROMISE_FLAG = {
   promise: {
     value: 'TIME',
-    help: 'length of a lease grant on JetStream, and so the failover time',
+    help: 'length of a lease grant, and so the failover time',
     default: durationText(DEFAULT_PROMISE_MS),
   },
 } as const satisfies Flags;
@@ -55,15 +56,17 @@ export const poolRunCommand: Command = {
     '(0 to 29) in its environment. Each shard has its own GRAFT_TERM. If a pool has several shard groups, --election',
     'names the group.',
     '',
-    'Leaders are elected by the voters (graft voters) or, with --jetstream, through a bucket on the NATS servers.',
+    'Leaders are elected by the voters (graft voters), in a database with --postgres, or through a bucket on the NATS',
+    'servers with --jetstream.',
     '',
     'PROGRAM is started and stopped as without --pool: see graft run --help. If the lease is not renewed, it gets',
-    'SIGTERM when 40 % of the lease is left and SIGKILL at 20 %; with --jetstream, at 15 % and 10 %.',
+    'SIGTERM when 40 % of the lease is left and SIGKILL at 20 %; without voters, at 15 % and 10 %.',
     '',
     ...SCHEDULE_DETAILS,
   ],
   examples: [
     'graft run --pool orders --election nightly -- node worker.js',
+    'graft run --pool orders --election nightly --postgres postgres://app@db/orders -- node worker.js',
     'graft run --pool orders --election nightly --jetstream -- node worker.js',
     "graft run --pool orders --election report --jetstream --schedule '0 3 * * *' -- ./report",
     'graft run --pool orders --shards 30 -- ./worker',
@@ -71,7 +74,7 @@ export const poolRunCommand: Command = {
   ],
   flags: [
     { title: 'The instance', flags: MEMBER_FLAGS },
-    { title: 'JetStream, instead of voters', flags: { ...JETSTREAM_FLAGS, ...PROMISE_FLAG } },
+    { title: 'PostgreSQL or JetStream, instead of voters', flags: { ...BUCKET_FLAGS, ...PROMISE_FLAG } },
     { title: 'The program', flags: { 'on-exit': PROGRAM_FLAGS['on-exit'], grace: PROGRAM_FLAGS.grace } },
     { title: 'A schedule', flags: SCHEDULE_FLAGS },
     { title: 'Metrics', flags: { metrics: NODE_FLAGS.metrics } },
@@ -85,7 +88,7 @@ export const poolRunCommand: Command = {
     const { flags, terminal } = call;
     const [name, candidacy] = [flags.required('pool'), readCandidacy(flags)];
     const member = flags.text('member') ?? defaultMemberName();
-    const marginsOf = readJetstreamFlag(flags) ? marginsOnJetstream : defaultMargins;
+    const marginsOf = readBackendFlags(flags) === 'voters' ? defaultMargins : marginsWithoutVoters;
     const log = new RunLog(terminal, member);
     const run = new ProgramRun(call, program, log, await readScheduleFlags(flags));
     await using server = await serveMetrics(flags);
@@ -99,11 +102,16 @@ export const poolRunCommand: Command = {
   },
 };
 
-/** Returns the options that select the backend: voters or a JetStream bucket. */
+/** Returns the options that select the backend. The first connection is awaited indefinitely, like any later one. */
 async function backendOf(call: CommandCall, connection: string): Promise<KeeperOptions> {
   const { flags } = call;
   const [bucket, promiseMs] = [flags.text('bucket'), flags.durationMs('promise')];
-  if (flags.switch('jetstream')) return { jetstream: await createBucketDriver(call, connection), bucket, promiseMs };
+  const backend = readBackendFlags(flags);
+  if (backend === 'postgres') {
+    const { config, schema } = readPostgresFlags(flags);
+    return { postgres: config, postgresSchema: schema, promiseMs, initTimeoutMs: Number.POSITIVE_INFINITY };
+  }
+  if (backend === 'jetstream') return { jetstream: await createBucketDriver(call, connection), bucket, promiseMs };
   return { rpc: await createPoolDriver(call, connection) };
 }
 

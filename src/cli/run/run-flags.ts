@@ -36,10 +36,10 @@ export function defaultMargins(leaseMs: number): Margins {
 }
 
 /**
- * A lease on JetStream may be renewed with only a third of it left, and one renewal may fail (rule J1), so the program
+ * A lease without voters may be renewed with only a third of it left, and one renewal may fail (rule J1), so the program
  * is signalled later than usual.
  */
-export function marginsOnJetstream(leaseMs: number): Margins {
+export function marginsWithoutVoters(leaseMs: number): Margins {
   return { warnMs: Math.max(MIN_KILL_MS, leaseMs * 0.15), killMs: Math.max(MIN_KILL_MS, leaseMs * 0.1) };
 }
 

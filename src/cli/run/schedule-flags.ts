@@ -32,7 +32,10 @@ export const SCHEDULE_FLAGS = {
     default: `${DEFAULT_RETRY_DELAY_MS / 1_000}s`,
   },
   'run-timeout': { value: 'TIME', help: 'stop a run that takes this long: SIGTERM, then SIGKILL after --grace' },
-  'schedule-store': { value: 'FILE', help: 'module whose default export records the runs; optional with --jetstream' },
+  'schedule-store': {
+    value: 'FILE',
+    help: 'module whose default export records the runs; optional with --postgres or --jetstream',
+  },
 } as const satisfies Flags;
 
 export const SCHEDULE_DETAILS = [
@@ -85,10 +88,10 @@ function readChoice<const Choice extends string>(flags: FlagValues, name: string
 async function loadStore(flags: FlagValues): Promise<ScheduleStore | undefined> {
   const file = flags.text('schedule-store');
   if (file === undefined) {
-    if (flags.switch('jetstream')) return undefined;
+    if (flags.switch('jetstream') || flags.text('postgres') !== undefined) return undefined;
     throw new UsageError(
-      '--schedule-store FILE is missing: only a pool with --jetstream has a place for the record of runs. See ' +
-        'docs/guide/schedules.md',
+      '--schedule-store FILE is missing: only a pool with --postgres or --jetstream has a place for the record of ' +
+        'runs. See docs/guide/schedules.md',
     );
   }
   const what = `--schedule-store is ${JSON.stringify(file)}`;

@@ -166,14 +166,14 @@ function voterTable({ voters, notInStep, missing }: Voters, terminal: Terminal):
   );
 }
 
-/** Renders the JetStream servers that replicate the bucket. */
+/** Renders the servers that hold the bucket. */
 function serverTable(servers: NonNullable<PoolOverview['servers']>, terminal: Terminal): readonly string[] {
   const rows = servers.map(({ server, leads, answers }) => [
     answers ? terminal.paint('green', leads ? '●' : '○') : '✗',
     server,
     answers ? (leads ? 'takes the writes' : 'follows') : terminal.paint('red', 'no answer'),
   ]);
-  const headings = ['', 'server', 'bucket'].map((heading) => terminal.paint('dim', heading));
+  const headings = ['', 'server', 'role'].map((heading) => terminal.paint('dim', heading));
   return rows.length > 0 ? fitTable([headings, ...rows], terminal.width) : [];
 }
 

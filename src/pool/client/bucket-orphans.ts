@@ -1,7 +1,7 @@
 import { type ElectionName, isElectionName, type PoolName, type Session } from '../../core/pool/ids.js';
 import { ORPHANED_FOR_MS } from '../../core/pool/orphans.js';
 import { forEachAtOnce } from '../../runtime/concurrency.js';
-import type { ObservedBucket } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
+import type { ObservedBucket } from '../../transport/bucket-driver.js';
 import { decodeElectionRecord, decodeSessionRecord, electionKey, sessionKey } from '../../wire/pool/bucket-json.js';
 
 /** The keys of elections stay forever, so a service that generates names can have any number of them. */

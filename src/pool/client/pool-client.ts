@@ -5,8 +5,8 @@ import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '.
 import { bucketNameOf } from '../../core/pool/jetstream/bucket-identity.js';
 import { ChildSignal, pause } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
+import type { ObservableBucketDriver, ObservedBucket } from '../../transport/bucket-driver.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
-import type { JetstreamBucketDriver, ObservedBucket } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import {
   decodeMemberReport,
   decodeTriggerNotice,
@@ -31,7 +31,7 @@ export interface QueryOptions {
   readonly signal: AbortSignal;
   /** A member to wait for, and to list even if there are too many to list them all. */
   readonly member?: NodeId | undefined;
-  /** On JetStream, also searches the bucket for the elections of dead leaders. Voters always report them. */
+  /** Without voters, also searches the bucket for the elections of dead leaders. Voters always report them. */
   readonly findsOrphans?: boolean;
 }
 
@@ -111,7 +111,7 @@ export class VoterClient implements PoolClient {
       'DRIVER_FAILED',
       this.#driverError?.message ??
         `no voter has answered within ${timeoutMs} ms: check that they are running and use these NATS servers. If the ` +
-          'pool runs on JetStream, add --jetstream',
+          'pool runs on JetStream, add --jetstream, and on PostgreSQL, --postgres',
     );
   }
 
@@ -141,13 +141,14 @@ export class VoterClient implements PoolClient {
   }
 }
 
-/** Queries the members of a pool on JetStream, and the servers that hold its bucket. */
+/** Queries the members of a pool on JetStream or PostgreSQL, and the servers that hold its bucket. */
 export class BucketClient implements PoolClient {
   onTriggerResponse: PoolClient['onTriggerResponse'];
   readonly #inbox = randomUUID();
   readonly #reports = new Map<Session, MemberReport>();
   readonly #bucketName: string;
-  #bucket: ObservedBucket | undefined;
+  /** Set by {@link open}, before anybody has the client. */
+  #bucket!: ObservedBucket;
   #orphans: BucketOrphans | undefined;
   #hasWarned = false;
   #refusal: GraftError | undefined;
@@ -158,7 +159,7 @@ export class BucketClient implements PoolClient {
 
   /** Rejects with `DRIVER_*` if the connection cannot be opened. */
   static async open(
-    driver: JetstreamBucketDriver,
+    driver: ObservableBucketDriver,
     { pool, bucket }: { readonly pool: PoolName; readonly bucket: string },
     signal: AbortSignal,
   ): Promise<BucketClient> {
@@ -201,9 +202,11 @@ export class BucketClient implements PoolClient {
   ): Promise<PoolOverview> {
     this.#reports.clear();
     const endMs = performance.now() + timeoutMs;
-    const describing = this.#bucket?.describe();
-    this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'rollCall', asker: this.#inbox }));
-    const bucket = (await describing) ?? { servers: [], trouble: undefined };
+    const { words, responseMs } = this.#bucket;
+    const describing = this.#bucket.describe();
+    this.#bucket.tell(MEMBERS_EAR, encodeRecord({ kind: 'rollCall', asker: this.#inbox }));
+    const bucket = { ...(await describing), words };
+    if (responseMs > 0) await pause(responseMs, signal);
     let unreleased: readonly UnreleasedElection[] | undefined;
     for (;;) {
       const received = this.#reports.size;
@@ -232,7 +235,8 @@ export class BucketClient implements PoolClient {
       this.#orphans === undefined
         ? 'this user lacks the permission STREAM.MSG.GET'
         : 'the server is slow or unavailable, or there are too many keys';
-    warn({ message: `bucket ${this.#bucketName} was not searched for work without a candidate: ${cause}` });
+    const name = this.#bucket.words.name(this.#bucketName);
+    warn({ message: `${name} was not searched for work without a candidate: ${cause}` });
   }
 
   /** Whether a member that has responded uses this client's bucket. Otherwise its keys are not those of the pool. */
@@ -259,18 +263,18 @@ export class BucketClient implements PoolClient {
   }
 
   requestStepDown(_pool: PoolName, session: Session, election: ElectionName): void {
-    this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'stepDown', session, election }));
+    this.#bucket.tell(MEMBERS_EAR, encodeRecord({ kind: 'stepDown', session, election }));
   }
 
   requestDrain(_pool: PoolName, session: Session, isDraining: boolean): void {
-    this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'drain', session, isDraining }));
+    this.#bucket.tell(MEMBERS_EAR, encodeRecord({ kind: 'drain', session, isDraining }));
   }
 
   sendTrigger(session: Session, request: PoolTrigger): void {
-    this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'trigger', session, asker: this.#inbox, ...request }));
+    this.#bucket.tell(MEMBERS_EAR, encodeRecord({ kind: 'trigger', session, asker: this.#inbox, ...request }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#bucket?.close();
+    await this.#bucket.close();
   }
 }

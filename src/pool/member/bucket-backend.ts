@@ -35,10 +35,8 @@ import type { OwnProfile } from './own-profile.js';
 const KEEP_SESSION_SECONDS = 7 * 86_400;
 /** A bucket that is silent for this long is reported. */
 const SILENCE_MS = 5_000;
-/** A server stores one write at a time, so renewals wait behind the claims of a takeover (rule J10, limits). */
-const DISK_ADVICE = 'If other members report this too, check the disks of the NATS servers';
 
-/** Connects {@link BucketMemberRules} to a JetStream bucket, and to the other members. */
+/** Connects {@link BucketMemberRules} to a bucket on JetStream or PostgreSQL, and to the other members. */
 export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   readonly rules: BucketMemberRules;
   readonly promiseMs: number;
@@ -62,17 +60,14 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   readonly #hasHandedOver = (): boolean => !this.rules.isHandingOver;
 
   constructor(settings: PoolSettings, bucketSettings: BucketSettings, profile: OwnProfile) {
-    const { promiseMs } = bucketSettings;
-    this.rules = new BucketMemberRules({ settings: { ...settings.member, promiseMs }, rng: settings.rng });
+    const { promiseMs, bucket, words } = bucketSettings;
+    this.rules = new BucketMemberRules({ settings: { ...settings.member, promiseMs, words }, rng: settings.rng });
     this.promiseMs = promiseMs;
     this.scheduleStore = new BucketScheduleStore(settings.pool, settings.runtime.clock, this.#nextRequest);
     this.#settings = settings;
     this.#bucketSettings = bucketSettings;
     this.#profile = profile;
-    this.#fitness = new FitnessReport(this.rules, profile, {
-      name: `bucket ${bucketSettings.bucket}`,
-      advice: DISK_ADVICE,
-    });
+    this.#fitness = new FitnessReport(this.rules, profile, { name: words.name(bucket), advice: words.ifLate });
   }
 
   /** Resolves once the bucket responds. */
@@ -146,7 +141,8 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     const others = [...this.#groups.values()].filter((each) => each.group !== group);
     const total = others.reduce((sum, each) => sum + each.shards, shards);
     if (total > MAX_CLAIMS) {
-      const text = `shards is ${total}: a pool on JetStream has ${MAX_CLAIMS} at most. For more, start voters, and join with rpc`;
+      const { system, ifTooManyShards } = this.#bucketSettings.words;
+      const text = `shards is ${total}: a pool on ${system} has ${MAX_CLAIMS} at most. ${ifTooManyShards}`;
       throw new GraftError('INVALID_OPTION', text);
     }
     this.#groups.set(group, { group, shards, names });
@@ -163,6 +159,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
       timers,
       clock: runtime.clock,
       promiseMs: this.promiseMs,
+      words: this.#bucketSettings.words,
       nextRequest: this.#nextRequest,
       read,
     });
@@ -250,10 +247,10 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     const silentMs = nowMs - this.#requestedMs;
     if (this.#isSilenceReported || silentMs < SILENCE_MS) return;
     this.#isSilenceReported = true;
+    const { bucket, words } = this.#bucketSettings;
     const text =
-      `bucket ${this.#bucketSettings.bucket} has not answered for ${Math.round(silentMs / 1_000)} s, so no lease is ` +
-      "granted or renewed: check that a majority of its stream's servers is running, and this member's connection. " +
-      DISK_ADVICE;
+      `${words.name(bucket)} has not answered for ${Math.round(silentMs / 1_000)} s, so no lease is ` +
+      `granted or renewed: ${words.ifSilent}. ${words.ifLate}`;
     this.#listener?.report(new GraftError('BUCKET_SILENT', text));
   }
 }

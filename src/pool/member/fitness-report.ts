@@ -50,7 +50,7 @@ export class FitnessReport {
         : 'have repeatedly been too late to keep a lease, so this member leaves shards to others until they have ' +
           `been in time for ${Math.round(fitness.backoffMs)} ms`;
     const { name, advice } = this.#source;
-    const text = `responses of ${name} ${problem}: check its connection to NATS and its event loop, or raise promiseMs`;
+    const text = `responses of ${name} ${problem}: check its connection and its event loop, or raise promiseMs`;
     return advice === undefined ? text : `${text}. ${advice}`;
   }
 }

@@ -44,7 +44,7 @@ const LEADER_OF_OPTIONS = {
 
 /**
  * A member of a pool: one instance of a service among any number of others. It can lead elections and shards, and needs
- * neither a disk nor a fixed name. A few voters that run elsewhere, or a JetStream bucket, elect it.
+ * neither a disk nor a fixed name. PostgreSQL, a JetStream bucket, or a few voters that run elsewhere elect it.
  *
  * Leadership is checked against the clock at the time of each call, so the result is right even if the event loop was
  * blocked and no event has been emitted yet (rule P5, lease).
@@ -66,8 +66,8 @@ export class Pool implements AsyncDisposable {
   #hasFailed = false;
 
   /**
-   * Joins the pool. With voters, resolves once this member is listening, even if no voter is running yet. On JetStream,
-   * resolves once the bucket responds, within `initTimeoutMs`.
+   * Joins the pool. With voters, resolves once this member is listening, even if no voter is running yet. Otherwise,
+   * resolves once PostgreSQL or the bucket responds, within `initTimeoutMs`.
    *
    * Rejects, and leaves nothing running, if an option is invalid (`INVALID_*`, `MISSING_DRIVER`), if the driver cannot
    * listen (`DRIVER_*`), or with the reason of `options.signal` if that aborts.
@@ -308,7 +308,7 @@ export class Pool implements AsyncDisposable {
 
   /**
    * Runs `job` at the times of a cron pattern, on the leader of the election `name`, and records each run. A new leader
-   * does not repeat a finished run, and makes up missed ones. On JetStream the record is in the bucket; with voters,
+   * does not repeat a finished run, and makes up missed ones. PostgreSQL or the bucket keeps the record; with voters,
    * give `options.store`. See docs/guide/schedules.md.
    *
    * @returns a promise that settles as that of {@link Pool.lead} does. A job that throws does not reject it.

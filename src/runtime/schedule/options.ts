@@ -66,7 +66,7 @@ export interface WatchedScheduleStore extends ScheduleStore {
 
 /** Options of `schedule()`. */
 export interface ScheduleOptions extends Waiting {
-  /** Keeps the record of runs. Required, except in a pool on JetStream, where the default is the pool's bucket. */
+  /** Keeps the record of runs. Required, except in a pool on PostgreSQL or JetStream, which keeps it there by default. */
   readonly store?: ScheduleStore | undefined;
   /** The IANA time zone of the pattern. Default: that of its prefix `CRON_TZ=`, or else `UTC`. */
   readonly timezone?: string | undefined;

@@ -1,3 +1,4 @@
+import type { BucketWords } from '../../../base/bucket-words.js';
 import type { Instant } from '../../../base/instants.js';
 import type { NodeId } from '../../../base/names.js';
 import type { Fitness } from '../fitness.js';
@@ -11,6 +12,7 @@ export interface BucketMemberSettings {
   readonly maxClockDrift: number;
   /** How long this member may be silent before others end its session (rule J3, end of a session). */
   readonly promiseMs: number;
+  readonly words: BucketWords;
 }
 
 export type RequestNumber = number;

@@ -4,8 +4,8 @@ import type { ElectionName, Session } from '../ids.js';
 import type { ShardOffer } from '../shards.js';
 
 /**
- * The sequence number of a write, across all keys of the bucket. A write names the revision that it expects its key to
- * have, and is rejected otherwise. `0` means that the key does not exist.
+ * The number of a write, which increases with each write to its key. A write names the revision that it expects its key
+ * to have, and is rejected otherwise. `0` means that the key does not exist.
  */
 export type Revision = number;
 

@@ -1,3 +1,4 @@
+import type { BucketWords } from '../../../base/bucket-words.js';
 import { GraftError } from '../../../base/errors.js';
 import type { ElectionName, Session } from '../../../core/pool/ids.js';
 import type { ObservedWrite, SessionRecord } from '../../../core/pool/jetstream/records.js';
@@ -16,6 +17,7 @@ export interface BucketLeadersDeps {
   readonly timers: Timers;
   readonly clock: Clock;
   readonly promiseMs: number;
+  readonly words: BucketWords;
   readonly nextRequest: () => number;
   /** `key` is relative to the pool. */
   readonly read: (request: number, key: string) => void;
@@ -127,13 +129,13 @@ export class BucketLeaders implements LeaderSource {
   }
 
   async #read(key: string): Promise<Uint8Array | undefined> {
-    const { timers, promiseMs, nextRequest, read } = this.#deps;
+    const { timers, promiseMs, words, nextRequest, read } = this.#deps;
     const request = nextRequest();
     const answered = new Promise<Uint8Array | undefined>((resolve) => this.#pending.set(request, resolve));
     const isAnswered = await sendUntilAnswered(timers, promiseMs, { send: () => read(request, key), answered });
     this.#pending.delete(request);
     if (isAnswered) return await answered;
-    const text = `the bucket has not said who leads within ${promiseMs} ms: check graft status --pool --jetstream`;
+    const text = `${words.system} has not said who leads within ${promiseMs} ms: check graft status --pool ${words.flag}`;
     throw new GraftError('NO_ANSWER', text);
   }
 }

@@ -1,20 +1,15 @@
-import type { BucketContext, BucketDriver, OpenBucket } from '../../bucket-driver.js';
+import type { BucketContext, ObservableBucketDriver, ObservedBucket, OpenBucket } from '../../bucket-driver.js';
 import type { NatsSource } from '../connection-like.js';
 import type { ChannelTimeouts } from '../nats-channel.js';
 import { NatsLink } from '../nats-link.js';
 import { BucketSetup } from './bucket-setup.js';
 import { DEFAULT_API_PREFIX } from './jetstream-api.js';
 import { JetstreamBucket } from './jetstream-bucket.js';
-import { type BucketServers, readBucketServers } from './stream-settings.js';
-
-/** A read-only view of a bucket. */
-export interface ObservedBucket extends Pick<JetstreamBucket, 'tell' | 'keys' | 'get' | 'close'> {
-  /** Queries which servers hold the bucket. */
-  describe(): Promise<BucketServers>;
-}
+import { JETSTREAM_WORDS } from './jetstream-words.js';
+import { readBucketServers } from './stream-settings.js';
 
 /** Opens JetStream buckets, all over one connection. It never closes a connection that the caller passed in. */
-export class JetstreamBucketDriver implements BucketDriver {
+export class JetstreamBucketDriver implements ObservableBucketDriver {
   readonly #link: NatsLink;
   readonly #timeouts: ChannelTimeouts;
   readonly #apiPrefix: string;
@@ -27,7 +22,7 @@ export class JetstreamBucketDriver implements BucketDriver {
   }
 
   /**
-   * See {@link BucketDriver.openBucket}.
+   * See `BucketDriver.openBucket`.
    * @throws GraftError `BUCKET_UNFIT` if its settings could produce two leaders; `DRIVER_FAILED` with advice.
    */
   async openBucket(context: BucketContext, signal?: AbortSignal): Promise<OpenBucket> {
@@ -41,11 +36,12 @@ export class JetstreamBucketDriver implements BucketDriver {
     return bucket;
   }
 
-  /** Opens a bucket without creating it or writing to it. */
   async observeBucket(context: BucketContext, signal?: AbortSignal): Promise<ObservedBucket> {
     const bucket = new JetstreamBucket(this.#link, this.#timeouts, context, this.#apiPrefix);
     await bucket.channel.open(signal);
     return {
+      words: JETSTREAM_WORDS,
+      responseMs: 0,
       tell: (ear, payload) => bucket.tell(ear, payload),
       keys: (prefix) => bucket.keys(prefix),
       get: (key) => bucket.get(key),

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { GraftError } from '../../../base/errors.js';
 import { fieldsOf, isRecord } from '../../../base/json.js';
 import { TimeLimit } from '../../../runtime/timeouts.js';
-import type { BucketContext, BucketReply, BucketWrite, OpenBucket } from '../../bucket-driver.js';
+import type { BucketContext, BucketReply, BucketWrite, ObservedBucket, OpenBucket } from '../../bucket-driver.js';
 import { Reassembler, toFragments } from '../../fragments.js';
 import { type ChannelTimeouts, NatsChannel, type SubjectListener } from '../nats-channel.js';
 import type { NatsLink } from '../nats-link.js';
@@ -84,7 +84,7 @@ export class JetstreamBucket implements OpenBucket {
     return this.#awaitResponse((token) => this.#sendRequest(token, subject, body));
   }
 
-  /** Lists the keys below `prefix`, which ends in a dot, without it. Resolves with `undefined` if the request fails. */
+  /** See {@link ObservedBucket.keys}. */
   async keys(prefix: string): Promise<readonly string[] | undefined> {
     const start = this.subjects.keys + prefix;
     const response = await this.request(this.subjects.info, { subjects_filter: `${start}>` });
@@ -92,10 +92,8 @@ export class JetstreamBucket implements OpenBucket {
     return Object.keys(fieldsOf(fieldsOf(response.body['state'])['subjects'])).map((each) => each.slice(start.length));
   }
 
-  /** Reads a key, with the servers' time of its last write. Resolves with `undefined` if the request fails. */
-  async get(
-    key: string,
-  ): Promise<{ readonly value?: Uint8Array | undefined; readonly writtenMs?: number } | undefined> {
+  /** See {@link ObservedBucket.get}. */
+  async get(key: string): ReturnType<ObservedBucket['get']> {
     const response = await this.request(this.subjects.read, { last_by_subj: this.subjects.keys + key });
     const entry = response && readEntry(response);
     if (entry?.kind !== 'entry') return undefined;

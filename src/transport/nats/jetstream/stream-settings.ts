@@ -1,4 +1,5 @@
 import { isRecord, type JsonObject } from '../../../base/json.js';
+import type { BucketServer, BucketServers } from '../../bucket-driver.js';
 import {
   DEFAULT_API_PREFIX,
   describeNoJetstream,
@@ -164,23 +165,6 @@ export function adviseUpdate(settings: StreamSettings, use: BucketUse, change: S
 
 function isSet(limit: unknown): boolean {
   return Number(limit ?? 0) > 0;
-}
-
-export interface BucketServers {
-  /** Sorted by name. Empty if JetStream does not say. */
-  readonly servers: readonly BucketServer[];
-  /** A problem for an operator to solve. */
-  readonly trouble: string | undefined;
-  /** Whether the request to JetStream timed out. */
-  readonly isSilent?: boolean;
-}
-
-export interface BucketServer {
-  /** Its name or, if it has none, its address. */
-  readonly server: string;
-  /** Whether it is the stream's leader, which accepts the writes. */
-  readonly leads: boolean;
-  readonly answers: boolean;
 }
 
 /** The server that this client is connected to. */

@@ -29,14 +29,14 @@ class PoolPage {
   }
 
   #show(snapshot: PoolSnapshot): boolean {
-    const { headline, counts, troubles, spreads, isOnJetstream, keepers, elections } = snapshot;
+    const { headline, counts, troubles, spreads, hasVoters, keepers, elections } = snapshot;
     showState(byId('headline'), headline);
     setText(byId('counts'), counts);
     this.#troubles.show(troubles, (text) => ({ element: html('li', { class: 'trouble' }, text) }));
     const groups = spreads.map(({ group }) => group);
     const cards = this.#spreads.show(groups, () => new SpreadCard());
     for (const [index, spread] of spreads.entries()) cards[index]?.show(spread);
-    setText(byId('keepers-title'), isOnJetstream ? 'Servers that keep the bucket' : 'Voters');
+    setText(byId('keepers-title'), hasVoters ? 'Voters' : 'Servers');
     this.#problems.show(snapshot.problems);
     this.#keepers.show(keepers);
     this.#elections.show(elections);

@@ -9,6 +9,7 @@ import {
 } from '../../../../../src/core/pool/jetstream/bucket-member-rules.js';
 import type { BucketAnswer } from '../../../../../src/core/pool/jetstream/records.js';
 import type { ShardGroup } from '../../../../../src/core/pool/shards.js';
+import { JETSTREAM_WORDS } from '../../../../../src/transport/nats/jetstream/jetstream-words.js';
 import { Host } from '../../../../verification/simulation/cores/host.js';
 import type { Timeline } from '../../../../verification/simulation/cores/timeline.js';
 import type { PoolInvariants } from '../../world/invariants.js';
@@ -137,7 +138,7 @@ export class BucketMachine {
     if (this.#member !== undefined) return;
     this.#surroundings.invariants.onStart(this);
     const { random, makeMember = (start: BucketMemberOptions) => new BucketMemberRules(start) } = this.#surroundings;
-    const settings = { name: this.name, maxClockDrift: 0.05, promiseMs: this.#promiseMs };
+    const settings = { name: this.name, maxClockDrift: 0.05, promiseMs: this.#promiseMs, words: JETSTREAM_WORDS };
     this.#member = makeMember({ settings, rng: { next: random } });
     this.take({ kind: 'start' });
     for (const election of this.wants) this.take({ kind: 'join', election });
