@@ -1,6 +1,7 @@
 // Finds or installs the external programs that the checks need: `node scripts/install/ensure-tools.mjs prometheus actionlint`.
 // Prints the PATH under which they run, and exits with code 1 if one is still missing. It also runs in an empty clone,
 // so it may import only modules of Node itself.
+import { mkdir, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { findFaketime } from './ensure-faketime.mjs';
 import {
@@ -72,11 +73,22 @@ const TOOLS = {
     works: async (env) => (await run('node', ['--version'], env)).output.startsWith('v24.'),
     installers: [(folder) => installWithConda(['nodejs=24'], folder, log)],
   },
+  pgbouncer: {
+    works: succeed('pgbouncer --version'),
+    installers: [
+      (folder) => unpackWithLibraries('pgbouncer', ['libc-ares2', 'libevent-2.1-7'], folder),
+      () => installWithApt('pgbouncer', log),
+      () => installWithBrew(['pgbouncer'], log),
+    ],
+  },
   // Debian's packages of PostgreSQL and Redis start a system service when installed, and lack libraries when unpacked.
   postgres: {
     works: succeed('postgres --version', 'initdb --version'),
-    installers: [(folder) => installWithConda(['postgresql'], folder, log)],
+    installers: [(folder) => installWithConda(['postgresql=15'], folder, log)],
   },
+  // The last version that pools refuse, and the newest.
+  'postgres-12': postgresVersion(12),
+  'postgres-18': postgresVersion(18),
   prometheus: {
     works: succeed('prometheus --version', 'promtool --version'),
     // Some distributions package promtool separately, and conda-forge's prometheus lacks it.
@@ -107,6 +119,26 @@ const TOOLS = {
     installers: [() => installWithApt('systemd', log)],
   },
 };
+
+function postgresVersion(major) {
+  return {
+    works: async (env) => (await run('postgres', ['--version'], env)).output.includes(`(PostgreSQL) ${major}.`),
+    installers: [(folder) => installWithConda([`postgresql=${major}`], folder, log)],
+  };
+}
+
+/** Unpacks a Debian package whose program is in `usr/sbin`, with a script in `bin` that starts it with its libraries. */
+async function unpackWithLibraries(name, libraries, folder) {
+  const result = await unpackWithApt([name, ...libraries], folder, log);
+  if (result.failure !== undefined) return result;
+  const script = `#!/bin/sh
+root=$(dirname "$0")/..
+LD_LIBRARY_PATH=$(echo "$root"/usr/lib/*-linux-gnu) exec "$root/usr/sbin/${name}" "$@"
+`;
+  await mkdir(join(folder, 'bin'));
+  await writeFile(join(folder, 'bin', name), script, { mode: 0o755 });
+  return result;
+}
 
 function succeed(...commands) {
   return async (env) => {

@@ -7,6 +7,7 @@ import { inspect } from 'node:util';
 import { transformSync } from 'rolldown/utils';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
+import { PASSWORD, type PostgresServer } from '../../../scripts/harness/postgres-server.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { installNpmPackages } from '../../../scripts/install/install-npm-package.mjs';
 import { toolFolder } from '../../../scripts/install/install-package.mjs';
@@ -16,7 +17,7 @@ import { describeRpcDriver } from '../../../src/testing/index.js';
 import { manualPath } from '../../docs/pages.js';
 import { UserProject } from '../../docs/user-project.js';
 import { Link } from '../../verification/chaos/link.js';
-import { createPostgres, createRedis, PASSWORD, type Server } from './servers.js';
+import { type Server, startPostgres, startRedis } from './servers.js';
 
 const EXAMPLE = manualPath('examples/drivers');
 const PACKAGES = { ioredis: '6.2.0', pg: '8.23.1', '@types/pg': '8.23.1' };
@@ -25,7 +26,7 @@ const KINDS = ['Redis', 'Postgres'] as const;
 type Kind = (typeof KINDS)[number];
 
 const sources = new Map<string, string>();
-const servers = {} as Record<Kind, Server>;
+const servers = {} as Record<Kind, Server | PostgresServer>;
 let project: UserProject;
 
 beforeAll(async () => {
@@ -41,13 +42,12 @@ beforeAll(async () => {
     sources.set(file, source);
     await writeFile(join(project.folder, 'compiled', file.replace(/ts$/, 'js')), transformSync(file, source).code);
   }
-  servers.Redis = await createRedis();
-  servers.Postgres = await createPostgres();
-  await Promise.all(KINDS.map((kind) => servers[kind].start()));
+  servers.Redis = await startRedis();
+  servers.Postgres = await startPostgres();
 }, 600_000);
 
 afterAll(async () => {
-  await Promise.all(Object.values(servers).map((server) => server.remove()));
+  await Promise.all(Object.values(servers).map((server) => server[Symbol.asyncDispose]()));
   await project?.[Symbol.asyncDispose]();
 });
 
@@ -149,9 +149,8 @@ const loadClient = (name: string) => createRequire(join(project.folder, 'index.j
 
 describe('the role of a Redis server', () => {
   async function startRedis(...settings: string[]): Promise<URL> {
-    const server = await createRedis(...settings);
-    onTestFinished(() => server.remove());
-    await server.start();
+    const server = await startRedis(...settings);
+    onTestFinished(() => server[Symbol.asyncDispose]());
     return new URL(server.url);
   }
 

@@ -1,16 +1,14 @@
 import { execFile } from 'node:child_process';
-import { chown, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePort } from '../../../scripts/harness/ports.mjs';
+import { PASSWORD, PostgresServer } from '../../../scripts/harness/postgres-server.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { installWithConda } from '../../../scripts/install/install-package.mjs';
+import { ensurePostgres } from '../../../scripts/install/ensure-postgres.mjs';
 
 const execute = promisify(execFile);
-const NOBODY = 65_534;
-
-export const PASSWORD = 'sesame-4711';
 
 /** A server on a free loopback port. It can be started again after `stop()`. */
 export class Server {
@@ -34,7 +32,7 @@ export class Server {
     await this.#process?.stop();
   }
 
-  async remove(): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();
     await rm(this.#folder, { recursive: true });
   }
@@ -46,7 +44,7 @@ async function environmentWith(tool: string) {
 }
 
 /** The user in its URL has only the permissions that the manual lists. The user `admin` has all. */
-export async function createRedis(...moreSettings: string[]): Promise<Server> {
+export async function startRedis(...moreSettings: string[]): Promise<Server> {
   const env = await environmentWith('redis');
   const folder = await mkdtemp(join(tmpdir(), 'graft-redis-'));
   const port = await freePort();
@@ -61,32 +59,13 @@ export async function createRedis(...moreSettings: string[]): Promise<Server> {
   ];
   await writeFile(join(folder, 'redis.conf'), settings.join('\n'));
   const spawn = () => new Subprocess('redis-server', ['./redis.conf'], { cwd: folder, env });
-  return new Server(`redis://graft:${PASSWORD}@127.0.0.1:${port}/0`, folder, spawn);
+  const server = new Server(`redis://graft:${PASSWORD}@127.0.0.1:${port}/0`, folder, spawn);
+  await server.start();
+  return server;
 }
 
-export async function createPostgres(): Promise<Server> {
-  const env = await environmentWith('postgres');
-  const folder = await mkdtemp(join(tmpdir(), 'graft-postgres-'));
-  const port = await freePort();
-  await writeFile(join(folder, 'password'), PASSWORD);
-  // PostgreSQL refuses to run as root.
-  const isRoot = process.getuid?.() === 0;
-  const options = { cwd: folder, env, ...(isRoot && { uid: NOBODY, gid: NOBODY }) };
-  if (isRoot) {
-    for (const path of [folder, join(folder, 'password')]) await chown(path, NOBODY, NOBODY);
-    await execute('initdb', ['--version'], options).catch(async () => {
-      // Other users cannot reach the tools of a checkout in root's home, and a copy would keep its absolute paths.
-      const { name, failure } = await installWithConda(['postgresql'], join(folder, 'tool'), console.error);
-      if (failure !== undefined) throw new Error(`${name}: ${failure}`);
-      env.PATH = `${join(folder, 'tool/bin')}:${env.PATH}`;
-    });
-  }
-  // MD5, since SCRAM would cost processor time for each of the suite's hundreds of connections.
-  await execute('initdb', ['-D', 'data', '-U', 'graft', '--auth=md5', '--pwfile=password', '--no-sync'], options);
-  const args = ['-D', 'data', '-h', '127.0.0.1', '-p', String(port), '-k', '', '-F'];
+export async function startPostgres(): Promise<PostgresServer> {
   // A session that sets synchronous_commit to `on` stalls in its commit, waiting for this standby.
-  args.push('-c', 'synchronous_standby_names=absent', '-c', 'synchronous_commit=local');
-  // SIGQUIT is like a crash, but unlike SIGKILL it leaves no child processes or shared memory behind.
-  const spawn = () => new Subprocess('postgres', args, { ...options, stopSignal: 'SIGQUIT' });
-  return new Server(`postgres://graft:${PASSWORD}@127.0.0.1:${port}/postgres`, folder, spawn);
+  const settings = { fsync: 'off', synchronous_standby_names: 'absent', synchronous_commit: 'local' };
+  return await PostgresServer.start(await ensurePostgres(), { settings });
 }
