@@ -82,7 +82,7 @@ export class PostgresServer {
   /** Starts a standby that streams from this server, or through a proxy at `port`. `pg_promote()` promotes it. */
   async startStandby(port = this.port) {
     const folder = await createFolder({});
-    const standby = new PostgresServer({ bin: this.#bin, folder, port: await freePort(), settings: this.#settings });
+    const standby = new PostgresServer({ bin: this.#bin, folder, port: await freePort(), settings: {} });
     await standby.run('pg_basebackup', '-d', urlAt(port), '-D', 'data', '-R', '--checkpoint=fast', '--no-sync');
     await standby.start();
     return standby;

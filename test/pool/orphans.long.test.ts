@@ -1,10 +1,12 @@
-// docs/operations/health.md, "Work without a candidate": graft status over a real server, on both backends.
+// docs/operations/health.md, "Work without a candidate": graft status over a real server, on each backend.
 import { connect } from 'nats';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { MemoryJournal, Pool, Voter } from '../../src/pool/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { graftHere } from '../cli/graft-here.js';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
+import { POOL_BACKENDS, usePoolBackends } from '../support/pool-backends.js';
+import { Link } from '../verification/chaos/link.js';
 import { Job } from './pool-sim.js';
 
 const { work } = new Job();
@@ -28,22 +30,25 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]();
 });
 
+const backends = usePoolBackends(() => server.urls);
+
 function poolOn(backend: string, suffix: string) {
   const name = `${backend}-${suffix}`;
-  const flags = ['--pool', name, '--server', server.urls.join(), ...(backend === 'voters' ? [] : ['--jetstream'])];
+  const flags = ['--pool', name, ...backends.flags(backend)];
   const running = new Set<string>();
   /** Every member takes part in `shared`, so that a survivor on JetStream ends the session of a dead one. */
   const start = async (member: string) => {
     const connection = await connect({ servers: [...server.urls] });
-    const keeper =
-      backend === 'voters' ? { rpc: new NatsRpcDriver(connection) } : { jetstream: connection, promiseMs: 1_000 };
+    const link = await Link.open(member, backends.postgresPort);
+    const bucket = backend === 'postgres' ? { postgres: backends.postgresUrl(link.port) } : { jetstream: connection };
+    const keeper = backend === 'voters' ? { rpc: new NatsRpcDriver(connection) } : { ...bucket, promiseMs: 1_000 };
     const pool = await Pool.join({ name, member, ...keeper });
     pool.on('asyncError', ignore).lead('shared', work).catch(ignore);
-    onTestFinished(() => pool.close().then(() => connection.close()));
+    onTestFinished(() => pool.close().then(() => Promise.all([connection.close(), link[Symbol.asyncDispose]()])));
     const leads = (...elections: string[]) =>
       vi.waitUntil(() => elections.every((each) => pool.isLeader(each)), 30_000);
     running.add(member);
-    const kill = () => connection.close().then(() => running.delete(member));
+    const kill = () => Promise.all([connection.close(), link.cut()]).then(() => running.delete(member));
     return { pool, leads, kill };
   };
   const expectStatus = (code: number, orphaned?: readonly string[]) =>
@@ -55,7 +60,7 @@ function poolOn(backend: string, suffix: string) {
   return { flags, start, expectStatus };
 }
 
-describe.each(['voters', 'jetstream'])('on %s', (backend) => {
+describe.each(POOL_BACKENDS)('on %s', (backend) => {
   test('work is reported while its last candidate is drained or dead, until it is retired', async () => {
     const { flags, start, expectStatus } = poolOn(backend, 'jobs');
     const one = await start('one');

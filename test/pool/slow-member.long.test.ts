@@ -1,4 +1,4 @@
-// Rules P15 and J15 on real processes: one member reaches a real nats-server through a proxy that turns slow.
+// Rules P15 and J15 on real processes: one member reaches a real server through a proxy that turns slow.
 import { pathToFileURL } from 'node:url';
 import { expect, test, vi } from 'vitest';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
@@ -6,6 +6,7 @@ import { MemoryJournal, Voter } from '../../src/pool/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { entryPointsDir } from '../support/compiled.js';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
+import { startPostgres } from '../support/pool-backends.js';
 import { Link } from '../verification/chaos/link.js';
 
 const MEMBER = `
@@ -13,7 +14,8 @@ const MEMBER = `
   const [library, backend, servers] = process.argv.slice(1);
   const { Pool } = await import(library + '/pool/index.js');
   const { NatsRpcDriver } = await import(library + '/transport/nats/index.js');
-  const where = backend === 'voters' ? { rpc: new NatsRpcDriver({ servers }) } : { jetstream: { servers } };
+  const bucket = backend === 'postgres' ? { postgres: servers } : { jetstream: { servers } };
+  const where = backend === 'voters' ? { rpc: new NatsRpcDriver({ servers }) } : bucket;
   const pool = await Pool.join({ name: 'tenants', ...where });
   pool.on('asyncError', ({ code, message }) => console.log(code, message));
   process.on('message', () => process.send(pool.status().elections.filter(({ role }) => role === 'leading').length));
@@ -24,14 +26,17 @@ const MEMBER = `
 test.concurrent.each([
   ['voters', 600, 'VOTERS_SILENT'],
   ['jetstream', 1_500, 'BUCKET_SILENT'],
+  ['postgres', 700, 'BUCKET_SILENT'],
 ])(
   'on %s, the others lead all shards while a member is %i ms late each way',
   { timeout: 300_000 },
   async (backend, delayMs, code) => {
     await using server = await JetstreamCluster.start(1);
-    const [url] = server.urls;
-    await using link = await Link.open('slow', () => Number(url.split(':').at(-1)));
-    const rpc = new NatsRpcDriver({ servers: url });
+    await using postgres = backend === 'postgres' ? await startPostgres() : undefined;
+    const url = postgres?.url ?? server.urls[0];
+    const { port } = new URL(url);
+    await using link = await Link.open('slow', () => Number(port));
+    const rpc = new NatsRpcDriver({ servers: server.urls });
     await using _voter = await Voter.start({
       id: 'v1',
       voters: ['v1'],
@@ -42,7 +47,7 @@ test.concurrent.each([
     const library = pathToFileURL(await entryPointsDir()).href;
     const start = (servers: string) =>
       Subprocess.fork(['--input-type=module', '-e', MEMBER, library, backend, servers], { stdout: 'collect' });
-    await using slow = start(`nats://127.0.0.1:${link.port}`);
+    await using slow = start(url.replace(`:${port}`, `:${link.port}`));
     await using second = start(url);
     await using third = start(url);
     const members = [slow, second, third];

@@ -90,7 +90,7 @@ test.each([
       `${flag} is for pools on JetStream: give --jetstream too`,
     ]),
   ),
-  ['run --pool', '--promise=5s', {}, '--promise is for pools on JetStream'],
+  ['run --pool', '--promise=5s', {}, '--promise is for pools without voters'],
   ['kv', '--secret-file=secret', {}, '--secret-file is for HTTP or gRPC'],
   ['status', '--prefix=/a', {}, '--prefix is for HTTP or gRPC'],
   ['run', `${PEERS} --password=hunter2`, {}, '--password is for NATS'],

@@ -8,6 +8,7 @@ import { PoolMetrics } from '../../../src/metrics/index.js';
 import { overviewOf, overviewOfMembers } from '../../../src/pool/client/pool-overview.js';
 import { poolVerdict } from '../../../src/pool/client/pool-verdict.js';
 import { ReportBuilder } from '../../../src/pool/voter/reports.js';
+import { JETSTREAM_WORDS } from '../../../src/transport/nats/jetstream/jetstream-words.js';
 import { readBucketServers } from '../../../src/transport/nats/jetstream/stream-settings.js';
 import type { HealthState } from './table.js';
 
@@ -114,7 +115,7 @@ function onJetstream(
     return overviewOfMembers(
       asked,
       reports,
-      readBucketServers('graft', info ?? undefined, '$JS.API'),
+      { ...readBucketServers('graft', info ?? undefined, '$JS.API'), words: JETSTREAM_WORDS },
       undefined,
       unreleased,
     );

@@ -9,6 +9,7 @@ import { GraftError } from '../../../src/base/errors.js';
 import { Pool, type PoolOptions, Voter } from '../../../src/pool/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+import { BUCKET_BACKENDS, usePoolBackends } from '../../support/pool-backends.js';
 import { graftHere } from '../graft-here.js';
 import { GraftProcess } from '../graft-process.js';
 import { REBOUND, TestBrowser, type Visit } from './browser.js';
@@ -35,6 +36,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
+const backends = usePoolBackends(() => server.urls);
 const rpc = () => new NatsRpcDriver({ servers: server.urls });
 
 async function startVoter(id: string): Promise<Voter> {
@@ -69,8 +71,7 @@ async function startDashboard(...args: readonly string[]): Promise<GraftProcess>
     'dashboard',
     '--listen',
     '0',
-    '--server',
-    server.urls.join(),
+    ...(args.includes('--postgres') ? [] : ['--server', server.urls.join()]),
     '--timeout',
     '5s',
     ...args,
@@ -138,23 +139,26 @@ test('1,000 shards: a tenth copy gets its share, a voter is lost and replaced, a
   await shows(visit, '#sight', /no connection/);
 });
 
-test('on JetStream it shows the same picture; it only watches, and is not there for other sites', async () => {
-  const pool = { name: 'tenants', jetstream: { servers: server.urls }, promiseMs: PROMISE_MS };
-  const [first] = await Promise.all(['a', 'b'].map((member) => startCopy({ ...pool, member }, 30)));
-  await using dashboard = await startDashboard('--pool', 'tenants', '--jetstream');
-  const url = dashboard.stdout.trim();
-  await using visit = await browser.visit(url);
-  await shows(visit, '#spreads h2', /30 shards over 2 members, evenly spread: 15 each/);
-  const words = ['step-down', '--pool', 'tenants', '--jetstream', '--election', 'shard.7'];
-  expect(await graftHere([...words, '--server', server.urls.join()])).toMatchObject({ code: 0 });
-  await first?.close();
-  await shows(visit, '#changes', /evenly spread: 30 each.*a is gone/);
-  await draws(visit, [30, 0, 0]);
-  await shows(visit, '#keepers-title', /^Servers/);
-  expect(visit.complaints).toEqual([]);
-  expect((await fetch(new URL('step-down', url), { method: 'POST' })).status).toBe(403);
-  expect((await visit.page.goto(url.replace('127.0.0.1', REBOUND)))?.status()).toBe(421);
-});
+test.each(BUCKET_BACKENDS)(
+  'on %s it shows the same picture; it only watches, and is not there for other sites',
+  async (backend) => {
+    const pool = { name: 'tenants', ...backends.options(backend), promiseMs: PROMISE_MS };
+    const [first] = await Promise.all(['a', 'b'].map((member) => startCopy({ ...pool, member }, 30)));
+    await using dashboard = await startDashboard('--pool', 'tenants', ...backends.flags(backend));
+    const url = dashboard.stdout.trim();
+    await using visit = await browser.visit(url);
+    await shows(visit, '#spreads h2', /30 shards over 2 members, evenly spread: 15 each/);
+    const words = ['step-down', '--pool', 'tenants', '--election', 'shard.7'];
+    expect(await graftHere([...words, ...backends.flags(backend)])).toMatchObject({ code: 0 });
+    await first?.close();
+    await shows(visit, '#changes', /evenly spread: 30 each.*a is gone/);
+    await draws(visit, [30, 0, 0]);
+    await shows(visit, '#keepers-title', /^Servers/);
+    expect(visit.complaints).toEqual([]);
+    expect((await fetch(new URL('step-down', url), { method: 'POST' })).status).toBe(403);
+    expect((await visit.page.goto(url.replace('127.0.0.1', REBOUND)))?.status()).toBe(421);
+  },
+);
 
 test('the page names a failing shard and a draining member, and shows the error as text', async () => {
   const jetstream = { servers: server.urls };

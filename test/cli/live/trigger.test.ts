@@ -10,6 +10,7 @@ import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+import { POOL_BACKENDS, usePoolBackends } from '../../support/pool-backends.js';
 import { compiledThreads } from '../../thread/threads.js';
 import { graftHere } from '../graft-here.js';
 import { closedAfterTest, ScheduledJobs } from './scheduled-jobs.js';
@@ -48,6 +49,8 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]();
 });
 
+const backends = usePoolBackends(() => server.urls);
+
 async function graft(...words: readonly string[]) {
   const { code, stdout, stderr } = await graftHere([...words, '--json']);
   return { exit: code, ...JSON.parse(stdout || stderr) };
@@ -63,17 +66,14 @@ async function expectOneRun(jobs: ScheduledJobs, request: () => Promise<Date | {
 }
 
 async function joinPool(backend: string, name: string, user = 'service'): Promise<Pool> {
-  const options =
-    backend === 'voters' ? { rpc: new NatsRpcDriver(login(user)) } : { jetstream: login('bucket'), promiseMs: 2_000 };
+  const bucket = backend === 'postgres' ? backends.options(backend) : { jetstream: login('bucket') };
+  const options = backend === 'voters' ? { rpc: new NatsRpcDriver(login(user)) } : { ...bucket, promiseMs: 2_000 };
   return closedAfterTest(await Pool.join({ name, ...options })).on('asyncError', () => undefined);
 }
 
-describe.each(['voters', 'jetstream'])('a pool on %s', (backend) => {
-  const flags = (pool: string) => [
-    '--pool',
-    pool,
-    ...(backend === 'voters' ? as('operator') : ['--jetstream', ...as('bucket')]),
-  ];
+describe.each(POOL_BACKENDS)('a pool on %s', (backend) => {
+  const natsFlags = () => (backend === 'voters' ? as('operator') : ['--jetstream', ...as('bucket')]);
+  const flags = (pool: string) => ['--pool', pool, ...(backend === 'postgres' ? backends.flags(backend) : natsFlags())];
 
   test('the leader, another member and the command each cause one run, and status shows how they ended', async () => {
     const jobs = new ScheduledJobs();
@@ -102,7 +102,11 @@ describe.each(['voters', 'jetstream'])('a pool on %s', (backend) => {
     await vi.waitUntil(() => jobs.records.size === 90, LIMIT);
     await expectOneRun(jobs, () => pool.trigger('mail'));
     await vi.waitFor(async () => {
-      const { schedules, omittedSchedules } = await graft('status', ...flags(name));
+      // PostgreSQL has room for all of them.
+      const { schedules, omittedSchedules = backend === 'postgres' ? 0 : Number.NaN } = await graft(
+        'status',
+        ...flags(name),
+      );
       expect([schedules.at(-1), schedules.length + omittedSchedules]).toMatchObject([FAILED, 90]);
     }, LIMIT);
     expect(pool.status().errors).not.toHaveProperty('DRIVER_FAILED');

@@ -3,6 +3,7 @@ import { connect } from 'nats';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { PoolOptions } from '../../../src/pool/index.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+import { BUCKET_BACKENDS, usePoolBackends } from '../../support/pool-backends.js';
 import { joinAndLead, type Member } from './members.js';
 
 const LIMIT = { timeout: 30_000 };
@@ -12,26 +13,30 @@ beforeAll(async () => {
   server = await JetstreamCluster.start(1);
 });
 afterAll(() => server[Symbol.asyncDispose]());
+const backends = usePoolBackends(() => server.urls);
 
-const member = (options: Partial<PoolOptions>): Promise<Member> =>
-  joinAndLead({ name: 'orders', jetstream: { servers: server.urls }, promiseMs: 600, ...options }, 'nightly');
+const member = (options: Partial<PoolOptions>, backend = 'jetstream'): Promise<Member> =>
+  joinAndLead({ name: 'orders', ...backends.options(backend), promiseMs: 600, ...options }, 'nightly');
 
-test('of three members one leads; when it closes, another one leads at once, with a greater token', async () => {
-  // The very first election of a pool waits for a promise, so a member with a short one holds it.
-  const founder = await member({ name: 'closing' });
-  await vi.waitFor(() => expect(founder.pool.isLeader('nightly')).toBe(true), LIMIT);
-  await founder.pool.close();
-  const members = await Promise.all([1, 2, 3].map(() => member({ name: 'closing', promiseMs: 60_000 })));
-  const leaders = () => members.filter(({ pool }) => pool.isLeader('nightly'));
-  await vi.waitFor(() => expect(leaders()).toHaveLength(1), LIMIT);
-  const [first] = leaders();
-  const token = first?.pool.fencingToken('nightly') ?? Number.NaN;
-  // A member that had to wait for the end of a promise would take a minute.
-  await first?.pool.close();
-  await vi.waitFor(() => expect(leaders()).toHaveLength(1), LIMIT);
-  expect(leaders()[0]?.pool.fencingToken('nightly')).toBeGreaterThan(token);
-  expect(members.flatMap(({ codes }) => codes)).toEqual([]);
-});
+test.each(BUCKET_BACKENDS)(
+  'on %s, one of three members leads; when it closes, another one leads at once, with a greater token',
+  async (backend) => {
+    // The very first election of a pool waits for a promise, so a member with a short one holds it.
+    const founder = await member({ name: 'closing' }, backend);
+    await vi.waitFor(() => expect(founder.pool.isLeader('nightly')).toBe(true), LIMIT);
+    await founder.pool.close();
+    const members = await Promise.all([1, 2, 3].map(() => member({ name: 'closing', promiseMs: 60_000 }, backend)));
+    const leaders = () => members.filter(({ pool }) => pool.isLeader('nightly'));
+    await vi.waitFor(() => expect(leaders()).toHaveLength(1), LIMIT);
+    const [first] = leaders();
+    const token = first?.pool.fencingToken('nightly') ?? Number.NaN;
+    // A member that had to wait for the end of a promise would take a minute.
+    await first?.pool.close();
+    await vi.waitFor(() => expect(leaders()).toHaveLength(1), LIMIT);
+    expect(leaders()[0]?.pool.fencingToken('nightly')).toBeGreaterThan(token);
+    expect(members.flatMap(({ codes }) => codes)).toEqual([]);
+  },
+);
 
 test('when the connection of the leader breaks, it stops leading before another member begins', async () => {
   const connection = await connect({ servers: server.urls });

@@ -1,9 +1,10 @@
-// Named shards, leaderOf, draining and the tools that show them, over one real server and on both backends.
+// Named shards, leaderOf, draining and the tools that show them, over one real server and on each backend.
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { graftHere } from '../../cli/graft-here.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+import { POOL_BACKENDS, usePoolBackends } from '../../support/pool-backends.js';
 import { Tenants } from '../member/tenants.js';
 
 const LIMIT = { timeout: 40_000, interval: 100 };
@@ -21,25 +22,22 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]();
 });
 
-describe.each(['voters', 'jetstream'])('on %s', (backend) => {
+const backends = usePoolBackends(() => server.urls);
+
+describe.each(POOL_BACKENDS)('on %s', (backend) => {
   async function join(name: string, member: string): Promise<Pool> {
     const servers = server.urls;
     const keeper =
-      backend === 'voters' ? { rpc: new NatsRpcDriver({ servers }) } : { jetstream: { servers }, promiseMs: 1_000 };
+      backend === 'voters'
+        ? { rpc: new NatsRpcDriver({ servers }) }
+        : { ...backends.options(backend), promiseMs: 1_000 };
     const pool = await Pool.join({ name, member, metadata: { address: `http://${member}` }, ...keeper });
     onTestFinished(() => pool.close());
     return pool;
   }
 
   const graft = (pool: string, ...words: readonly string[]) =>
-    graftHere([
-      ...words,
-      '--pool',
-      pool,
-      '--server',
-      server.urls.join(),
-      ...(backend === 'voters' ? [] : ['--jetstream']),
-    ]);
+    graftHere([...words, '--pool', pool, ...backends.flags(backend)]);
 
   test('graft drain moves the shards of a member, and a gateway follows them', async () => {
     const name = `drained-${backend}`;

@@ -12,6 +12,7 @@ import { DEFAULT_BUCKET } from '../../../src/pool/member/options.js';
 import { graftHere } from '../../cli/graft-here.js';
 import { GraftProcess } from '../../cli/graft-process.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+import { BUCKET_BACKENDS, usePoolBackends } from '../../support/pool-backends.js';
 
 const FAULTS = Number(process.env['GRAFT_SCHEDULE_FAULTS'] ?? 6);
 const EVERY_SECOND = ['--schedule', '* * * * * *'];
@@ -31,7 +32,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-const poolFlags = (pool: string) => ['--pool', pool, '--jetstream', '--server', server.urls.join()];
+const backends = usePoolBackends(() => server.urls);
+const poolFlags = (pool: string, backend = 'jetstream') => ['--pool', pool, ...backends.flags(backend)];
 
 function kept(process: GraftProcess): GraftProcess {
   onTestFinished(() => process[Symbol.asyncDispose]());
@@ -52,58 +54,70 @@ function runFile(name: string) {
   return { note, lines };
 }
 
-test(`a job due every second runs through ${FAULTS} kills and handovers`, { timeout: 600_000 }, async () => {
-  const { note, lines } = runFile('runs.txt');
-  const members = new Map<string, GraftProcess>();
-  const start = async () => {
-    const member = `m${members.size}`;
-    const flags = [...poolFlags('orders'), '--election', 'report', '--member', member, '--promise', '1500ms'];
-    const program = ['sh', '-c', `${note('start')}; sleep 0.2; ${note('end')}`];
-    members.set(member, kept(await GraftProcess.start(['run', ...flags, ...EVERY_SECOND, '--', ...program])));
-  };
-  for (let count = 0; count < 3; count++) await start();
+test.each(BUCKET_BACKENDS)(
+  `on %s, a job due every second runs through ${FAULTS} kills and handovers`,
+  { timeout: 600_000 },
+  async (backend) => {
+    const { note, lines } = runFile(`${backend}.txt`);
+    const members = new Map<string, GraftProcess>();
+    const start = async () => {
+      const member = `m${members.size}`;
+      const flags = [
+        ...poolFlags('orders', backend),
+        '--election',
+        'report',
+        '--member',
+        member,
+        '--promise',
+        '1500ms',
+      ];
+      const program = ['sh', '-c', `${note('start')}; sleep 0.2; ${note('end')}`];
+      members.set(member, kept(await GraftProcess.start(['run', ...flags, ...EVERY_SECOND, '--', ...program])));
+    };
+    for (let count = 0; count < 3; count++) await start();
 
-  /** The members that were killed, each with the last run that it had started. */
-  const killedIn = new Map<string, number | undefined>();
-  for (let fault = 0; fault < FAULTS; fault++) {
-    // Each kind of fault strikes during a run, and at its end, in turn.
-    const [seen, what] = [lines().length, fault % 2 === 0 ? 'start' : 'end'];
-    const { member } = await vi.waitUntil(
-      () => lines().find((line, at) => at >= seen && line.what === what && !members.get(line.member)?.hasEnded),
-      WAIT,
-    );
-    if (fault % 3 === 2) await graftHere(['step-down', ...poolFlags('orders'), '--election', 'report']);
-    else {
-      await members.get(member)?.end(fault % 3 === 0 ? 'SIGKILL' : 'SIGTERM');
-      if (fault % 3 === 0) killedIn.set(member, lines().findLast((line) => line.member === member)?.second);
-      await start();
+    /** The members that were killed, each with the last run that it had started. */
+    const killedIn = new Map<string, number | undefined>();
+    for (let fault = 0; fault < FAULTS; fault++) {
+      // Each kind of fault strikes during a run, and at its end, in turn.
+      const [seen, what] = [lines().length, fault % 2 === 0 ? 'start' : 'end'];
+      const { member } = await vi.waitUntil(
+        () => lines().find((line, at) => at >= seen && line.what === what && !members.get(line.member)?.hasEnded),
+        WAIT,
+      );
+      if (fault % 3 === 2) await graftHere(['step-down', ...poolFlags('orders', backend), '--election', 'report']);
+      else {
+        await members.get(member)?.end(fault % 3 === 0 ? 'SIGKILL' : 'SIGTERM');
+        if (fault % 3 === 0) killedIn.set(member, lines().findLast((line) => line.member === member)?.second);
+        await start();
+      }
     }
-  }
-  const lastDue = Math.floor(Date.now() / 1_000);
-  await vi.waitUntil(() => lines().some(({ second }) => second > lastDue), { ...WAIT, timeout: 120_000 });
+    const lastDue = Math.floor(Date.now() / 1_000);
+    await vi.waitUntil(() => lines().some(({ second }) => second > lastDue), { ...WAIT, timeout: 120_000 });
 
-  const all = lines().filter(({ second }) => second <= lastDue);
-  const ends = all.filter(({ what }) => what === 'end');
-  const first = Number(all[0]?.second);
-  const due = Array.from({ length: lastDue - first + 1 }, (_, index) => first + index);
-  expect([...new Set(ends.map(({ second }) => second))]).toEqual(due);
-  const repeated = ends.filter((end) => all.slice(all.indexOf(end) + 1).some(({ second }) => second === end.second));
-  // A kill between the end of a job and its record makes that run an interrupted one. So does a signal that reaches the
-  // shell between its last line and its exit.
-  const wasStopped = ({ member, second }: (typeof ends)[number]) =>
-    members
-      .get(member)
-      ?.stderr.split('the run for ')
-      .some((run) => run.startsWith(new Date(second * 1_000).toISOString()) && /has ended: SIG/.test(run));
-  expect(repeated.filter((end) => killedIn.get(end.member) !== end.second && !wasStopped(end))).toEqual([]);
-  const attempts = all.filter(({ what }) => what === 'start').map(({ second, attempt }) => `${second} ${attempt}`);
-  expect(new Set(attempts).size).toBe(attempts.length);
-  expect(attempts.length).toBeGreaterThan(due.length);
-  console.info(
-    `${FAULTS} faults, ${killedIn.size} of them kills: ${due.length} runs, ${attempts.length - due.length} further ` +
-      `attempts, ${repeated.length} of them after the job's last line`,
-  );
-});
+    const all = lines().filter(({ second }) => second <= lastDue);
+    const ends = all.filter(({ what }) => what === 'end');
+    const first = Number(all[0]?.second);
+    const due = Array.from({ length: lastDue - first + 1 }, (_, index) => first + index);
+    expect([...new Set(ends.map(({ second }) => second))]).toEqual(due);
+    const repeated = ends.filter((end) => all.slice(all.indexOf(end) + 1).some(({ second }) => second === end.second));
+    // A kill between the end of a job and its record makes that run an interrupted one. So does a signal that reaches the
+    // shell between its last line and its exit.
+    const wasStopped = ({ member, second }: (typeof ends)[number]) =>
+      members
+        .get(member)
+        ?.stderr.split('the run for ')
+        .some((run) => run.startsWith(new Date(second * 1_000).toISOString()) && /has ended: SIG/.test(run));
+    expect(repeated.filter((end) => killedIn.get(end.member) !== end.second && !wasStopped(end))).toEqual([]);
+    const attempts = all.filter(({ what }) => what === 'start').map(({ second, attempt }) => `${second} ${attempt}`);
+    expect(new Set(attempts).size).toBe(attempts.length);
+    expect(attempts.length).toBeGreaterThan(due.length);
+    console.info(
+      `${FAULTS} faults, ${killedIn.size} of them kills: ${due.length} runs, ${attempts.length - due.length} further ` +
+        `attempts, ${repeated.length} of them after the job's last line`,
+    );
+  },
+);
 
 test('a broken member waits for a healthy one whose turn comes after members with other jobs', async () => {
   const members = [...'abcdef'].sort((one, other) => placeInOrder('report', one) - placeInOrder('report', other));

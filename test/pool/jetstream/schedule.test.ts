@@ -2,35 +2,40 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Pool } from '../../../src/pool/index.js';
 import { graftHere } from '../../cli/graft-here.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+import { BUCKET_BACKENDS, usePoolBackends } from '../../support/pool-backends.js';
 
 let server: JetstreamCluster;
 beforeAll(async () => {
   server = await JetstreamCluster.start(1);
 });
 afterAll(() => server[Symbol.asyncDispose]());
+const backends = usePoolBackends(() => server.urls);
 
-test('a schedule needs no set-up: its record is in the bucket, a successor continues it, and status shows it', async () => {
-  const runs: { readonly pool: Pool; readonly second: number }[] = [];
-  for (const member of ['a', 'b']) {
-    const pool = await Pool.join({ name: 'orders', member, jetstream: { servers: server.urls }, promiseMs: 1_000 });
-    onTestFinished(() => pool.close());
-    void pool.schedule('report', '* * * * * *', ({ scheduledAt }) => runs.push({ pool, second: +scheduledAt / 1_000 }));
-  }
-  await vi.waitUntil(() => runs.length > 0, 30_000);
-  await runs[0]?.pool.close();
-  await vi.waitUntil(() => runs.at(-1)?.pool !== runs[0]?.pool, 30_000);
-  expect(runs.map(({ second }) => second - Number(runs[0]?.second))).toEqual([...runs.keys()]);
-  await vi.waitFor(async () => {
-    expect(
-      await graftHere(['status', '--pool', 'orders', '--jetstream', '--server', server.urls.join()]),
-    ).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(
-        /last run +next run +last success +state\nreport +\* \* \* \* \* \* \(UTC\) +\S+Z finished +\S+Z +\S+Z +ok\n/,
-      ),
-    });
-  }, 30_000);
-});
+test.each(BUCKET_BACKENDS)(
+  'on %s, a schedule needs no store: a successor continues its record, and status shows it',
+  async (backend) => {
+    const runs: { readonly pool: Pool; readonly second: number }[] = [];
+    for (const member of ['a', 'b']) {
+      const pool = await Pool.join({ name: 'orders', member, ...backends.options(backend), promiseMs: 1_000 });
+      onTestFinished(() => pool.close());
+      void pool.schedule('report', '* * * * * *', ({ scheduledAt }) =>
+        runs.push({ pool, second: +scheduledAt / 1_000 }),
+      );
+    }
+    await vi.waitUntil(() => runs.length > 0, 30_000);
+    await runs[0]?.pool.close();
+    await vi.waitUntil(() => runs.at(-1)?.pool !== runs[0]?.pool, 30_000);
+    expect(runs.map(({ second }) => second - Number(runs[0]?.second))).toEqual([...runs.keys()]);
+    await vi.waitFor(async () => {
+      expect(await graftHere(['status', '--pool', 'orders', ...backends.flags(backend)])).toMatchObject({
+        code: 0,
+        stdout: expect.stringMatching(
+          /last run +next run +last success +state\nreport +\* \* \* \* \* \* \(UTC\) +\S+Z finished +\S+Z +\S+Z +ok\n/,
+        ),
+      });
+    }, 30_000);
+  },
+);
 
 test.each([
   [['--schedule', ''], /--schedule is empty/],

@@ -1,9 +1,10 @@
 // Slow work, long lists and tenant ids as shard names, over a real server with a small max_payload.
 import { describe, expect, test, vi } from 'vitest';
+import { BUCKET_BACKENDS, POOL_BACKENDS } from '../../support/pool-backends.js';
 import { Tenants } from '../member/tenants.js';
 import { LIMIT, MANY_NAMES, smallServer } from './small-server.js';
 
-describe.each(['voters', 'jetstream'])('on %s', (backend) => {
+describe.each(POOL_BACKENDS)('on %s', (backend) => {
   test('graft step-down and graft drain succeed only when the work has returned', async () => {
     const { join, graft } = await smallServer(backend);
     const tenants = new Tenants();
@@ -106,8 +107,8 @@ describe.each(['voters', 'jetstream'])('on %s', (backend) => {
   });
 });
 
-test('graft drain waits for a scheduled run', async () => {
-  const { join, graft } = await smallServer('jetstream');
+test.each(BUCKET_BACKENDS)('on %s, graft drain waits for a scheduled run', async (backend) => {
+  const { join, graft } = await smallServer(backend);
   const runs: (() => void)[] = [];
   void (await join('a')).schedule('report', '* * * * * *', () => new Promise<void>((resolve) => runs.push(resolve)));
   await vi.waitUntil(() => runs.length > 0, LIMIT);
@@ -119,15 +120,18 @@ test('graft drain waits for a scheduled run', async () => {
   expect(await graft('drain', '--member', 'a')).toMatchObject({ code: 0 });
 });
 
-test('graft step-down does not take a restarted member for the one whose work still runs', async () => {
-  const { join, graft } = await smallServer('jetstream');
-  const [tenants, first] = [new Tenants(), await join('a')];
-  tenants.lead(first, ['acme']);
-  await vi.waitFor(async () => expect((await graft('status', '--election', 'tenant.acme')).code).toBe(0), LIMIT);
-  const release = tenants.holdStops();
-  first.on('deposed', () => void first.close());
-  new Tenants().lead(await join('a'), ['acme']);
-  const { stderr } = await graft('step-down', '--member', 'a', '--timeout', '4s');
-  expect(stderr).toMatch(/still runs|unknown whether its work has ended/);
-  release();
-});
+test.each(BUCKET_BACKENDS)(
+  'on %s, graft step-down does not take a restarted member for the one whose work still runs',
+  async (backend) => {
+    const { join, graft } = await smallServer(backend);
+    const [tenants, first] = [new Tenants(), await join('a')];
+    tenants.lead(first, ['acme']);
+    await vi.waitFor(async () => expect((await graft('status', '--election', 'tenant.acme')).code).toBe(0), LIMIT);
+    const release = tenants.holdStops();
+    first.on('deposed', () => void first.close());
+    new Tenants().lead(await join('a'), ['acme']);
+    const { stderr } = await graft('step-down', '--member', 'a', '--timeout', '4s');
+    expect(stderr).toMatch(/still runs|unknown whether its work has ended/);
+    release();
+  },
+);

@@ -12,6 +12,8 @@ export interface BucketWorldOptions extends CoreWorldOptions<BucketFault> {
   readonly makeMember?: MakeBucketMember;
   /** The number of shards that all members share, in place of elections. Default 0. */
   readonly shards?: number;
+  /** A mutant of the driver for PostgreSQL, with which the pool's id survives a loss of writes. */
+  readonly keepsId?: boolean;
 }
 
 export const BUCKET_COVERAGE = [...BUCKET_FAULTS, ...LEADERSHIP_COVERAGE];
@@ -36,6 +38,7 @@ export class BucketWorld extends CoreWorld<BucketFault> {
   readonly #bucket: SimulatedBucket;
   readonly #machines: BucketMachine[] = [];
   readonly #isSharded: boolean;
+  readonly #keepsId: boolean;
   readonly #elections: readonly ElectionName[];
 
   constructor(options: BucketWorldOptions) {
@@ -43,7 +46,9 @@ export class BucketWorld extends CoreWorld<BucketFault> {
     super({ seed, faults, faultyMs, maxGapMs: 1_000, maxEvents: 400_000 });
     const { timeline, random } = this;
     const sharded = shards === 0 ? '' : `GRAFT_SHARDS=${shards} `;
-    this.replay = `GRAFT_SEED=${seed} ${sharded}npx vitest run test/core/pool/jetstream/worlds.test.ts`;
+    const file = faults.includes('writesLost') ? 'lost-writes' : 'worlds';
+    this.replay = `GRAFT_SEED=${seed} ${sharded}npx vitest run test/core/pool/jetstream/${file}.test.ts`;
+    this.#keepsId = options.keepsId ?? false;
     this.checks = new PoolInvariants(timeline, options.observers);
     // A process that starts on an empty bucket knows neither the old tokens nor the old promises. Rules J8 and J12 then
     // rely on wall clocks that agree, and on equal promises.
@@ -151,6 +156,14 @@ export class BucketWorld extends CoreWorld<BucketFault> {
       case 'bucketLost':
         this.#bucket.lose(random() * random() * this.#promiseMs);
         // The leader may be the last to notice, for example while it reconnects.
+        if (random() < 0.5) leader.block(random() * longMs);
+        break;
+      case 'writesLost':
+        this.#bucket.rollBack({
+          sinceMs: random() * 10_000,
+          downMs: random() * random() * this.#promiseMs,
+          keepsId: this.#keepsId,
+        });
         if (random() < 0.5) leader.block(random() * longMs);
         break;
       case 'memberCrash':

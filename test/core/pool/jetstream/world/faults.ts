@@ -30,4 +30,11 @@ export const BUCKET_FAULTS = [
   'close',
 ] as const;
 
-export type BucketFault = (typeof BUCKET_FAULTS)[number];
+/** The faults of a world of pools on PostgreSQL. Rules J8 and J12 need wall clocks that agree after a loss of writes. */
+export const POSTGRES_FAULTS = [
+  ...BUCKET_FAULTS.filter((fault) => fault !== 'wallStep' && fault !== 'staleRead'),
+  /** The last confirmed writes are gone and the older keys remain, as after a failover or a restore. */
+  'writesLost',
+] as const;
+
+export type BucketFault = (typeof BUCKET_FAULTS)[number] | 'writesLost';

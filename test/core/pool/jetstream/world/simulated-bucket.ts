@@ -64,14 +64,19 @@ export class SimulatedBucket {
    * used again.
    */
   forget(sinceMs: number): void {
-    const { nowMs } = this.#options.timeline;
-    for (const [key, versions] of this.#keys) {
-      this.#keys.set(
-        key,
-        versions.filter((version) => version.sinceMs <= nowMs - sinceMs),
-      );
-    }
+    this.#dropVersions(sinceMs);
     this.#newest = Math.max(0, ...[...this.#keys.values()].map((versions) => versions.at(-1)?.revision ?? 0));
+  }
+
+  /**
+   * Loses the confirmed writes of the last `sinceMs` as PostgreSQL does, when a standby is promoted or a dump is restored.
+   * No revision is used again, and the driver sees to it that the pool's id is gone.
+   */
+  rollBack({ sinceMs, downMs, keepsId = false }: { sinceMs: number; downMs: number; keepsId?: boolean }): void {
+    this.#dropVersions(sinceMs);
+    this.#inProcess.clear();
+    if (!keepsId) this.purge({ kind: 'readIdentity' });
+    this.#downUntilMs = this.#options.timeline.nowMs + downMs;
   }
 
   /** The bucket is deleted, and an empty one replaces it after `forMs`. Its revisions start from 1 again. */
@@ -106,6 +111,16 @@ export class SimulatedBucket {
     }
     if ('record' in action) this.#write(action, answer, sentMs);
     else answer(this.#read(action));
+  }
+
+  #dropVersions(sinceMs: number): void {
+    const { nowMs } = this.#options.timeline;
+    for (const [key, versions] of this.#keys) {
+      this.#keys.set(
+        key,
+        versions.filter((version) => version.sinceMs <= nowMs - sinceMs),
+      );
+    }
   }
 
   #read(action: BucketAction): BucketAnswer {
