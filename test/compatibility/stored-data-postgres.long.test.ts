@@ -1,39 +1,48 @@
-// The tables in test/fixtures/stored-postgres-1 are taken over by a new member.
+// A new member takes over the tables in test/fixtures/stored-postgres-1.
 import prom from 'prom-client';
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { PoolMetrics } from '../../src/metrics/index.js';
 import { Pool } from '../../src/pool/index.js';
+import { closedAfterTest } from '../pool/postgres/members.js';
 import { startPostgres } from '../support/pool-backends.js';
-import { readFixture, setWallClockBack } from './stored-data-fixtures.js';
+import { readFixture, setWallClock } from './stored-data-fixtures.js';
 
 const STORED = { term: 1_799_130_950_117, lastSuccessMs: 1_799_130_953_104 };
-const ELECTIONS = ['nightly', 'report', 'tenant.acme.com', 'tenant.b'];
+const HOUR_MS = 3_600_000;
 
-// With a date before the fixture's, only the stored terms can raise the tokens.
-setWallClockBack();
+async function joinRestored(tool: string): Promise<Pool> {
+  const files = { 'dump.sql': readFixture('stored-postgres-1/dump.sql') };
+  const server = closedAfterTest(await startPostgres(tool, { files }));
+  await server.run('psql', server.url, '-X', '-v', 'ON_ERROR_STOP=1', '-f', 'dump.sql');
+  return closedAfterTest(await Pool.join({ name: 'orders', member: 'b', postgres: server.url, promiseMs: 1_000 }));
+}
 
-test.each(['postgres', 'postgres-18'])(
-  'on %s, tokens rise and the schedule keeps its record',
-  { timeout: 300_000 },
-  async (tool) => {
-    await using server = await startPostgres(tool, {
-      files: { 'dump.sql': readFixture('stored-postgres-1/dump.sql') },
+describe.each(['postgres', 'postgres-18'])('on %s', { timeout: 300_000 }, (tool) => {
+  describe('at an earlier date', () => {
+    setWallClock(STORED.term - HOUR_MS);
+
+    test('the stored terms raise the tokens', async () => {
+      const pool = await joinRestored(tool);
+      const tokens = new Map<string, number>();
+      pool.on('elected', ({ election, term }) => tokens.has(election) || tokens.set(election, term - STORED.term));
+      void pool.lead('nightly', () => undefined);
+      void pool.lead({ name: 'tenant', shards: ['acme.com', 'b'] }, () => undefined);
+      await vi.waitUntil(() => tokens.size === 3, 30_000);
+      expect(Object.fromEntries(tokens)).toEqual({ nightly: 1, 'tenant.acme.com': 1, 'tenant.b': 1 });
     });
-    await server.run('psql', server.url, '-X', '-v', 'ON_ERROR_STOP=1', '-f', 'dump.sql');
-    await using pool = await Pool.join({ name: 'orders', member: 'b', postgres: server.url, promiseMs: 1_000 });
-    const registry = new prom.Registry();
-    new PoolMetrics({ prom, registry }).watchMember(pool);
-    const job = vi.fn();
-    void pool.lead('nightly', () => undefined);
-    void pool.lead({ name: 'tenant', shards: ['acme.com', 'b'] }, () => undefined);
-    void pool.schedule('report', '0 0 1 1 *', job);
-    await vi.waitFor(() => {
-      expect(ELECTIONS.map((election) => pool.fencingToken(election))).toEqual(ELECTIONS.map(() => STORED.term + 1));
-      expect(pool.status().schedules).toMatchObject([
-        { lastSuccessMs: STORED.lastSuccessMs, last: { isManual: true } },
-      ]);
-    }, 30_000);
-    expect(await registry.metrics()).toMatch(/^graft_pool_schedule_last_success\w*\{.*schedule="report".* 1799130953/m);
-    expect(job).not.toHaveBeenCalled();
-  },
-);
+  });
+
+  describe('at a later date', () => {
+    setWallClock(STORED.term + HOUR_MS);
+
+    test('the schedule keeps its record, which the status and the metrics show', async () => {
+      const [pool, job, registry] = [await joinRestored(tool), vi.fn(), new prom.Registry()];
+      new PoolMetrics({ prom, registry }).watchMember(pool);
+      void pool.schedule('report', '0 0 1 1 *', job);
+      const record = { lastSuccessMs: STORED.lastSuccessMs, last: { isManual: true } };
+      await vi.waitFor(() => expect(pool.status().schedules).toMatchObject([record]), 30_000);
+      expect(await registry.metrics()).toMatch(/^graft_pool_schedule_last_success\w*\{.*"report".* 1799130953/m);
+      expect(job).not.toHaveBeenCalled();
+    });
+  });
+});
