@@ -28,7 +28,7 @@ const ALONE = ['cli/run/guard/guard', 'sqlite/pragma-worker'];
  */
 const CHUNKS = {
   'chunks/election':
-    /^(?!\w+\/(?:pool|journal|raft|replication|replica|covers|membership|memory-limits|wal|segments|shared|nats|http|grpc|peers?)\b|(?:core|wire)\/host\b)(?:base|core|wire|runtime|storage|transport|node|version)\b/,
+    /^(?!\w+\/(?:pool|journal|raft|replication|replica|covers|membership|memory-limits|wal|segments|shared|nats|postgres|http|grpc|peers?)\b|(?:core|wire)\/host\b)(?:base|core|wire|runtime|storage|transport|node|version)\b/,
   'chunks/nats': /^transport\/nats\//,
   'chunks/peers': /^transport\/peers\//,
   // Only the command uses the listener.
@@ -36,7 +36,7 @@ const CHUNKS = {
   'chunks/grpc': /^(?:transport\/grpc|wire\/peer)\//,
   'chunks/monitoring': /^(?:client|kv\/(?:protocol|client)|metrics)\//,
   'chunks/wal': /^storage\/wal\//,
-  'chunks/pool': /^(?:pool|core\/pool|wire\/pool|storage\/journal)\b/,
+  'chunks/pool': /^(?:pool|core\/pool|wire\/pool|storage\/journal|transport\/postgres)\b/,
   'chunks/replica':
     /^(?:replica|host|core\/(?:raft|replication|covers|membership|host)|runtime\/memory-limits|wire\/(?:replica|host)|storage\/(?:segments|shared))\b/,
   // From here the worker is `../worker/main.js`, which users of bundlers rely on.
