@@ -19,6 +19,7 @@ import { checkGrpc, prepareGrpc } from './package/grpc.mjs';
 import { checkInstalls, prepareInstalls } from './package/install.mjs';
 import { checkNatsCluster, prepareNatsCluster } from './package/nats-cluster.mjs';
 import { checkAsNewcomer, prepareNewcomer } from './package/newcomer.mjs';
+import { checkPostgres, preparePostgres } from './package/postgres.mjs';
 import { checkRecipes, prepareRecipes } from './package/recipes.mjs';
 import { checkRollingTimings, prepareRollingTimings } from './package/rolling-timings.mjs';
 import { checkSuccessors, prepareSuccessors } from './package/successors.mjs';
@@ -42,6 +43,7 @@ const PARTS = {
   grpc: [prepareGrpc, checkGrpc],
   newcomer: [prepareNewcomer, checkAsNewcomer],
   types: [prepareTypes, checkTypes],
+  postgres: [preparePostgres, checkPostgres],
   alone: [prepareAlone, checkAlone],
   'newest-clients': [prepareNewestClients, checkNewestClients],
 };

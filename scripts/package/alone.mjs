@@ -22,6 +22,12 @@ console.log(leader + ' leads; ' + code);
 await node.close();
 `;
 
+const WITHOUT_PG = `
+import { Pool } from 'graft-election/pool';
+const error = await Pool.join({ name: 'orders', postgres: 'postgres://127.0.0.1/orders' }).catch((error) => error);
+console.log(error.code, error.message.includes('npm install pg'));
+`;
+
 /** Prints the scripts that importing the election and its drivers loads. */
 const LOADED_SCRIPTS = `
 import { Session } from 'node:inspector';
@@ -33,7 +39,7 @@ session.post('Debugger.enable');
 `;
 
 const BEYOND_THE_ELECTION =
-  /\/(?:pool|journal|replica|replication|raft|segments|covers|wire\/host|storage\/shared|testing|grpc)\b/;
+  /\/(?:pool|postgres|journal|replica|replication|raft|segments|covers|wire\/host|storage\/shared|testing|grpc)\b/;
 
 /** Installs the package with nothing beside it. */
 export function prepareAlone(folder, tarball) {
@@ -81,6 +87,10 @@ export async function checkAlone(user) {
     const { stdout } = await user.run('graft', ['--version']);
     expectEqual(stdout, `${manifest.version}\n`);
     await demoElects(user, 'graft');
+  });
+  await check('a pool on PostgreSQL says that pg is to be installed', async () => {
+    user.write('without-pg.mjs', WITHOUT_PG);
+    expectEqual(await user.node('without-pg.mjs'), 'MISSING_PACKAGE true\n');
   });
   await check('graft status says which client is to be installed where there is none', async () => {
     const { code, stderr } = await user.run('graft', ['status', '--cluster', 'reports']).catch((error) => error);

@@ -20,7 +20,7 @@ export async function prepareRecipes(folder, tarball) {
     '@nestjs/common',
     '@nestjs/platform-express',
   ];
-  const others = ['reflect-metadata', 'rxjs', pinned('nats'), pinned('@types/node')];
+  const others = ['reflect-metadata', 'rxjs', pinned('nats'), pinned('pg'), '@types/pg', pinned('@types/node')];
   const user = await UserProject.create(folder, [tarball, ...frameworks, ...others]);
   user.take('recipes');
   cpSync(join(project, 'examples/recipes'), user.folder, { recursive: true });
