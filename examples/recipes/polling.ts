@@ -1,4 +1,4 @@
-// The leader calls `poll` again and again, to empty an outbox table for example.
+// The leader calls `poll` again and again.
 import { setTimeout } from 'node:timers/promises';
 import type { Work } from 'graft-election';
 

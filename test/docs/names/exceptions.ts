@@ -6,12 +6,13 @@ const BY_ORIGIN = {
   'npm, TypeScript and bundlers': `--allow-git --external --format -g EALLOWGIT ERR_PNPM_GIT_DEP_PREPARE_NOT_ALLOWED allowScripts
     commonjs esnext node16 nodenext onlyBuiltDependencies prepare`,
   'operating systems and supervisors': `--init -i CAP_DAC_OVERRIDE CAP_FOWNER ENOTEMPTY F_FULLFSYNC ReadWritePaths TMPDIR maxslewrate mv
-    nohup`,
+    nohup ps`,
   HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT',
   TLS: 'CERT_HAS_EXPIRED clientAuth serverAuth socket.authorizationError tlsClientError',
   gRPC: 'ServerCredentials.createSsl() forceShutdown tryShutdown',
   NATS: `allow_responses credsAuthenticator() domain handshake_first max_subscriptions response_type sync_interval tls_first
     tls.handshakeFirst urls`,
+  'PostgreSQL, pg and PgBouncer': 'TRUNCATE pg.Client public server_login_retry synchronous_commit',
   'Next.js': 'NEXT_MANUAL_SIG_HANDLE',
   NestJS: 'Logger',
   Jest: 'jest.useFakeTimers()',
@@ -28,14 +29,14 @@ const BY_ORIGIN = {
     'blob db.batch() error.cause.code migrations.slice() query.toSQL() randomUUID() select super.execute()',
   'units and time zones': 'UTC',
   'examples and placeholders':
-    'Acme BACKUP_DIR BACKUP_PORT DIR.SUFFIX LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu x x.b',
+    'Acme BACKUP_DIR BACKUP_PORT DATABASE_URL DIR.SUFFIX LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu x x.b',
   'ours, but described as removed or internal': `DEFAULT_TIMINGS GraftTimingsDiffer INPUT_OVERFLOW MISSING_HANDLER NodeClock
     OWN_CONNECTION_DEFAULTS Patience RELAXED_TIMINGS Refusal Replica.takeSnapshot SharedParts Sometimes StateMachine.defersVersion SteppedDown
     Trace adviseTimings allSometimes b059ac5f crowd describePlan describeSchedule drawPlan isClusterName isNodeId onEncoded rehearse
     systemClock warmUp`,
   'mistakes that are refused': '--write-ids demoted grantVotes onStateChange',
   'ours, in input or output that has no public type':
-    'CRON_TZ GraftPoolSchedule GraftWarning TZ current err periods reigns rejects ttl yes',
+    'CRON_TZ GraftPoolSchedule GraftWarning TZ current err graft_keys graft_messages periods reigns rejects ttl yes',
 };
 
 export const EXCEPTIONS: readonly string[] = Object.values(BY_ORIGIN).join(' ').split(/\s+/);
