@@ -6,6 +6,7 @@ import { compiledChaosDir } from './chaos/compile.mjs';
 import { ensureDependencies } from './install/ensure-dependencies.mjs';
 import { ensureFaketime } from './install/ensure-faketime.mjs';
 import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from './install/ensure-nats-server.mjs';
+import { ensurePostgres } from './install/ensure-postgres.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const CANNOT_RUN = 2;
@@ -34,6 +35,7 @@ try {
   process.exitCode = await main(process.argv.slice(2), {
     defaultFolder: join(project, '.cache/chaos'),
     natsServer,
+    postgres: ensurePostgres,
     clock: async () => ensureFaketime(),
     signal: breaking.signal,
   });

@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -90,6 +90,8 @@ export class ChaosProcess extends Subprocess {
 
 async function scratchDirectory(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'graft-chaos-test-'));
+  // Under root, PostgreSQL runs as another user, who has to reach its files.
+  await chmod(directory, 0o755);
   await mkdir(join(directory, 'scratch'));
   return directory;
 }

@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { type Cast, describeNetwork } from './fault.js';
+import { type Cast, describeNetwork, isDiskless } from './fault.js';
 import { runHosts } from './hosts/run.js';
 import { type ChaosOptions, HELP, parseOptions } from './options.js';
 import { report } from './report.js';
@@ -16,6 +16,8 @@ export interface Provider {
   readonly defaultFolder: string;
   /** Finds or installs a nats-server. Rejects with all that was tried. */
   readonly natsServer: (use: { readonly isForJetstream: boolean }) => Promise<{ readonly version: string }>;
+  /** Finds or installs PostgreSQL, and resolves with the folder of its programs. Rejects with all that was tried. */
+  readonly postgres: () => Promise<string>;
   /** Finds or installs libfaketime; never rejects. */
   readonly clock: () => Promise<{ readonly library: string } | { readonly missing: string }>;
   /** Aborted by SIGINT and SIGTERM. */
@@ -45,21 +47,25 @@ export async function main(args: readonly string[], provider: Provider): Promise
 }
 
 async function perform(options: ChaosOptions, provider: Provider): Promise<number> {
-  const { transport, pool, jetstream, replica, seed, minutes, trustsEvents, groups, relaxed } = options;
+  const { transport, pool, jetstream, postgres, replica, seed, minutes, trustsEvents, groups, relaxed } = options;
   const cast = drawCast(options);
   if (groups === undefined) console.log(introduction(cast, options));
   const prefix = groups === undefined ? (replica ? 'replica-' : '') : 'hosts-';
-  const what = pool ? 'pool' : jetstream ? 'jetstream' : `${prefix}${transport}`;
+  const what = pool ? 'pool' : jetstream ? 'jetstream' : postgres ? 'postgres' : `${prefix}${transport}`;
   const directory = resolve(options.out ?? join(provider.defaultFolder, `${what}-${seed}`));
   rmSync(join(directory, 'histories'), { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  const natsServer = transport === 'nats' ? await findServer(provider, jetstream) : undefined;
+  const natsServer =
+    cast.transport === 'nats'
+      ? (await provider.natsServer({ isForJetstream: jetstream }).catch(cannotRun)).version
+      : undefined;
+  const postgresBin = postgres ? await provider.postgres().catch(cannotRun) : undefined;
   if (groups !== undefined)
     return await runHosts({ transport, groups, relaxed, seed, directory, signal: provider.signal });
   const clock = await provider.clock();
   if ('missing' in clock) console.log(`The wall clock of ${cast.clockMember} will not jump: ${clock.missing}`);
   const record = await run({
-    ...{ cast, seed, minutes, directory, trustsEvents, clock, natsServer },
+    ...{ cast, seed, minutes, directory, trustsEvents, clock, natsServer, postgresBin },
     say: (line) => console.log(line),
     signal: provider.signal,
   });
@@ -70,20 +76,16 @@ async function perform(options: ChaosOptions, provider: Provider): Promise<numbe
   return exitCodeOf(verdict);
 }
 
-async function findServer({ natsServer }: Provider, isForJetstream: boolean): Promise<string> {
-  try {
-    return (await natsServer({ isForJetstream })).version;
-  } catch (error) {
-    throw new CannotRun(error instanceof Error ? error.message : String(error));
-  }
+function cannotRun(error: unknown): never {
+  throw new CannotRun(error instanceof Error ? error.message : String(error));
 }
 
 function introduction(cast: Cast, options: ChaosOptions): string {
-  const { members, voters, isOnJetstream, isReplicated, diskMember, clockMember } = cast;
+  const { members, voters, isReplicated, diskMember, clockMember } = cast;
   const over = describeNetwork(cast);
   return [
     `Chaos: ${members.length - voters.length - cast.spares.length} processes elect ${voters.length > 0 ? `through ${voters.length} voters ` : ''}over ${over}, for ${options.minutes} minutes, seed ${options.seed}.`,
-    `${isOnJetstream ? 'The' : `The disk of ${diskMember} will be full at times${isReplicated ? ' and lost at others' : ''}, the`} wall clock of ${clockMember} will jump.`,
+    `${isDiskless(cast) ? 'The' : `The disk of ${diskMember} will be full at times${isReplicated ? ' and lost at others' : ''}, the`} wall clock of ${clockMember} will jump.`,
     ...(options.trustsEvents ? ['TWIN: members believe their last event, and the register has no guard.'] : []),
   ].join('\n');
 }

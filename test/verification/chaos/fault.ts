@@ -13,7 +13,7 @@ export const OLD_MACHINE = 'old';
 export type Place =
   /** Every line of one member: to the servers, or to and from its peers. */
   | { readonly kind: 'member'; readonly member: Target }
-  /** Every line of one nats-server: to its clients, and to the other servers. */
+  /** Every line of one server: to its clients, and to the other servers. */
   | { readonly kind: 'server'; readonly server: string }
   /** The lines between two nats-servers, or between two members that are peers. */
   | { readonly kind: 'pair'; readonly one: string; readonly other: string };
@@ -46,6 +46,8 @@ export type Action =
   | { readonly kind: 'serverFreeze'; readonly server: string }
   /** SIGTERM and at once started again. */
   | { readonly kind: 'serverRestart'; readonly server: string }
+  /** PostgreSQL ends the sessions of all members. */
+  | { readonly kind: 'backendsTerminated'; readonly server: string }
   /** Every voter of a pool gets a new process, one after the other, as in a rolling update. */
   | { readonly kind: 'voterUpdate' }
   /** SIGKILL of a pool's voter, whose directory is gone when it is started again. It takes its seat with a new one. */
@@ -77,13 +79,14 @@ export type Transport = 'nats' | 'http' | 'grpc';
 
 /** Who plays. */
 export interface Cast {
-  readonly transport: Transport;
+  /** With `postgres`, the members are those of a pool on PostgreSQL. */
+  readonly transport: Transport | 'postgres';
   readonly members: readonly string[];
   /** Those of the members that only vote: the voters of a pool. Empty where the members are nodes, which all vote. */
   readonly voters: readonly string[];
   /** Those of the members that run only while a change of the voters needs them. */
   readonly spares: readonly string[];
-  /** Empty without NATS. */
+  /** Empty where the members are each other's peers. */
   readonly servers: readonly string[];
   /** True if a bucket on the servers keeps the votes. Then the members have no disks, and nobody else votes. */
   readonly isOnJetstream: boolean;
@@ -93,6 +96,11 @@ export interface Cast {
   readonly diskMember: string;
   /** Whose wall clock jumps. */
   readonly clockMember: string;
+}
+
+/** Whether servers keep the votes, so that the members have no disks. */
+export function isDiskless({ transport, isOnJetstream }: Cast): boolean {
+  return isOnJetstream || transport === 'postgres';
 }
 
 /** A fault in a few words, for people. */
@@ -124,6 +132,8 @@ export function describeAction(action: Action): string {
       return `SIGSTOP of ${action.server}`;
     case 'serverRestart':
       return `restart of ${action.server}`;
+    case 'backendsTerminated':
+      return `terminated backends of ${action.server}`;
     case 'voterUpdate':
       return 'rolling update of the voters';
     case 'voterReplaced':
@@ -149,5 +159,7 @@ function describePlace(place: Place): string {
 }
 
 export function describeNetwork({ transport, servers }: Cast): string {
-  return { nats: `${servers.length} nats-servers`, http: 'plain HTTP', grpc: 'gRPC' }[transport];
+  return { nats: `${servers.length} nats-servers`, http: 'plain HTTP', grpc: 'gRPC', postgres: 'PostgreSQL' }[
+    transport
+  ];
 }

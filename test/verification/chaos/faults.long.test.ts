@@ -75,6 +75,20 @@ describe('Chaos', () => {
     expect(await chaos.leftovers()).toEqual([]);
   });
 
+  test('of a pool on PostgreSQL, four members never have two leaders while the server crashes, and need no nats-server', async () => {
+    await using chaos = await ChaosProcess.start(['--postgres', ...SHORT_RUN], { GRAFT_NATS_SERVER: process.execPath });
+    expect(await chaos.end(), chaos.output).toBe(0);
+    const { violations, counts, faults } = await chaos.report();
+    expect(violations).toEqual([]);
+    const played = faults.filter(({ skipped }) => skipped === undefined).map(({ what }) => what);
+    expect(played.length).toBeGreaterThan(15);
+    expect(played).toContain('SIGKILL of s1');
+    expect(counts['shardLeaderships']).toBeGreaterThan(0);
+    expect(counts['elections']).toBeGreaterThan(0);
+    expect(counts['writesTaken']).toBeGreaterThan(10);
+    expect(await chaos.leftovers()).toEqual([]);
+  });
+
   test('twin: members that trust events, a register without a guard and a member killed by a stranger are caught', async () => {
     const seed = seedOfLongPauses('nats');
     const args = ['--transport', 'nats', '--minutes', String(MINUTES), '--seed', String(seed), '--trust-events'];

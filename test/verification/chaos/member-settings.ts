@@ -1,6 +1,7 @@
 /** How a member reaches the others. */
 export type DriverSettings =
   | { readonly transport: 'nats'; readonly client: 'nats' | '@nats-io/transport-node'; readonly servers: string[] }
+  | { readonly transport: 'postgres'; readonly url: string }
   | { readonly transport: 'http' | 'grpc'; readonly peers: Readonly<Record<string, string>> };
 
 /** Where the members write what only one of them may write at a time. */
@@ -24,7 +25,7 @@ export interface LeaderSettings extends ProcessSettings {
 
 /** Settings of a member of a pool. */
 export interface PoolMemberSettings extends LeaderSettings {
-  /** True if a bucket on the servers keeps the votes, and no voters do. */
+  /** True if a bucket on the nats-servers keeps the votes, and no voters do. */
   readonly isOnJetstream: boolean;
 }
 
@@ -63,7 +64,7 @@ export interface HostMemberSettings extends ProcessSettings, Pick<ReplicaMemberS
 
 /** Returns the option `join` for a process that is no founder. */
 export function joinTargets({ id, driver }: ProcessSettings): true | readonly string[] {
-  if (driver.transport === 'nats') return true;
+  if (!('peers' in driver)) return true;
   return Object.entries(driver.peers).flatMap(([peer, address]) => (peer === id ? [] : [address]));
 }
 

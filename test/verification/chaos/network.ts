@@ -9,8 +9,20 @@ export interface Line {
   readonly dials: boolean;
 }
 
+/** A server that faults can hit. Only a nats-server can be frozen, and only PostgreSQL has backends. */
+export interface Server {
+  readonly url: string;
+  kill(signal: 'SIGKILL' | 'SIGTERM'): Promise<void>;
+  restart(): Promise<void>;
+  freeze?(): Promise<void>;
+  thaw?(): void;
+  terminateBackends?(): Promise<unknown>;
+}
+
 /** What the members talk over, each line of it through a proxy of ours. */
 export interface Network extends AsyncDisposable {
+  /** Absent where the members are each other's peers. */
+  readonly servers?: ReadonlyMap<string, Server>;
   /** How the driver of a member is to be set up. */
   driverOf(member: string): DriverSettings;
   /** @param place with members by their ids: who leads now is not for the network to say. */

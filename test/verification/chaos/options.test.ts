@@ -12,6 +12,7 @@ describe('The command line of a chaos run', () => {
         transport: 'nats',
         pool: false,
         jetstream: false,
+        postgres: false,
         replica: false,
         out: undefined,
         trustsEvents: false,
@@ -22,7 +23,7 @@ describe('The command line of a chaos run', () => {
   test('takes every option', () => {
     const args = ['--minutes', '0.75', '--seed', '7', '--transport', 'http', '--out', 'here', '--trust-events'];
     expect(parseOptions(args, draw)).toEqual({
-      ...{ minutes: 0.75, seed: 7, transport: 'http', pool: false, jetstream: false, replica: false },
+      ...{ minutes: 0.75, seed: 7, transport: 'http', pool: false, jetstream: false, postgres: false, replica: false },
       ...{ out: 'here', trustsEvents: true },
     });
   });
@@ -36,6 +37,13 @@ describe('The command line of a chaos run', () => {
     expect(parseOptions(['--jetstream'], draw)).toMatchObject({ transport: 'nats', pool: false, jetstream: true });
     for (const other of [['--pool'], ['--transport', 'http']]) {
       expect(() => parseOptions(['--jetstream', ...other], draw)).toThrow('--jetstream excludes');
+    }
+  });
+
+  test('runs a pool on PostgreSQL, with no other mode or transport', () => {
+    expect(parseOptions(['--postgres'], draw)).toMatchObject({ pool: false, jetstream: false, postgres: true });
+    for (const other of [['--pool'], ['--jetstream'], ['--replica'], ['--hosts'], ['--transport', 'nats']]) {
+      expect(() => parseOptions(['--postgres', ...other], draw)).toThrow('--postgres excludes');
     }
   });
 

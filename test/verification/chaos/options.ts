@@ -6,6 +6,7 @@ npm run chaos -- --transport http        without a broker: the members are each 
 npm run chaos -- --transport grpc        the same over gRPC. Both also go with --replica
 npm run chaos -- --pool                  a pool: four members that lead, and voters that change
 npm run chaos -- --jetstream             a pool without voters: the servers keep the votes
+npm run chaos -- --postgres              the same on one PostgreSQL server
 npm run chaos -- --replica               replicas of a map, with clients; members change, and disks are lost
 npm run chaos -- --hosts                 three hosts with many groups, on a fixed schedule. Goes with --transport
 
@@ -28,6 +29,8 @@ export interface ChaosOptions {
   readonly pool: boolean;
   /** Members of a pool on JetStream play. */
   readonly jetstream: boolean;
+  /** Members of a pool on PostgreSQL play, whatever `transport` is. */
+  readonly postgres: boolean;
   /** Replicas of a map play, with clients that use it. */
   readonly replica: boolean;
   /** Set if hosts play: the number of their groups. */
@@ -48,6 +51,7 @@ export function parseOptions(args: readonly string[], drawSeed: () => number): C
       transport: { type: 'string', default: 'nats' },
       pool: { type: 'boolean', default: false },
       jetstream: { type: 'boolean', default: false },
+      postgres: { type: 'boolean', default: false },
       replica: { type: 'boolean', default: false },
       hosts: { type: 'boolean', default: false },
       groups: { type: 'string' },
@@ -58,7 +62,7 @@ export function parseOptions(args: readonly string[], drawSeed: () => number): C
     },
   });
   if (values.help) return undefined;
-  const { transport, pool, jetstream, replica } = values;
+  const { transport, pool, jetstream, postgres, replica } = values;
   if (transport !== 'nats' && transport !== 'http' && transport !== 'grpc') {
     throw new Error(`--transport is ${transport}: give nats, http or grpc`);
   }
@@ -66,6 +70,9 @@ export function parseOptions(args: readonly string[], drawSeed: () => number): C
   if (jetstream && (pool || transport !== 'nats')) throw new Error('--jetstream excludes --pool and --transport');
   if (replica && (pool || jetstream)) throw new Error('--replica excludes --pool and --jetstream');
   const { hosts, groups = '1000' } = values;
+  if (postgres && (pool || jetstream || replica || hosts || args.some((arg) => /^--transport/.test(arg)))) {
+    throw new Error('--postgres excludes --pool, --jetstream, --replica, --hosts and --transport');
+  }
   if (hosts && (pool || jetstream || replica || values['trust-events'] || args.some((arg) => /^--minutes/.test(arg)))) {
     throw new Error('--hosts goes only with --groups, --relaxed, --transport, --seed and --out');
   }
@@ -79,6 +86,7 @@ export function parseOptions(args: readonly string[], drawSeed: () => number): C
     transport,
     pool,
     jetstream,
+    postgres,
     replica,
     out: values.out,
     trustsEvents: values['trust-events'],

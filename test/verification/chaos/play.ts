@@ -70,6 +70,7 @@ async function strike(stage: Stage, action: Action, signal: AbortSignal): Promis
     case 'serverKill':
     case 'serverFreeze':
     case 'serverRestart':
+    case 'backendsTerminated':
       return await strikeServer(stage, action);
     case 'voterUpdate':
       return updateVoters(stage);
@@ -118,8 +119,18 @@ async function strikeServer(stage: Stage, action: Extract<Action, { server: stri
   // On a busy machine, a shutdown or a start can last into the next fault of that server.
   if (restarting.has(server)) return { on, skipped: 'it was still restarting' };
   if (action.kind === 'serverFreeze') {
-    await server.freeze();
-    return { on, undo: () => server.thaw() };
+    await server.freeze?.();
+    return { on, undo: () => server.thaw?.() };
+  }
+  if (action.kind === 'backendsTerminated') {
+    try {
+      await server.terminateBackends?.();
+      return { on, undo: () => undefined };
+    } catch (error) {
+      // The next fault may have stopped the server meanwhile.
+      if (!restarting.has(server)) throw error;
+      return { on, skipped: 'it was stopped meanwhile' };
+    }
   }
   restarting.add(server);
   await server.kill(action.kind === 'serverKill' ? 'SIGKILL' : 'SIGTERM');

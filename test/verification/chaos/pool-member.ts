@@ -6,28 +6,28 @@ import { nowUs } from '../processes/clock.js';
 import type { HistoryFile } from './history-file.js';
 import { LeaderDuties } from './leader-duties.js';
 import type { PoolMemberSettings } from './member-settings.js';
-import { runProcess } from './run-process.js';
+import { type ProcessTools, runProcess } from './run-process.js';
 
 /** The election that is judged. */
 const ELECTION = 'chaos';
 /** Further elections, so that the voters have something to do. */
 const OTHERS = Array.from({ length: 20 }, (_, index) => `other-${index + 1}`);
-/** The number of shards in a pool with voters, and the time between two looks at their leases. */
+/** The number of shards in a pool on voters or PostgreSQL, and the time between two looks at their leases. */
 const SHARDS = 200;
 const LOOK_EVERY_MS = 50;
 
-/** On JetStream: as long as the promises of voters, so that the same faults are as hard. */
+/** Without voters: as long as the promises of voters, so that the same faults are as hard. */
 const PROMISE_MS = 500;
 
-await runProcess(async (settings: PoolMemberSettings, { rpc, connection, history }) => {
-  if (!(rpc instanceof NatsRpcDriver)) throw new Error('pools go over NATS alone');
+await runProcess(async (settings: PoolMemberSettings, tools) => {
+  const backend = backendOf(settings, tools);
+  const { history } = tools;
   /** The term of the newest event. The twin believes it. */
   let toldTerm: number | undefined;
   let pool: Pool | undefined;
   const leads = () => (settings.trustsEvents ? toldTerm : pool?.fencingToken(ELECTION));
   const duties = await LeaderDuties.begin(settings, { history, leads });
-  const keeper = settings.isOnJetstream ? { jetstream: connection, promiseMs: PROMISE_MS } : { rpc };
-  const joined = await Pool.join({ name: 'chaos', member: settings.id, ...keeper });
+  const joined = await Pool.join({ name: 'chaos', member: settings.id, ...backend });
   pool = joined;
   joined.on('elected', ({ election, term }) => {
     if (election === ELECTION) toldTerm = term;
@@ -48,6 +48,12 @@ await runProcess(async (settings: PoolMemberSettings, { rpc, connection, history
     await duties.end();
   };
 });
+
+function backendOf({ driver, isOnJetstream }: PoolMemberSettings, { rpc, connection }: ProcessTools) {
+  if (driver.transport === 'postgres') return { postgres: driver.url, promiseMs: PROMISE_MS };
+  if (!(rpc instanceof NatsRpcDriver)) throw new Error('pools go over NATS or PostgreSQL');
+  return isOnJetstream ? { jetstream: connection, promiseMs: PROMISE_MS } : { rpc };
+}
 
 /** Leads a share of the shards until the pool closes, and writes down which. */
 async function leadShards(pool: Pool, history: HistoryFile): Promise<void> {

@@ -7,8 +7,9 @@ import type { DriverSettings, ProcessSettings } from './member-settings.js';
 
 /** Means that every process of a run has. */
 export interface ProcessTools {
-  readonly rpc: GrpcRpcDriver | HttpRpcDriver | NatsRpcDriver;
-  /** The connection to NATS; `undefined` over HTTP and gRPC. */
+  /** `undefined` on PostgreSQL, where the pool connects by itself. */
+  readonly rpc: GrpcRpcDriver | HttpRpcDriver | NatsRpcDriver | undefined;
+  /** The connection to NATS; `undefined` on other transports. */
   readonly connection: NatsConnectionLike | undefined;
   readonly history: HistoryFile;
 }
@@ -54,6 +55,7 @@ function die(): void {
 }
 
 async function openTransport(driver: DriverSettings): Promise<Transport> {
+  if (driver.transport === 'postgres') return { rpc: undefined, connection: undefined, close: async () => undefined };
   if (driver.transport !== 'nats') {
     const Driver = driver.transport === 'http' ? HttpRpcDriver : GrpcRpcDriver;
     return { rpc: new Driver({ peers: driver.peers }), connection: undefined, close: async () => undefined };

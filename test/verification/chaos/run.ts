@@ -29,6 +29,8 @@ export interface RunOptions {
   /** libfaketime, or why there is none. */
   readonly clock: { readonly library: string } | { readonly missing: string };
   readonly natsServer: string | undefined;
+  /** The folder of PostgreSQL's programs, if the cast needs them. */
+  readonly postgresBin: string | undefined;
   readonly say: (line: string) => void;
   /** Breaks the run off. What was started is ended in any case. */
   readonly signal: AbortSignal;
@@ -39,14 +41,16 @@ export class CannotRun extends Error {}
 
 /** Plays a whole run. Rejects with {@link CannotRun}, or with the signal's reason; never because of what members do. */
 export async function run(options: RunOptions): Promise<RunRecord> {
-  const { cast, seed, minutes, directory, trustsEvents, clock, signal, say } = options;
+  const { cast, seed, minutes, directory, trustsEvents, clock, postgresBin, signal, say } = options;
   const lengthMs = minutes * 60_000;
   const quietMs = Math.min(QUIET.mostMs, lengthMs * QUIET.share);
   const schedule = drawSchedule(cast, { seed, lengthMs: lengthMs - quietMs });
   const clockLibrary = 'library' in clock ? clock.library : undefined;
-  await using stage = await Stage.open({ cast, directory, clockLibrary, trustsEvents }).catch((error: unknown) => {
-    throw new CannotRun(`the cluster could not be started: ${String(error)}`, { cause: error });
-  });
+  await using stage = await Stage.open({ cast, directory, clockLibrary, postgresBin, trustsEvents }).catch(
+    (error: unknown) => {
+      throw new CannotRun(`the cluster could not be started: ${String(error)}`, { cause: error });
+    },
+  );
   if (!(await untilLed(stage, FIRST_LEADER_LIMIT_MS, signal))) {
     const reason = `nobody led within ${FIRST_LEADER_LIMIT_MS} ms of the start; see ${directory}`;
     throw new CannotRun([reason, ...lastWords(stage)].join('\n'));

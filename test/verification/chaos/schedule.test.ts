@@ -130,6 +130,14 @@ describe('The faults of a pool', () => {
   });
 });
 
+test('The faults on PostgreSQL crash and restart its one server and terminate its backends, and fill no disk', () => {
+  const cast = drawCast({ transport: 'nats', seed: 1, postgres: true });
+  expect(cast).toMatchObject({ transport: 'postgres', servers: ['s1'], voters: [] });
+  const kinds = drawSchedule(cast, { seed: 1, lengthMs: FIVE_MINUTES_MS }).map(({ action }) => action.kind);
+  const ofMembers = ['kill', 'terminate', 'pause', 'clockStep', 'cut', 'silence', 'delay', 'throttle'];
+  expect(new Set(kinds)).toEqual(new Set([...ofMembers, 'serverKill', 'serverRestart', 'backendsTerminated']));
+});
+
 test('One disk alone fills up, and another member has the clock that jumps: which, the seed says', () => {
   const casts = SEEDS.map((seed) => drawCast({ transport: 'nats', seed }));
   expect(new Set(casts.map(({ diskMember }) => diskMember)).size).toBe(5);

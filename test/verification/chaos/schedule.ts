@@ -5,10 +5,10 @@ import {
   type Direction,
   type Fault,
   FURTHER_VOTERS,
+  isDiskless,
   LEADER,
   OLD_MACHINE,
   type Place,
-  type Transport,
 } from './fault.js';
 import type { ChaosOptions } from './options.js';
 
@@ -32,7 +32,7 @@ const SPARE_REPLICAS = ['d', 'e'];
 const SERVERS = ['s1', 's2', 's3'];
 
 /**
- * Draws the cast: five nodes, or four members and three voters of a pool, or three replicas and two spares; over NATS also three servers. The seed decides
+ * Draws the cast: five nodes, or four members and three voters of a pool, or three replicas and two spares; over NATS also three servers, and on PostgreSQL one. The seed decides
  * whose disk fills up, and whose clock jumps.
  */
 export function drawCast({
@@ -40,16 +40,28 @@ export function drawCast({
   seed,
   pool = false,
   jetstream = false,
+  postgres = false,
   replica = false,
-}: Pick<ChaosOptions, 'transport' | 'seed'> & Partial<Pick<ChaosOptions, 'pool' | 'jetstream' | 'replica'>>): Cast {
+}: Pick<ChaosOptions, 'transport' | 'seed'> &
+  Partial<Pick<ChaosOptions, 'pool' | 'jetstream' | 'postgres' | 'replica'>>): Cast {
   const dice = new Dice(seed);
-  const servers = transport === 'nats' ? SERVERS : [];
+  const servers = postgres ? SERVERS.slice(0, 1) : transport === 'nats' ? SERVERS : [];
   const voters = pool ? VOTERS : [];
   const spares = pool ? [...FURTHER_VOTERS, OLD_MACHINE] : replica ? SPARE_REPLICAS : [];
-  const members = pool || jetstream ? [...COPIES, ...voters, ...spares] : replica ? [...REPLICAS, ...spares] : MEMBERS;
+  const members =
+    pool || jetstream || postgres ? [...COPIES, ...voters, ...spares] : replica ? [...REPLICAS, ...spares] : MEMBERS;
   const [diskMember = '', clockMember = ''] = dice.shuffled(pool ? VOTERS : replica ? REPLICAS : members);
   const kind = { isOnJetstream: jetstream, isReplicated: replica };
-  return { transport, members, voters, spares, servers, ...kind, diskMember, clockMember };
+  return {
+    transport: postgres ? 'postgres' : transport,
+    members,
+    voters,
+    spares,
+    servers,
+    ...kind,
+    diskMember,
+    clockMember,
+  };
 }
 
 /** The faults of a run: the same for the same seed, cast and length. Sorted by their start; all end within the length. */
@@ -79,7 +91,7 @@ const ALONE: ReadonlySet<Action['kind']> = new Set([
   'voterReplaced',
 ]);
 
-/** Faults that cannot both be: two of one disk, of one wall clock, of one nats-server's process. */
+/** Faults that cannot both be: two of one disk, of one wall clock, of one server's process. */
 function areExclusive(one: Fault, other: Fault): boolean {
   if (one.startMs > other.startMs + other.durationMs || other.startMs > one.startMs + one.durationMs) return false;
   if ('server' in one.action && 'server' in other.action) return one.action.server === other.action.server;
@@ -119,6 +131,10 @@ const serverFreeze: Draw = (dice, { servers }) => ({
 const serverRestart: Draw = (dice, { servers }) => ({
   durationMs: 0,
   action: { kind: 'serverRestart', server: dice.oneOf(servers) },
+});
+const backendsTerminated: Draw = (dice, { servers }) => ({
+  durationMs: 0,
+  action: { kind: 'backendsTerminated', server: dice.oneOf(servers) },
 });
 
 /** Lasts long enough for three voters, each of which waits before it votes (rule P4, promise). */
@@ -192,7 +208,7 @@ const ANYWHERE: readonly Draw[] = [
 
 const BETWEEN_PEERS: readonly Draw[] = [...ANYWHERE, cut(ofPeers), cut(ofPeers), silence(ofPeers), delay(ofPeers)];
 
-const KINDS: Readonly<Record<Transport, readonly Draw[]>> = {
+const KINDS: Readonly<Record<Cast['transport'], readonly Draw[]>> = {
   nats: [
     ...ANYWHERE,
     ...[serverKill, serverFreeze, serverRestart, cut(ofServer)],
@@ -200,11 +216,14 @@ const KINDS: Readonly<Record<Transport, readonly Draw[]>> = {
   ],
   http: BETWEEN_PEERS,
   grpc: BETWEEN_PEERS,
+  // SIGSTOP would not reach the backends, so silence stands in for a frozen server.
+  postgres: [...ANYWHERE, serverKill, serverRestart, silence(ofServer), backendsTerminated],
 };
 
-function kindsOf({ transport, voters, isOnJetstream, isReplicated }: Cast): readonly Draw[] {
+function kindsOf(cast: Cast): readonly Draw[] {
+  const { transport, voters, isReplicated } = cast;
   if (isReplicated) return [...KINDS[transport], ...OF_REPLICAS];
-  if (isOnJetstream) return KINDS[transport].filter((draw) => draw !== diskFull);
+  if (isDiskless(cast)) return KINDS[transport].filter((draw) => draw !== diskFull);
   return voters.length > 0 ? [...KINDS[transport], ...OF_VOTERS] : KINDS[transport];
 }
 

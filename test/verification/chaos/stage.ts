@@ -1,13 +1,12 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { WallClock } from '../../support/wall-clock.js';
 import { nowUs } from '../processes/clock.js';
 import type { Sighting } from '../processes/history.js';
 import { LogWatch } from '../processes/log-watch.js';
 import { Cleanup } from './cleanup.js';
-import { type Cast, OLD_MACHINE } from './fault.js';
+import { type Cast, isDiskless, OLD_MACHINE } from './fault.js';
 import { HttpNetwork } from './http-network.js';
 import { votedTermIn } from './journal-term.js';
 import { LogDisk } from './log-disk.js';
@@ -15,7 +14,8 @@ import { MemberChanges } from './member-changes.js';
 import { MemberLife } from './member-life.js';
 import type { ProcessPlan } from './member-settings.js';
 import { NatsNetwork } from './nats-network.js';
-import type { Network } from './network.js';
+import type { Network, Server } from './network.js';
+import { PostgresNetwork } from './postgres-network.js';
 import type { TakenWrite } from './register.js';
 import { Supervisor } from './supervisor.js';
 import { openVault, type Vault } from './vault.js';
@@ -27,13 +27,15 @@ export interface StageOptions {
   readonly directory: string;
   /** The path of libfaketime, where there is one. */
   readonly clockLibrary: string | undefined;
+  /** The folder of PostgreSQL's programs, if the cast needs them. */
+  readonly postgresBin: string | undefined;
   readonly trustsEvents: boolean;
 }
 
 interface Parts {
   readonly cleanup: Cleanup;
   readonly network: Network;
-  readonly servers: ReadonlyMap<string, NatsServer>;
+  readonly servers: ReadonlyMap<string, Server>;
   readonly vault: Vault;
   readonly disk: LogDisk;
   readonly clock: WallClock;
@@ -48,8 +50,8 @@ export class Stage implements AsyncDisposable {
   readonly voters: VoterChanges;
   readonly replicas: MemberChanges;
   readonly network: Network;
-  /** None without NATS. */
-  readonly servers: ReadonlyMap<string, NatsServer>;
+  /** None where the members are each other's peers. */
+  readonly servers: ReadonlyMap<string, Server>;
   readonly disk: LogDisk;
   readonly clock: WallClock;
   readonly #options: StageOptions;
@@ -67,7 +69,7 @@ export class Stage implements AsyncDisposable {
     this.disk = parts.disk;
     this.clock = parts.clock;
     // The journals of a pool's voters are read at the end.
-    const areNodes = cast.voters.length === 0 && !cast.isOnJetstream && !cast.isReplicated;
+    const areNodes = cast.voters.length === 0 && !isDiskless(cast) && !cast.isReplicated;
     const logs = areNodes ? cast.members.map((id) => this.#logOf(id)) : [];
     this.#logs = new LogWatch(() => logs);
     parts.cleanup.add(() => this.#logs.stop());
@@ -95,12 +97,8 @@ export class Stage implements AsyncDisposable {
       const isGuarded = !options.trustsEvents;
       const vault = await openVault(cleanup, { transport: cast.transport, isGuarded, directory: scratch });
       const clock = new WallClock(join(scratch, 'clock'), options.clockLibrary);
-      const network =
-        cast.transport === 'nats'
-          ? await NatsNetwork.start(cast.servers, cast.members, cast.isOnJetstream ? scratch : undefined)
-          : await HttpNetwork.start(cast.members, cast.transport);
-      cleanup.use(network);
-      const servers: ReadonlyMap<string, NatsServer> = network instanceof NatsNetwork ? network.servers : new Map();
+      const network = cleanup.use(await startNetwork(options, scratch));
+      const servers: ReadonlyMap<string, Server> = network.servers ?? new Map();
       return new Stage(options, { cleanup, network, servers, vault, disk, clock, scratch });
     } catch (error) {
       await cleanup[Symbol.asyncDispose]();
@@ -174,7 +172,7 @@ export class Stage implements AsyncDisposable {
         const settings = { ...leading, directory, fullFlag, founders, beganUs: this.#beganUs };
         return { program: 'replica-member', settings };
       }
-      if (isOnJetstream) return { program: 'pool-member', settings: { ...leading, isOnJetstream } };
+      if (isDiskless(this.cast)) return { program: 'pool-member', settings: { ...leading, isOnJetstream } };
       if (voters.length === 0) return { program: 'member', settings: { ...leading, ...voting, voters: members } };
       if (![...voters, ...spares].includes(id))
         return { program: 'pool-member', settings: { ...leading, isOnJetstream } };
@@ -190,4 +188,12 @@ export class Stage implements AsyncDisposable {
       stderr: join(directory, 'histories', `${id}.stderr`),
     });
   }
+}
+
+function startNetwork({ cast, postgresBin }: StageOptions, scratch: string): Promise<Network> {
+  const { transport, servers, members, isOnJetstream } = cast;
+  if (transport === 'nats') return NatsNetwork.start(servers, members, isOnJetstream ? scratch : undefined);
+  if (transport !== 'postgres') return HttpNetwork.start(members, transport);
+  if (postgresBin === undefined) throw new Error('the programs of PostgreSQL are missing');
+  return PostgresNetwork.start(servers, members, postgresBin);
 }

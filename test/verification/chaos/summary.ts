@@ -35,7 +35,7 @@ export function replayCommand({ cast, seed, minutes, trustsEvents }: RunRecord):
     : cast.isReplicated
       ? `--replica --transport ${cast.transport}`
       : `--transport ${cast.transport}`;
-  const what = cast.voters.length > 0 ? '--pool' : transport;
+  const what = cast.voters.length > 0 ? '--pool' : cast.transport === 'postgres' ? '--postgres' : transport;
   return `npm run chaos -- ${what} --minutes ${minutes} --seed ${seed}${twin}`;
 }
 
@@ -70,11 +70,9 @@ export function summary(record: RunRecord, verdict: Verdict): string {
           ['members', changesInWords(record)],
         ] as const)
       : []),
-    ...(cast.voters.length > 0
-      ? ([
-          ['voters', changesInWords(record)],
-          ['shards', `${counts.shardLeaderships} leaderships`],
-        ] as const)
+    ...(cast.voters.length > 0 ? ([['voters', changesInWords(record)]] as const) : []),
+    ...(cast.voters.length > 0 || cast.transport === 'postgres'
+      ? ([['shards', `${counts.shardLeaderships} leaderships`]] as const)
       : []),
     ['reported', errors.length === 0 ? 'nothing' : errors.join(', ')],
     ['violations', `${verdict.violations.length}`],
@@ -99,9 +97,10 @@ function changesInWords({ cast, voterChanges }: RunRecord): string {
   return `${counts.join(', ')}; the longest change took ${ms(Math.max(0, ...over.map(({ tookMs }) => tookMs)))}`;
 }
 
-function castInWords({ members, voters, spares, isOnJetstream, isReplicated }: Cast): string {
+function castInWords({ transport, members, voters, spares, isOnJetstream, isReplicated }: Cast): string {
   if (isReplicated) return `${members.length - spares.length} to ${members.length} replicas of a map`;
   if (isOnJetstream) return `${members.length} members of a pool on JetStream`;
+  if (transport === 'postgres') return `${members.length} members of a pool on PostgreSQL`;
   if (voters.length === 0) return `${members.length} members`;
   return `${members.length - voters.length - spares.length} members and ${voters.length} voters of a pool`;
 }

@@ -37,6 +37,8 @@ export function bandOf({ kind }: Action): BandKind | undefined {
   switch (kind) {
     case 'serverFreeze':
       return 'pause';
+    case 'backendsTerminated':
+      return 'cut';
     case 'kill':
     case 'terminate':
     case 'serverKill':

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import type { Cleanup } from './cleanup.js';
-import type { Transport } from './fault.js';
+import type { Cast } from './fault.js';
 import { readFileRegister } from './file-register.js';
 import { KvWitness } from './kv-register.js';
 import type { RegisterSettings } from './member-settings.js';
@@ -18,7 +18,7 @@ export interface Vault {
 }
 
 export interface VaultOptions {
-  readonly transport: Transport;
+  readonly transport: Cast['transport'];
   readonly isGuarded: boolean;
   /** Where its files are. */
   readonly directory: string;
