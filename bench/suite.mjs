@@ -14,6 +14,7 @@ import { placement } from './placement.mjs';
 import { coldStart, handover, rollingRestart } from './planned.mjs';
 import { pool } from './pool.mjs';
 import { poolCrowd } from './pool-crowd.mjs';
+import { postgres } from './postgres.mjs';
 import { replicaPairs, replicaRestart, replicas } from './replicas.mjs';
 import { routine } from './routine.mjs';
 import { shards } from './shards.mjs';
@@ -41,6 +42,7 @@ export const BENCHMARKS = [
   pool,
   poolCrowd,
   jetstream,
+  postgres,
   shards,
   balance,
   kv,
