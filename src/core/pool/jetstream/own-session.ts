@@ -52,6 +52,7 @@ export class OwnSession {
   #confirmed = 0;
   #unconfirmed: readonly SentRenewal[] = [];
   #lease: LeaseEnd = OVER;
+  #leasedSinceMs = Number.NEGATIVE_INFINITY;
   #dueMs = Number.NEGATIVE_INFINITY;
   #sentMs = Number.NEGATIVE_INFINITY;
   #isEnding = false;
@@ -78,6 +79,11 @@ export class OwnSession {
 
   leaseLeftMs(at: Instant): number {
     return leaseLeftMs(this.#lease, at);
+  }
+
+  /** When the renewal was confirmed since which the lease has had no gap. */
+  get leasedSinceMs(): number {
+    return this.#leasedSinceMs;
   }
 
   /** Whether the bucket has confirmed {@link end}. */
@@ -130,6 +136,7 @@ export class OwnSession {
     const { promiseMs, maxClockDrift } = this.#deps.settings;
     const { nowMs, wallMs } = this.countsFrom(sentAt, at);
     const leaseMs = leaseDurationMs(promiseMs, maxClockDrift);
+    if (this.leaseLeftMs(at) <= 0) this.#leasedSinceMs = at.nowMs;
     this.#lease = { endMs: nowMs + leaseMs, endWallMs: wallMs + leaseMs };
     if (!this.#isEnding) this.#dueMs = sentAt.nowMs + renewEveryMs(promiseMs);
   }

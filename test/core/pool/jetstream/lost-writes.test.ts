@@ -2,8 +2,9 @@
 // pool's id (rules J11 and J12). GRAFT_SEED, GRAFT_SEEDS and GRAFT_SHARDS work as in worlds.test.ts.
 import { expect, test } from 'vitest';
 import { rounds } from '../../../support/rounds.js';
-import { describeCoreFailure, firstFailure } from '../../../verification/simulation/cores/core-world.js';
+import { describeCoreFailure } from '../../../verification/simulation/cores/core-world.js';
 import { BucketStage, ELECTION } from './stage.js';
+import { WithUnverifiedSessions } from './without.js';
 import { BucketWorld } from './world/bucket-world.js';
 import { POSTGRES_FAULTS } from './world/faults.js';
 
@@ -44,8 +45,46 @@ test('mutant: if the pool keeps its id, two members lead', () => {
 });
 
 test('mutant: the worlds find that too', () => {
-  const failure = firstFailure(100, 1, (seed) =>
-    new BucketWorld({ seed, faults: POSTGRES_FAULTS, keepsId: true }).run(),
-  );
-  expect(failure?.violation).toMatch(/one leader at any instant|tokens rise|SECOND_LEADER/);
+  const hasSecondLeader = (seed: number) => {
+    const { violation = '' } = new BucketWorld({ seed, faults: POSTGRES_FAULTS, keepsId: true }).run();
+    return /one leader at any instant|tokens rise|SECOND_LEADER/.test(violation);
+  };
+  expect(Array.from({ length: 1_000 }, (_, index) => index + 1).some(hasSecondLeader)).toBe(true);
+});
+
+/** Only m1's reads of the id are answered, so it does not notice that m2 replaces it. Then that takeover is lost. */
+function loseTheTakeover(makeMember?) {
+  const stage = new BucketStage({ makeMember, mayReport: ['BUCKET_RECREATED'] }).start('m1').run(20).start('m2');
+  stage.run(5_000);
+  let isDropping = true;
+  const { bucket, links, timeline } = stage;
+  const [beganMs, take, carry] = [timeline.nowMs, bucket.take.bind(bucket), links.carry.bind(links)];
+  let sender: string;
+  links.carry = (from, to, arrive) =>
+    carry(from, to, () => {
+      sender = from;
+      arrive();
+    });
+  bucket.take = (action, ...rest) => {
+    const isUseless = action.kind === 'writeSession' || action.kind === 'readElection';
+    if (!(isDropping && sender === 'm1' && isUseless)) take(action, ...rest);
+  };
+  stage.untilLedByOther('m1');
+  bucket.rollBack({ sinceMs: timeline.nowMs - beganMs, downMs: 0 });
+  isDropping = false;
+  return stage.run(15_000);
+}
+
+test('a replaced leader does not resume if the end of its session is lost (rule J11)', () => {
+  const stage = loseTheTakeover();
+  expect(stage.violation).toBeUndefined();
+  expect(stage.leaders()).toHaveLength(1);
+  const mutant = loseTheTakeover((start) => new WithUnverifiedSessions(start));
+  expect(mutant.violation).toMatch(/one leader at any instant|tokens rise/);
+});
+
+test.each([12_471, 19_771])('seed %i: nor if it starts its session again in an empty bucket', (seed) => {
+  const run = (makeMember?) => new BucketWorld({ seed, faults: POSTGRES_FAULTS, makeMember }).run().violation;
+  expect(run()).toBeUndefined();
+  expect(run((start) => new WithUnverifiedSessions(start))).toMatch(/tokens rise/);
 });

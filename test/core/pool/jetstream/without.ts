@@ -197,6 +197,15 @@ export const WithUnverifiedClaims = identifyingAs(
   },
 );
 
+/** Without rule J11 (identity): a confirmed renewal is enough to lead, whichever bucket has confirmed it. */
+export const WithUnverifiedSessions = renewingAs(
+  class extends OwnSession {
+    override get leasedSinceMs(): number {
+      return Number.NEGATIVE_INFINITY;
+    }
+  },
+);
+
 /** Without rule J11 (identity): an id that was read once is trusted for ever. */
 export const WithIdentityForEver = identifyingAs(
   class extends BucketIdentity {
