@@ -148,14 +148,14 @@ describe.concurrent('on a running server', () => {
 const loadClient = (name: string) => createRequire(join(project.folder, 'index.js'))(name);
 
 describe('the role of a Redis server', () => {
-  async function startRedis(...settings: string[]): Promise<URL> {
+  async function redisWith(...settings: string[]): Promise<URL> {
     const server = await startRedis(...settings);
     onTestFinished(() => server[Symbol.asyncDispose]());
     return new URL(server.url);
   }
 
   test('a driver leaves a demoted server, and reaches a node that has connected to the new primary', async () => {
-    const [demoted, promoted] = [await startRedis(), await startRedis()];
+    const [demoted, promoted] = [await redisWith(), await redisWith()];
     let target = demoted;
     await using link = await Link.open('primary', () => Number(target.port));
     await using bench = await createBench('Redis', urlWith('Redis', { port: link.port }));
@@ -171,7 +171,7 @@ describe('the role of a Redis server', () => {
   });
 
   test('a server that refuses to report it is used', async () => {
-    await using bench = await createBench('Redis', (await startRedis('rename-command HELLO ""')).href);
+    await using bench = await createBench('Redis', (await redisWith('rename-command HELLO ""')).href);
     const peer = await bench.join({ id: 'a' });
     await bench.deliver(heartbeat(1), { from: peer, to: [peer] });
     expect(peer.reported).toEqual([]);
