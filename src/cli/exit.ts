@@ -1,5 +1,5 @@
 import { fullCauseText, GraftError, type GraftErrorCode } from '../base/errors.js';
-import { printable, printableStack } from '../base/printable.js';
+import { printable, printableStack, redacted } from '../base/printable.js';
 import { UsageError } from '../base/usage-error.js';
 import { pause } from '../runtime/timeouts.js';
 
@@ -65,7 +65,7 @@ export function exitCodeOf(error: unknown): number {
 /** Describes `error` for the user. The stack is included only for a bug in `graft`. */
 export function failureText(error: unknown): { readonly code: string; readonly message: string } {
   if (error instanceof GraftError) return { code: error.code, message: printable(fullCauseText(error)) };
-  if (error instanceof UsageError) return { code: 'USAGE', message: printable(error.message) };
+  if (error instanceof UsageError) return { code: 'USAGE', message: printable(redacted(error.message)) };
   return {
     code: 'INTERNAL',
     message: error instanceof Error ? printableStack(error) : printable(fullCauseText(error)),
