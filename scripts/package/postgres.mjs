@@ -39,6 +39,11 @@ export async function preparePostgres(folder, tarball) {
 }
 
 export async function checkPostgres(user) {
+  await check('without a NATS client, a command that lacks --postgres names that flag', async () => {
+    const asked = user.node('node_modules/.bin/graft', 'status', '--pool', 'orders');
+    const { message } = await asked.catch((error) => error);
+    expectEqual(/If the pool runs on PostgreSQL, give --postgres/.test(message), true);
+  });
   await check(
     `a pool elects on PostgreSQL with pg ${user.versionOf('pg')}, imported or required, and exits`,
     async () => {

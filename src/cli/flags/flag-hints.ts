@@ -55,6 +55,9 @@ const SUBJECTS: Readonly<Record<string, readonly [pattern: RegExp, show?: Show]>
 /** Appends the given flags that `message` is about, as in `(check --promise "0s")`. A value is not shown twice. */
 export function withFlagHint(message: string, flags: FlagValues | undefined): string {
   if (flags === undefined) return message;
+  if (message.includes('no NATS client is installed') && flags.unchecked('pool') && !flags.switch('jetstream')) {
+    return `${message}. If the pool runs on PostgreSQL, give --postgres instead`;
+  }
   const hints = Object.entries(SUBJECTS).flatMap(([name, [pattern, show = describe]]) => {
     const value = flags.unchecked(name);
     if (!value || !pattern.test(message)) return [];

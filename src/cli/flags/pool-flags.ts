@@ -56,9 +56,10 @@ export function readBackendFlags(flags: FlagValues): 'postgres' | 'jetstream' | 
 
 /** @throws GraftError `INVALID_OPTION`, which names the flag or the variable. */
 export function readPostgresFlags(flags: FlagValues): { readonly config: object; readonly schema: string } {
+  const config = parsePostgresSource(flags.text('postgres'), flags.source('postgres'));
   return {
-    config: parsePostgresSource(flags.text('postgres'), flags.source('postgres')),
-    schema: parsePostgresSchema(flags.text('postgres-schema'), flags.source('postgres-schema')),
+    config,
+    schema: parsePostgresSchema(flags.text('postgres-schema'), config, flags.source('postgres-schema')),
   };
 }
 

@@ -1,4 +1,5 @@
 import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
 import { checkValue } from '../../base/options.js';
 
 /** A `postgres://` URL, the configuration of a `pg.Client`, or a `pg.Pool`, of which only the configuration is used. */
@@ -38,9 +39,19 @@ function checkUrl(url: string, name: string): string {
   throw new GraftError('INVALID_OPTION', `${name} is ${url === '' ? 'empty' : 'not a valid URL'}: ${advice}`);
 }
 
-/** @throws GraftError `INVALID_OPTION` */
-export function parsePostgresSchema(schema: string = DEFAULT_SCHEMA, name = 'postgresSchema'): string {
-  return checkValue(name, schema, {
+/**
+ * @param config the result of {@link parsePostgresSource}.
+ * @throws GraftError `INVALID_OPTION`
+ */
+export function parsePostgresSchema(schema: string | undefined, config: object, name = 'postgresSchema'): string {
+  // Prisma's parameter. Ignoring it would merge the pools of two environments, and following it would split a pool whose
+  // members do not all have it.
+  const inUrl = new URLSearchParams(/\?.*/.exec(Object(config).connectionString)?.[0]).get('schema') ?? DEFAULT_SCHEMA;
+  if (schema === undefined && inUrl !== DEFAULT_SCHEMA) {
+    const text = `the URL names the schema ${describe(inUrl)}, which pg ignores: give ${name}, the same in every member`;
+    throw new GraftError('INVALID_OPTION', text);
+  }
+  return checkValue(name, schema === undefined ? DEFAULT_SCHEMA : schema, {
     accepts: (value) =>
       typeof value === 'string' && /^\P{Cc}+$/u.test(value) && Buffer.byteLength(value) <= MAX_NAME_BYTES,
     advice: `give the name of a schema, of 1 to ${MAX_NAME_BYTES} bytes`,

@@ -1,4 +1,5 @@
 // A real server crashes, is replaced by a standby that lacks the last writes, or is restored from a dump.
+import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { PostgresServer } from '../../../scripts/harness/postgres-server.mjs';
 import { Tables } from '../../../src/transport/postgres/tables.js';
@@ -126,4 +127,37 @@ test('dropped tables are created again, and a lock on them only interrupts the l
   ).toBeLessThanOrEqual(2);
   await next;
   contest.expectSafety();
+});
+
+test("the manual's command restores a dump into a new database, in which members have made their tables", async () => {
+  const page = await readFile(new URL('../../../docs/reference/postgres.md', import.meta.url), 'utf8');
+  const [, command] = /`(pg_restore .*?)`/.exec(page);
+  const server = closedAfterTest(await startPostgres());
+  await server.sql('CREATE DATABASE orders');
+  const url = new URL('orders', server.url).href;
+  const sql = (text: string) => server.run('psql', url, '-XqAtc', text);
+  const contest = new Contest({ postgres: url });
+  await Promise.all([contest.join(), contest.join()]);
+  await contest.leader();
+  await sql('CREATE TABLE own AS SELECT 7');
+  await server.run('pg_dump', url, '-Fc', '-f', 'dump');
+  await server.sql('DROP DATABASE orders WITH (FORCE)', 'CREATE DATABASE orders');
+  await contest.nextLeader();
+  await server.run(...command.split(' '), '-d', url, 'dump');
+  await contest.nextLeader();
+  expect(await sql('TABLE own')).toBe('7');
+  contest.expectSafety();
+});
+
+test('a blocked schedule resumes when the row of its record is deleted', async () => {
+  const server = closedAfterTest(await startPostgres());
+  const { pool, codes } = await new Contest({ postgres: server.url }).join();
+  const key = `'${pool.name}.schedules.report'`;
+  await server.sql(`INSERT INTO graft_keys VALUES (${key}, 1, 'no record')`);
+  const job = vi.fn();
+  void pool.schedule('report', '* * * * * *', job);
+  await vi.waitUntil(() => codes.includes('SCHEDULE_BLOCKED'), LIMIT);
+  expect(job).not.toHaveBeenCalled();
+  await server.sql(`DELETE FROM graft_keys WHERE key = ${key}`);
+  await vi.waitFor(() => expect(job).toHaveBeenCalled(), LIMIT);
 });

@@ -1,4 +1,4 @@
-// The options and flags of a pool on PostgreSQL that are refused before any connection is opened.
+// The options and flags of a pool on PostgreSQL that are refused without a server.
 import { inspect } from 'node:util';
 import pg from 'pg';
 import { expect, test } from 'vitest';
@@ -25,6 +25,10 @@ test.each([
   [{ postgres: new (class Orm {})() }, /the options of a pg\.Client, or a pg\.Pool/],
   [{ postgres: URL, postgresSchema: 'x'.repeat(64) }, /postgresSchema .* 1 to 63 bytes/],
   [{ postgres: URL, postgresSchema: '' }, /postgresSchema .* 1 to 63 bytes/],
+  [{ postgres: `${URL}?schema=staging` }, /schema "staging".* give postgresSchema/],
+  [{ postgres: new pg.Pool({ connectionString: `${URL}?a=b&schema=staging` }) }, /give postgresSchema/],
+  [{ postgres: `${URL}?schema=public`, initTimeoutMs: 50 }, /^DRIVER_FAILED/],
+  [{ postgres: `${URL}?schema=staging`, postgresSchema: 'public', initTimeoutMs: 50 }, /^DRIVER_FAILED/],
   [{ postgres: URL, bucket: 'b' }, /bucket has no meaning with postgres/],
   [{ postgres: URL, jetstreamDomain: 'hub' }, /jetstreamDomain has no meaning with postgres/],
   [{ postgres: URL, jetstream: {} }, /jetstream and postgres are both given/],
@@ -47,6 +51,8 @@ test.each([
   [['--postgres', URL, '--tlsca', 'ca.pem'], {}, /TLS of PostgreSQL are set in its URL/],
   [[], { GRAFT_POSTGRES_URL: '' }, /\$GRAFT_POSTGRES_URL is empty/],
   [[], { GRAFT_POSTGRES_URL: 'app:hunter2@db' }, /\$GRAFT_POSTGRES_URL is not a valid URL/],
+  [['--postgres', `${URL}?schema=staging`], {}, /give --postgres-schema/],
+  [[URL], {}, /is not an option/],
   [['--postgres-schema', 'graft'], {}, /give --postgres too/],
 ])(
   'flags %# are a usage error of each command, which does not show the password',

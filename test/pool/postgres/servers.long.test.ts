@@ -39,8 +39,8 @@ describe.each([
   test('ten members that start at once create the schema and the tables, and one of them leads', async () => {
     const contest = new Contest({ postgres: front.url, postgresSchema: 'raced' });
     await Promise.all(Array.from({ length: 10 }, () => contest.join()));
-    await (await contest.leader()).pool.close();
-    await contest.nextLeader();
+    const { pool } = await contest.leader();
+    await Promise.all([contest.nextLeader(), pool.close()]);
     contest.expectSafety();
     expect(contest.members.flatMap(({ codes }) => codes)).toEqual([]);
   });
