@@ -99,12 +99,19 @@ export class AssignmentRound {
 
   /** A member that is not in line comes after all that are. */
   placeOf(key: ShardKey, own: Session, skipped: ReadonlySet<Session>): Place {
-    const scores = new Map<Session, number>();
-    this.#score(key, skipped, (session, score) => scores.set(session, score));
-    const ownScore = scores.get(own) ?? Number.POSITIVE_INFINITY;
-    const ahead = [...scores].filter(([session, score]) => score < ownScore || (score === ownScore && session < own));
-    const isBehind = (tier: number): boolean => ownScore >= tier && ahead.some(([, score]) => score < tier);
-    return { before: ahead.length, isFull: isBehind(FULL), isUnplanned: isBehind(UNPLANNED) };
+    // Scores twice instead of collecting, since this runs for every free shard in every pass.
+    let ownScore = Number.POSITIVE_INFINITY;
+    let minScore = Number.POSITIVE_INFINITY;
+    this.#score(key, skipped, (session, score) => {
+      if (session === own) ownScore = score;
+      minScore = Math.min(minScore, score);
+    });
+    let before = 0;
+    this.#score(key, skipped, (session, score) => {
+      if (score < ownScore || (score === ownScore && session < own)) before += 1;
+    });
+    const isBehind = (tier: number): boolean => ownScore >= tier && minScore < tier;
+    return { before, isFull: isBehind(FULL), isUnplanned: isBehind(UNPLANNED) };
   }
 
   /** Counts a shard that nobody holds toward this member's share. */
