@@ -50,7 +50,7 @@ test.concurrent.for([
   { page: 'docs/guide/elections.md', part: 'handler: Handler', given: OPTIONS, prints: /^leading term/m },
   { page: 'docs/guide/groups.md', part: 'ReplicaHost.start', prints: /^start 1 of a/m },
   { page: 'docs/guide/map.md', part: 'ReplicatedMap.start', prints: /^a has started 1 times/m },
-  { page: 'docs/guide/pools.md', part: 'nightly-report', prints: /leads with token/ },
+  { page: 'docs/guide/pools.md', part: 'runs: copies on JetStream', prints: /leads with token/ },
   { page: 'docs/guide/pools.md', part: 'shards: 12', prints: /owns shard/ },
   { page: 'docs/guide/schedules.md', part: 'pool.schedule', prints: /runs next at/ },
 ])(

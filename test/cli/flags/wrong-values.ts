@@ -102,6 +102,8 @@ export const WRONG_VALUES: Readonly<Record<string, readonly WrongValues[]>> = {
   bucket: [{ values: [...NAMES, 'a.b'], with: '--jetstream' }],
   'js-domain': [{ values: NAMES, with: '--jetstream' }],
   'js-api-prefix': [{ values: NAMES, with: '--jetstream' }],
+  postgres: [{ values: ['$SECRET', 'postgres://me:#$SECRET@127.0.0.1:1'], shown: '' }],
+  'postgres-schema': [{ values: ['x'.repeat(64)], with: '--postgres=postgres://$TAKEN' }],
   'allow-host': [{ values: NAMES }],
   'tls-members': [{ values: ['a b', '**'], with: `${HTTPS} ${TLS}` }],
 

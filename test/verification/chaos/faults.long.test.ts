@@ -29,6 +29,15 @@ function seedOfLongPauses(transport: Transport): number {
   }
 }
 
+/** The first seed that crashes PostgreSQL in a short run. */
+function seedOfPostgresCrash(): number {
+  for (let seed = 0; ; seed++) {
+    const cast = drawCast({ transport: 'nats', postgres: true, seed });
+    const faults = drawSchedule(cast, { seed, lengthMs: MINUTES * 60_000 * 0.8 });
+    if (faults.some(({ action }) => action.kind === 'serverKill')) return seed;
+  }
+}
+
 describe('Chaos', () => {
   test.concurrent.each([
     { transport: 'nats', over: 'three nats-servers', kinds: /SIGKILL of s\d|SIGSTOP of s\d|restart of s\d/ },
@@ -76,7 +85,8 @@ describe('Chaos', () => {
   });
 
   test('of a pool on PostgreSQL, four members never have two leaders while the server crashes, and need no nats-server', async () => {
-    await using chaos = await ChaosProcess.start(['--postgres', ...SHORT_RUN], { GRAFT_NATS_SERVER: process.execPath });
+    const args = ['--postgres', '--minutes', String(MINUTES), '--seed', String(seedOfPostgresCrash())];
+    await using chaos = await ChaosProcess.start(args, { GRAFT_NATS_SERVER: process.execPath });
     expect(await chaos.end(), chaos.output).toBe(0);
     const { violations, counts, faults } = await chaos.report();
     expect(violations).toEqual([]);
