@@ -11,6 +11,6 @@ window.addEventListener('DOMContentLoaded', () => {
   // `termSimilarity` ranks Replica above the longer names that begin with it.
   // `covers` is a page's description in docs/README.md. It outweighs a title, so that the manual's page on a topic comes
   // before the types and files that are named after it.
-  const ranking = { pageLength: 0.1, termSimilarity: 5, metaWeights: { title: 5, covers: 10 } };
+  const ranking = { pageLength: 0.1, termSimilarity: 20, metaWeights: { title: 5, covers: 10 } };
   new PagefindUI({ element, ranking, showSubResults: true, showImages: false, pageSize: 8 });
 });
